@@ -278,14 +278,21 @@ pub fn failure(error: impl Into<TargetError>) -> Failure {
     described(error.into())
 }
 
-fn described(TargetError { kind, message, findings }: TargetError) -> Failure {
-    let failure = findings.iter().fold(Failure::new(exit_of(kind), message), |failure, finding| {
+/// What has become of the request behind a failure; `None` if no call has failed.
+pub fn cause_of(failure: &Failure) -> Option<&TargetError> {
+    failure.cause.as_ref()?.downcast_ref()
+}
+
+fn described(error: TargetError) -> Failure {
+    let kind = error.kind;
+    let failure = error.findings.iter().fold(Failure::new(exit_of(kind), &error.message), |failure, finding| {
         // A single finding is often the whole message.
         let is_repeated = finding.message == failure.message && finding.place.is_none();
         let failure = if is_repeated { failure } else { failure.detail(finding.to_string()) };
         let more = finding.note.iter().chain(&finding.help);
         more.map(|line| format!("  {line}")).fold(failure, Failure::detail)
     });
+    let failure = Failure { cause: Some(Box::new(error)), ..failure };
     match kind {
         Stale => failure.hint("it was changed in the meantime: check it and try again"),
         Unavailable(Outage::NoDaemon(hint)) => failure.hint(hint),

@@ -1,11 +1,15 @@
 //! Detects drift of a source's objects: changes by others since the source applied them. It checks only when the state
 //! has changed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_model::{Key, Object, Revision};
-use seedbed_plan::{Action, Impact};
+use seedbed_plan::Action;
 use seedbed_service::{ServerCore, SinceSource, keys_of_source, since_source, since_source_among};
+use seedbed_sync::round::interrupts;
+
+/// Precedes the list of unhealed objects in the message of a status.
+const UNHEALED: &str = "; not healed, as something would stop: ";
 
 /// The result of the last check.
 #[derive(Default)]
@@ -14,29 +18,28 @@ pub struct Healing {
     owned: BTreeSet<Key>,
     /// Whether it found drift. The next check then looks at all objects, not only at those that have changed.
     has_drift: bool,
+    /// The objects whose repair needs a decision by a person, each with what it would stop.
+    pub unhealed: BTreeMap<Key, String>,
 }
 
-/// The result of a check.
-#[derive(Debug, PartialEq, Eq)]
-pub enum DriftCheck {
-    /// All objects are as the source applied them, or nothing has changed since the last check.
-    AsApplied,
-    /// An object differs, or is gone.
-    Drifted,
-    /// To repair the drift would stop something, which needs a decision by a person. Contains what would stop.
-    Severe(String),
+/// The message of a status with these unhealed objects, each with what its repair would stop.
+pub fn with_unhealed<'a>(message: &str, unhealed: impl IntoIterator<Item = (&'a Key, &'a String)>) -> String {
+    let message = message.split_once(UNHEALED).map_or(message, |(start, _)| start);
+    let unhealed: Vec<String> = unhealed.into_iter().map(|(key, what)| format!("{key} ({what})")).collect();
+    if unhealed.is_empty() { message.to_owned() } else { format!("{message}{UNHEALED}{}", unhealed.join(", ")) }
 }
 
 impl Healing {
-    /// Checks the objects of the source `name`.
-    pub fn check(&mut self, server: &ServerCore, name: &str) -> DriftCheck {
+    /// Checks the objects of the source `name`, and returns whether one needs a repair that a round may make. It does not if
+    /// nothing has changed since the last check.
+    pub fn check(&mut self, server: &ServerCore, name: &str) -> bool {
         let revision = *server.replica.store().applied().borrow();
         let before = std::mem::replace(&mut self.revision, revision);
         if before == revision {
-            return DriftCheck::AsApplied;
+            return false;
         }
         let since = match self.changed(server, name, before) {
-            Some(changed) if changed.is_empty() => return DriftCheck::AsApplied,
+            Some(changed) if changed.is_empty() => return false,
             Some(changed) if !self.has_drift => since_source_among(server, name, (&self.owned, &changed)),
             _ => since_source(server, name, &self.owned),
         };
@@ -45,15 +48,16 @@ impl Healing {
             Err(error) => {
                 tracing::warn!(source = name, %error, "cannot look for drift");
                 self.revision = Revision::default();
-                DriftCheck::AsApplied
+                false
             }
         }
     }
 
     /// Notes which objects the source has after an apply, so that the next check misses none that is deleted before it.
-    /// That check looks at what has changed since the apply began, at the revision `begun`.
-    pub fn remember(&mut self, server: &ServerCore, name: &str, begun: Revision) {
+    /// That check looks at what has changed since the apply began, at the revision `begun`, or at all objects if drift is left.
+    pub fn remember(&mut self, server: &ServerCore, name: &str, begun: Revision, has_unhealed: bool) {
         self.owned = keys_of_source(server, name).unwrap_or_default();
+        self.has_drift |= has_unhealed;
         self.revision = if self.has_drift { Revision::default() } else { begun };
     }
 
@@ -74,27 +78,24 @@ impl Healing {
         Some(its.map(|(key, _)| key).collect())
     }
 
-    fn evaluate(&mut self, since: SinceSource) -> DriftCheck {
+    fn evaluate(&mut self, since: SinceSource) -> bool {
         let SinceSource { changes, owned, is_one_gone } = since;
         // A deleted object counts until an apply has made it again.
         self.owned.extend(owned);
-        // An instance is only restarted where its declaration allows that.
-        let severe = changes.iter().filter(|change| change.impact == Impact::Restart && !change.stops().is_empty());
-        let severe: Vec<String> = severe.map(|change| format!("{} ({})", change.key, change.restarts)).collect();
         // A member retries a failed object by itself, with a backoff.
-        self.has_drift = is_one_gone || changes.iter().any(|change| change.action != Action::Retry);
-        match (severe.is_empty(), self.has_drift) {
-            (false, _) => DriftCheck::Severe(severe.join(", ")),
-            (true, true) => DriftCheck::Drifted,
-            (true, false) => DriftCheck::AsApplied,
-        }
+        let drifted = changes.into_iter().filter(|change| change.action != Action::Retry);
+        let (severe, plain): (Vec<_>, Vec<_>) = drifted.partition(interrupts);
+        self.unhealed = severe.into_iter().map(|change| (change.key, change.restarts)).collect();
+        let needs_repair = is_one_gone || !plain.is_empty();
+        self.has_drift = needs_repair || !self.unhealed.is_empty();
+        needs_repair
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use seedbed_plan::PlannedChange;
+    use seedbed_plan::{Impact, PlannedChange};
 
     fn since(changes: Vec<PlannedChange>, is_one_gone: bool) -> SinceSource {
         SinceSource { changes, owned: BTreeSet::new(), is_one_gone }
@@ -111,13 +112,15 @@ mod tests {
     #[test]
     fn drift_is_repaired_unless_that_would_stop_something() {
         let mut healing = Healing::default();
-        assert_eq!(healing.evaluate(since(Vec::new(), false)), DriftCheck::AsApplied);
-        assert_eq!(healing.evaluate(since(Vec::new(), true)), DriftCheck::Drifted);
-        assert_eq!(healing.evaluate(since(vec![changed(Impact::Live)], false)), DriftCheck::Drifted);
-        let severe = vec![changed(Impact::Live), changed(Impact::Restart)];
-        assert_eq!(
-            healing.evaluate(since(severe, true)),
-            DriftCheck::Severe("network/br0 (its DHCP server)".to_owned())
-        );
+        assert!(!healing.evaluate(since(Vec::new(), false)));
+        assert!(healing.evaluate(since(Vec::new(), true)));
+        assert!(healing.evaluate(since(vec![changed(Impact::Live)], false)));
+        assert!(healing.evaluate(since(vec![changed(Impact::Restart)], true)), "another object is repaired");
+        assert!(!healing.evaluate(since(vec![changed(Impact::Restart)], false)));
+        let message = with_unhealed("set 1 is in force", &healing.unhealed);
+        assert_eq!(message, "set 1 is in force; not healed, as something would stop: network/br0 (its DHCP server)");
+        assert_eq!(with_unhealed(&message, &healing.unhealed), message);
+        healing.evaluate(since(Vec::new(), false));
+        assert_eq!(with_unhealed(&message, &healing.unhealed), "set 1 is in force");
     }
 }

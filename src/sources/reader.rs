@@ -7,15 +7,16 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
 
-use super::healing::{DriftCheck, Healing};
+use super::healing::{Healing, with_unhealed};
 use super::loader::Loader;
 use super::manifests::{fetch, roots};
-use super::round::{Round, is_open};
+use super::round::{Round, SourceSet};
 use crate::requests::{set_source_status, source_status};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{Desired, Finding, Generation, Heal, Object};
-use seedbed_service::{ServerCore, last_of_source};
+use seedbed_model::{Finding, Generation, Heal, Object};
+use seedbed_service::ServerCore;
 use seedbed_sync::git::{Checkout, GitError};
+use seedbed_sync::round::{RoundState, is_open, retry_delay};
 use seedbed_sync::{Digest, Follower, FollowerEvent, ReadOutcome, Tree, Verdict, WatchTiming};
 
 /// The pause before a status is written again.
@@ -38,10 +39,12 @@ pub struct Reader {
     evaluated: SourceStatus,
     /// The drift of this source's objects.
     healing: Healing,
-    /// The set that this reader has applied last, for repairs while newer ones cannot be applied.
-    last_good: Option<Desired>,
+    /// The set in force, and the backoff of its repairs.
+    rounds: RoundState<SourceSet>,
     /// The warning of the last fetch about a `ref` that is both a branch and a tag.
     ambiguity: Option<Finding>,
+    /// Why the last repair from the set in force has failed. The same error is logged once.
+    repair_error: Option<String>,
 }
 
 impl Reader {
@@ -56,7 +59,7 @@ impl Reader {
     ) -> Self {
         let (name, generation) = (object.key.name.clone(), object.generation);
         let status = SourceStatus::default();
-        let healing = Healing::default();
+        let (healing, rounds) = (Healing::default(), RoundState::new(Duration::from_millis(spec.interval_ms())));
         Self {
             server,
             loader,
@@ -68,8 +71,9 @@ impl Reader {
             evaluated: status.clone(),
             status,
             healing,
-            last_good: None,
+            rounds,
             ambiguity: None,
+            repair_error: None,
         }
     }
 
@@ -81,6 +85,7 @@ impl Reader {
         let is_known = self.status.observed == self.generation && self.status.state == SourceState::Ready;
         if is_known {
             self.evaluated = self.status.clone();
+            self.rounds.applied(SourceSet::named_by(&self.status), &[], Ok(&self.status.findings), Instant::now());
         }
         match self.spec.git.is_empty() {
             true => self.follow_path(is_known).await,
@@ -189,7 +194,7 @@ impl Reader {
                 }
             };
             failures = if is_done { 0 } else { failures + 1 };
-            let wait = if is_done { interval } else { RETRY.saturating_mul(1 << failures.min(10)).min(interval) };
+            let wait = if is_done { interval } else { retry_delay(failures, interval) };
             let wait = self.until_window().filter(|_| is_done).map_or(wait, |left| left.max(RETRY).min(wait));
             let Some(found) = self.pause(wait).await else { return };
             has_drifted = found;
@@ -205,7 +210,7 @@ impl Reader {
                 changed = self.requests.changed() => return changed.ok().map(|()| false),
                 () = sleep(HEAL_INTERVAL) => {}
             }
-            if !is_open(&self.status) && self.until_window().is_none() && self.needs_round().await {
+            if !is_open(&self.status.findings) && self.until_window().is_none() && self.needs_round().await {
                 return Some(true);
             }
         }
@@ -246,11 +251,13 @@ impl Reader {
         let requests = *self.requests.borrow();
         let digest = tree.digest.short().to_owned();
         let begun = *self.server.replica.store().applied().borrow();
-        let (verdict, mut status, applied) = self.round(top).take(tree, commit, self.status.clone()).await;
+        let (before, is_requested) = (self.status.clone(), requests > self.status.handled);
+        let (round, rounds) = self.round(top);
+        let (verdict, mut status, is_healed) = round.take((tree, commit), before, is_requested, rounds).await;
         status.findings.extend(self.ambiguity.clone());
-        if applied.is_some() && self.spec.heal() == Heal::On {
-            self.last_good = applied;
-            self.healing.remember(&self.server, &self.name, begun);
+        if is_healed && self.spec.heal() == Heal::On {
+            let has_unhealed = with_unhealed(&status.message, []) != status.message;
+            self.healing.remember(&self.server, &self.name, begun, has_unhealed);
         } else {
             // The drift that this round was to repair is still there.
             self.healing.check_again();
@@ -270,32 +277,40 @@ impl Reader {
         verdict
     }
 
-    fn round<'a>(&'a self, top: &'a Path) -> Round<'a> {
-        let Self { server, loader, name, generation, spec, home, .. } = self;
-        Round { server, loader, name, generation: *generation, spec, top, home }
+    fn round<'a>(&'a mut self, top: &'a Path) -> (Round<'a>, &'a mut RoundState<SourceSet>) {
+        let Self { server, loader, name, generation, spec, home, rounds, .. } = self;
+        (Round { server, loader, name, generation: *generation, spec, top, home }, rounds)
     }
 
-    /// Repairs drift from the last good set while the newest one cannot be read or applied.
+    /// Repairs drift from the set in force while the newest one cannot be read or applied.
     async fn repair(&mut self) {
         let is_stuck = self.status.state == SourceState::Stalled || self.status.reason == Reason::FetchFailed;
         let may_heal = self.spec.heal() == Heal::On && self.spec.closed_until(self.server.replica.now()).is_none();
-        if !is_stuck || !may_heal || self.healing.check(&self.server, &self.name) != DriftCheck::Drifted {
+        if !is_stuck
+            || !may_heal
+            || self.rounds.is_paused(Instant::now())
+            || !self.healing.check(&self.server, &self.name)
+        {
             return;
         }
-        // After a restart or a change of the leader, only the declarations of the objects that still exist are known.
-        let Some(desired) = self.last_good.clone().or_else(|| last_of_source(&self.server, &self.name).ok()) else {
-            return;
-        };
-        let begun = *self.server.replica.store().applied().borrow();
-        match self.round(&self.home).repair(desired, &self.status).await {
-            Ok(_) => self.healing.remember(&self.server, &self.name, begun),
+        let (begun, status, home) =
+            (*self.server.replica.store().applied().borrow(), self.status.clone(), self.home.clone());
+        let (round, rounds) = self.round(&home);
+        match round.repair_stalled(&status, rounds).await {
+            Ok(true) => self.healing.remember(&self.server, &self.name, begun, false),
+            Ok(false) => self.healing.check_again(),
             Err(error) => {
-                tracing::warn!(source = %self.name, error = %error.message, "cannot repair from the last good set");
                 if error.verdict() == Verdict::Later {
                     self.healing.check_again();
                 }
+                if self.repair_error.as_ref() != Some(&error.message) {
+                    tracing::warn!(source = %self.name, error = %error.message, "cannot repair from the last good set");
+                }
+                self.repair_error = Some(error.message);
+                return;
             }
         }
+        self.repair_error = None;
     }
 
     /// Whether the current set has to be applied again: objects may be free to be changed or pruned now, or others have
@@ -305,24 +320,19 @@ impl Reader {
             return left.is_zero();
         }
         self.repair().await;
-        if is_open(&self.status) {
+        if is_open(&self.status.findings) {
             return true;
         }
         if self.status.state != SourceState::Ready || self.spec.heal() == Heal::Off {
             return false;
         }
-        match self.healing.check(&self.server, &self.name) {
-            DriftCheck::AsApplied => false,
-            DriftCheck::Drifted => true,
-            DriftCheck::Severe(why) => {
-                let message = format!("{}; not healed, as something would stop: {why}", self.evaluated.message);
-                if message != self.status.message {
-                    let status = self.status.clone();
-                    self.set_state(status, SourceState::Ready, Reason::Applied, &message).await;
-                }
-                false
-            }
+        let needs_repair = self.healing.check(&self.server, &self.name);
+        let message = with_unhealed(&self.status.message, &self.healing.unhealed);
+        if message != self.status.message {
+            tracing::info!(source = %self.name, message, "source status");
+            self.write(SourceStatus { message, ..self.status.clone() }).await;
         }
+        needs_repair
     }
 
     /// How long the last set still has to wait for a maintenance window; `None` when it waits for none.

@@ -1,22 +1,30 @@
 //! One round of a source: loads a set, submits it to the cluster, and derives the status of the source.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use tokio::time::Instant;
+
 use super::access::environment;
 use super::handover::PruningSource;
+use super::healing::with_unhealed;
 use super::loader::Loader;
 use super::manifests;
 use super::unread::Unread;
-use seedbed_api::{ApplyReply, ApplyRequest};
+use seedbed_api::{ApplyRequest, PlanRequest};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{Code, Desired, Finding, Generation, MemberName, Origin, SyncPolicy, Timestamp, plural};
+use seedbed_model::{
+    Code, Desired, Finding, Generation, Heal, Key, MemberName, Origin, Revision, SyncPolicy, Timestamp, plural,
+};
 use seedbed_service::peers::request_origin;
 use seedbed_service::target::StoreTarget;
-use seedbed_service::{ServerCore, rfc3339};
-use seedbed_sync::round::{ReadySet, RoundRules, Unfit, prepare, set_name};
-use seedbed_sync::target::Target as _;
-use seedbed_sync::{Digest, Exec, Resolver, SecretFiles, SecretNames, TargetError, Tree, Verdict};
+use seedbed_service::{ServerCore, last_of_source, rfc3339, store_failed};
+use seedbed_sync::round::{
+    ReadySet, RepairReport, RepairRequest, RoundRules, RoundState, Unfit, Withheld, is_open, prepare, repair, set_name,
+};
+use seedbed_sync::target::{SecretsInPlan, Target as _};
+use seedbed_sync::{Digest, Exec, Resolver, SecretFiles, SecretNames, TargetError, Tree, Verdict, resolve_secrets};
 
 /// The most findings in a status, which people read.
 const FINDINGS_MAX: usize = 20;
@@ -39,81 +47,201 @@ pub struct Round<'a> {
     pub home: &'a Path,
 }
 
+/// A set of a source.
+pub struct SourceSet {
+    /// Empty if the source has never applied a set.
+    digest: String,
+    commit: String,
+    /// Its objects with unresolved secrets, and its directory. `None` if an earlier reader has applied it, or nothing is healed.
+    declared: Option<(Desired, PathBuf)>,
+}
+
+impl SourceSet {
+    /// The set that a status names as applied.
+    pub fn named_by(status: &SourceStatus) -> Self {
+        Self { digest: status.digest.clone(), commit: status.commit.clone(), declared: None }
+    }
+
+    fn name(&self) -> String {
+        Digest::read(&self.digest).map_or("the last applied set".to_owned(), |digest| set_name(&digest, &self.commit))
+    }
+
+    fn revision(&self) -> String {
+        let short = || Digest::read(&self.digest).map(|digest| digest.short().to_owned()).unwrap_or_default();
+        if self.commit.is_empty() { short() } else { self.commit.clone() }
+    }
+}
+
+/// What the cluster has accepted in a round.
+struct Accepted {
+    revision: Option<Revision>,
+    notes: Vec<Finding>,
+    withheld: BTreeMap<Key, Withheld>,
+}
+
 impl Round<'_> {
-    /// Loads a set and submits it. Returns the new status, and the objects if they were applied.
+    /// Loads a set and applies it. The set in force is only repaired, unless a person has requested the round.
+    ///
+    /// Returns the new status, and whether no drift is left that a later round could repair.
     pub async fn take(
         &self,
-        tree: Tree,
-        commit: &str,
+        (tree, commit): (Tree, &str),
         status: SourceStatus,
-    ) -> (Verdict, SourceStatus, Option<Desired>) {
-        let (digest, name) = (tree.digest.clone(), set_name(&tree.digest, commit));
+        is_requested: bool,
+        rounds: &mut RoundState<SourceSet>,
+    ) -> (Verdict, SourceStatus, bool) {
+        let (digest, name) = (tree.digest.to_string(), set_name(&tree.digest, commit));
+        let is_repair = !is_requested && rounds.settled().is_some_and(|it| it.digest == digest && it.commit == commit);
         let status = SourceStatus { observed: self.generation, ..status };
-        let ReadySet { desired, mut findings } = match self.prepare(tree, commit, &name, &status).await {
+        let ReadySet { desired, declared, mut findings } = match self.prepare(tree, commit, &name, &status).await {
             Ok(set) => set,
-            Err(outcome) => return (outcome.0, outcome.1, None),
-        };
-        let revision = if commit.is_empty() { digest.short() } else { commit };
-        let sync_policy = SyncPolicy { prune: self.spec.deletes_max(), ..self.policy() };
-        let request = ApplyRequest {
-            desired,
-            merge: self.spec.merge,
-            sync_policy,
-            reason: name.clone(),
-            ..ApplyRequest::default()
-        };
-        let (reply, now) = (self.submit(&request, revision).await, self.server.replica.now());
-        let reply = match reply {
-            Ok(reply) => reply,
-            Err(error) => {
-                let (verdict, status) = refused(status, error, now);
-                return (verdict, status, None);
+            Err(outcome) => {
+                if !is_repair {
+                    rounds.superseded();
+                }
+                return (outcome.0, outcome.1, false);
             }
         };
-        let count = |code: Code, words: &str| match reply.notes.iter().filter(|note| note.code == code).count() {
+        let declared = (self.spec.heal() == Heal::On).then(|| (declared, self.top.to_owned()));
+        let set = SourceSet { digest: digest.clone(), commit: commit.to_owned(), declared };
+        let accepted = request_origin::within(self.origin(&set), async {
+            match is_repair {
+                true => self.repair_newest(desired, set, rounds).await,
+                false => self.apply(desired, set, rounds).await,
+            }
+        });
+        let (accepted, now) = (accepted.await, self.server.replica.now());
+        let Accepted { revision, notes, withheld } = match accepted {
+            Ok(accepted) => accepted,
+            Err(error) => {
+                let (verdict, status) = refused(status, error, now);
+                return (verdict, status, false);
+            }
+        };
+        let count = |code: Code, words: &str| match notes.iter().filter(|note| note.code == code).count() {
             0 => String::new(),
             count => format!("; {count} {words}"),
         };
         let message =
             format!("{name} is in force{}{}", count(Code::NotPruned, "not pruned"), count(Code::Held, "held"));
+        let message = with_unhealed(&message, withheld.iter().filter_map(|(key, why)| Some((key, why.stops()?))));
         // A repeated round that has changed nothing is not a new success.
-        let is_again = is_open(&status) && reply.revision.is_none() && status.message == message;
+        let is_again = (is_repair || is_open(&status.findings)) && revision.is_none() && status.message == message;
         let status = SourceStatus {
-            digest: digest.to_string(),
+            digest,
             commit: commit.to_owned(),
-            applied: reply.revision.unwrap_or(status.applied),
+            applied: revision.unwrap_or(status.applied),
             last_success: status.last_success.filter(|_| is_again).or(Some(now)),
             ..status.state(SourceState::Ready, Reason::Applied, &message, now)
         };
         // The cluster has found every object that the files name without declaring it.
         findings.retain(|finding| finding.code != Code::UndeclaredReference);
-        (Verdict::Good, with_findings(status, reply.notes.into_iter().chain(findings).collect()), Some(request.desired))
+        (Verdict::Good, with_findings(status, notes.into_iter().chain(findings).collect()), is_healed(&withheld))
     }
 
-    /// Applies the last good set again, without pruning. `status` names that set.
-    pub async fn repair(&self, desired: Desired, status: &SourceStatus) -> Result<ApplyReply, TargetError> {
-        let digest = Digest::read(&status.digest);
-        let name = digest.as_ref().map_or("the last applied set".to_owned(), |digest| set_name(digest, &status.commit));
-        let revision =
-            if status.commit.is_empty() { digest.as_ref().map_or("", Digest::short) } else { &status.commit };
-        let (merge, reason) = (self.spec.merge, format!("repair from {name}"));
-        let request = ApplyRequest { desired, merge, sync_policy: self.policy(), reason, ..ApplyRequest::default() };
-        self.submit(&request, revision).await
+    async fn apply(
+        &self,
+        desired: Desired,
+        set: SourceSet,
+        rounds: &mut RoundState<SourceSet>,
+    ) -> Result<Accepted, TargetError> {
+        let (merge, sync_policy, reason) = (self.spec.merge, self.policy(), set.name());
+        let request = ApplyRequest { desired, merge, sync_policy, reason, ..ApplyRequest::default() };
+        let reply = async {
+            self.hand_over(&request.desired).await?;
+            StoreTarget { server: self.server, by: &self.author() }.commit(&request).await
+        };
+        let reply = reply.await;
+        rounds.applied(set, &[], reply.as_ref().map(|reply| reply.notes.as_slice()), Instant::now());
+        reply.map(|reply| Accepted { revision: reply.revision, notes: reply.notes, withheld: BTreeMap::new() })
+    }
+
+    /// An error of the plan stalls the source, so that its status shows it.
+    async fn repair_newest(
+        &self,
+        desired: Desired,
+        set: SourceSet,
+        rounds: &mut RoundState<SourceSet>,
+    ) -> Result<Accepted, TargetError> {
+        let reason = set.name();
+        rounds.reloaded(set);
+        if rounds.may_prune() {
+            self.hand_over(&desired).await?;
+        }
+        let RepairReport { outcome, errors, notes, withheld, .. } = self.repair(desired, &[], reason, rounds).await;
+        let revision = outcome?;
+        if errors.is_empty() { Ok(Accepted { revision, notes, withheld }) } else { Err(TargetError::barred(errors)) }
+    }
+
+    /// Repairs from the set in force while the newest one cannot be applied. Returns whether no drift is left that a later round
+    /// could repair.
+    pub async fn repair_stalled(
+        &self,
+        status: &SourceStatus,
+        rounds: &mut RoundState<SourceSet>,
+    ) -> Result<bool, TargetError> {
+        rounds.superseded();
+        let named = SourceSet::named_by(status);
+        let set = rounds.in_force().unwrap_or(&named);
+        let (origin, reason) = (self.origin(set), format!("repair from {}", set.name()));
+        let (desired, unresolved) = match set.declared.clone() {
+            Some((mut desired, top)) => {
+                let unresolved = resolve_secrets(&mut desired, &self.resolver(&top)).await;
+                self.place(&mut desired).map_err(TargetError::barred)?;
+                (desired, unresolved)
+            }
+            // After a restart or a change of the leader, only the declarations of the objects that still exist are known. They
+            // have the secrets of the last apply, and no references.
+            None => (last_of_source(self.server, self.name).map_err(store_failed)?, Vec::new()),
+        };
+        let report = request_origin::within(origin, self.repair(desired, &unresolved, reason, rounds)).await;
+        report.outcome?;
+        match report.errors.into_iter().next() {
+            Some(first) => Err(TargetError::not_ready(first.message)),
+            None => Ok(is_healed(&report.withheld)),
+        }
+    }
+
+    async fn repair(
+        &self,
+        desired: Desired,
+        unresolved: &[Finding],
+        reason: String,
+        rounds: &mut RoundState<SourceSet>,
+    ) -> RepairReport {
+        let set = PlanRequest { desired, merge: self.spec.merge, sync_policy: self.policy(), ..PlanRequest::default() };
+        // The leader makes a plan of its own, which may choose other members and addresses.
+        let request = RepairRequest { set, unresolved, reason, secrets: SecretsInPlan::Masked, is_pinned: false };
+        repair(rounds, &StoreTarget { server: self.server, by: &self.author() }, request).await
     }
 
     fn policy(&self) -> SyncPolicy {
-        let (source, heal) = (Some(self.name.to_owned()), Some(self.spec.heal()));
-        SyncPolicy { source, heal, canary: self.spec.canary(), ..SyncPolicy::default() }
+        let (source, heal, prune) = (Some(self.name.to_owned()), Some(self.spec.heal()), self.spec.deletes_max());
+        SyncPolicy { source, heal, prune, canary: self.spec.canary(), ..SyncPolicy::default() }
     }
 
-    async fn submit(&self, request: &ApplyRequest, revision: &str) -> Result<ApplyReply, TargetError> {
-        if request.sync_policy.prune.is_some() {
+    fn author(&self) -> String {
+        format!("source:{}", self.name)
+    }
+
+    fn origin(&self, set: &SourceSet) -> Origin {
+        Origin { source: self.name.to_owned(), revision: set.revision(), ..Origin::default() }
+    }
+
+    /// Before a source prunes, it hands over the objects that have moved to another source.
+    async fn hand_over(&self, desired: &Desired) -> Result<(), TargetError> {
+        if self.spec.deletes_max().is_some() {
             let Self { server, loader, name, spec, top, home, .. } = *self;
-            PruningSource { server, loader, name, spec, top, home }.hand_over(&request.desired).await?;
+            PruningSource { server, loader, name, spec, top, home }.hand_over(desired).await?;
         }
-        let from = Origin { source: self.name.to_owned(), revision: revision.to_owned(), ..Origin::default() };
-        let target = StoreTarget { server: self.server, by: &format!("source:{}", self.name) };
-        request_origin::within(from, target.commit(request)).await
+        Ok(())
+    }
+
+    fn resolver(&self, top: &Path) -> Resolver<'_> {
+        let exec = if self.spec.exec { Exec::Allowed } else { Exec::Refused };
+        let dirs = Some(&self.spec.secrets_dir).filter(|dir| !dir.is_empty()).map(PathBuf::from);
+        let files = SecretFiles::Below(dirs.into_iter().chain([top.to_owned()]).collect());
+        Resolver { env: &environment, names: SecretNames::Only(&self.spec.env), files, exec }
     }
 
     /// The set of a tree if it may be applied now, or else the outcome of the round.
@@ -124,10 +252,7 @@ impl Round<'_> {
         name: &str,
         status: &SourceStatus,
     ) -> Result<ReadySet, Box<(Verdict, SourceStatus)>> {
-        let exec = if self.spec.exec { Exec::Allowed } else { Exec::Refused };
-        let dirs = Some(&self.spec.secrets_dir).filter(|dir| !dir.is_empty()).map(PathBuf::from);
-        let files = SecretFiles::Below(dirs.into_iter().chain([self.top.to_owned()]).collect());
-        let resolver = Resolver { env: &environment, names: SecretNames::Only(&self.spec.env), files, exec };
+        let resolver = self.resolver(self.top);
         let load = |tree| self.loader.load(tree, manifests::recipe(self.spec));
         let rules =
             RoundRules { prunes: self.spec.prune, is_strict: self.spec.is_strict(), is_commit: !commit.is_empty() };
@@ -181,10 +306,9 @@ impl Round<'_> {
     }
 }
 
-/// Whether the last round has left work that a later one may finish without a change of the set.
-pub fn is_open(status: &SourceStatus) -> bool {
-    const PASSING: [Code; 4] = [Code::NotPruned, Code::Held, Code::NotAdopted, Code::LevelTooLow];
-    status.findings.iter().any(|finding| Code::is_any(&finding.code, &PASSING))
+/// Whether a repair has left only what needs a decision by a person.
+fn is_healed(withheld: &BTreeMap<Key, Withheld>) -> bool {
+    withheld.values().all(|why| why.stops().is_some())
 }
 
 /// The status of a set that was not parsed. A failure of the process may pass; one that the set has caused comes again.

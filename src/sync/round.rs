@@ -1,4 +1,17 @@
-//! What every round does, for `seedbed watch` and for sources: it decides whether a set may be applied.
+//! The rules of a round, for `seedbed watch` and for sources.
+//!
+//! [`prepare`] decides whether a set may be applied. [`RoundState`] decides which set is in force, what a repair may change,
+//! and when a failure is tried again. [`repair`] makes the calls of a repair.
+
+mod backoff;
+mod repair;
+mod state;
+#[cfg(test)]
+mod tests;
+
+pub use backoff::retry_delay;
+pub use repair::{RepairReport, RepairRequest, repair};
+pub use state::{RoundState, Withheld, interrupts, is_open};
 
 use super::child_protocol::LoadedSet;
 use super::references::reference_notes;
@@ -10,6 +23,8 @@ use seedbed_model::{Desired, Finding};
 pub struct ReadySet {
     /// The objects, with their secrets.
     pub desired: Desired,
+    /// The objects with references in place of their secrets. Each repair resolves them again.
+    pub declared: Desired,
     /// Warnings and notes.
     pub findings: Vec<Finding>,
 }
@@ -50,14 +65,16 @@ pub async fn prepare<E, F: Future<Output = Result<LoadedSet, E>>>(
     if let Some(why) = tree.half_written().filter(|_| rules.prunes && !rules.is_commit) {
         return Err(Unfit::HalfWritten(why));
     }
-    let LoadedSet { mut desired, mut findings, mut errors } = load(tree).await.map_err(Unfit::Unread)?;
-    if errors == 0 {
-        findings.extend(reference_notes(&mut desired));
-        let found = resolve(&mut desired, resolver).await;
-        errors = found.iter().filter(|finding| finding.is_error()).count();
-        findings.extend(found);
+    let LoadedSet { mut desired, mut findings, errors } = load(tree).await.map_err(Unfit::Unread)?;
+    if errors > 0 {
+        return Err(Unfit::Invalid(errors, findings));
     }
-    if errors == 0 { Ok(ReadySet { desired, findings }) } else { Err(Unfit::Invalid(errors, findings)) }
+    findings.extend(reference_notes(&mut desired));
+    let declared = desired.clone();
+    let found = resolve(&mut desired, resolver).await;
+    let errors = found.iter().filter(|finding| finding.is_error()).count();
+    findings.extend(found);
+    if errors == 0 { Ok(ReadySet { desired, declared, findings }) } else { Err(Unfit::Invalid(errors, findings)) }
 }
 
 /// The name of a set in a status and in the history.

@@ -20,12 +20,14 @@ pub struct Failure {
     pub untouched: Option<String>,
     /// What to do next, a line each.
     pub hints: Vec<String>,
+    /// The typed error behind the message, for a caller that decides whether to try again. It is never printed.
+    pub cause: Option<Box<dyn Error + Send + Sync>>,
 }
 
 impl Failure {
     /// A failure with this exit code.
     pub fn new(exit: Exit, message: impl Into<String>) -> Self {
-        Self { exit, message: message.into(), details: Vec::new(), untouched: None, hints: Vec::new() }
+        Self { exit, message: message.into(), details: Vec::new(), untouched: None, hints: Vec::new(), cause: None }
     }
 
     /// What was being done, and why it failed, down to the last cause.
@@ -68,7 +70,7 @@ impl Failure {
 
     /// The failure as it is printed, with a line end.
     pub fn render(&self, palette: Palette) -> String {
-        let Self { exit: _, message, details, untouched, hints } = self;
+        let Self { exit: _, message, details, untouched, hints, cause: _ } = self;
         let mut text = format!("{} {}\n", palette.error("error:"), palette.strong(message));
         for line in details {
             text.push_str(&format!("  {line}\n"));

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::lab::{Lab, Node, wait_for, with_three};
+use crate::lab::{Lab, Node, wait_for, with_simulated, with_three};
 
 const TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -336,5 +336,39 @@ fn drift_is_repaired_from_the_last_good_set_while_the_newest_is_broken() {
         wait_cpus(lab, 1);
         assert!(lab.nodes[1].run_exit(&["status"], 4).contains("site"));
         assert!(lab.nodes[1].run_ok(&["history"]).contains("repair from set "));
+    });
+}
+
+#[test]
+fn a_repair_reads_secrets_again_and_leaves_out_only_what_would_stop_a_service() {
+    with_simulated(|lab| {
+        lab.sh(0, "mkdir site; printf old-password > site/password", &[]);
+        let password = lab.dir.path().join("site/password");
+        let app = format!("- {{name: app, config: {{environment.DB_PASSWORD: 'file:{}'}}}}\n", password.display());
+        let network = "networks: [{name: br0, config: {ipv4.address: 10.9.0.1/24}}]\n";
+        lab.write("site/a.yaml", &format!("{}{app}{network}", profile(1)));
+        lab.sh(0, "seedbed source add site --path site --prune --interval 1s; seedbed source sync site", &[]);
+        let repairs_web = || {
+            lab.sh(0, "seedbed profile set web limits.cpu=9", &[]);
+            lab.until("seedbed profile get web limits.cpu | grep -x 1");
+        };
+
+        lab.sh(0, "seedbed network set br0 ipv4.address=10.9.1.1/24", &[]);
+        lab.until("seedbed source show site | grep 'not healed, as something would stop: network/br0'");
+        repairs_web();
+        lab.sh(0, "seedbed network get br0 ipv4.address", &["10.9.1.1/24"]);
+        lab.sh(0, "seedbed source sync site; seedbed network get br0 ipv4.address", &["10.9.0.1/24"]);
+        lab.until("! seedbed source show site | grep 'not healed'");
+        lab.sh(0, "seedbed profile create extra; seedbed adopt profile/extra --source site", &[]);
+        repairs_web();
+        lab.sh(0, "seedbed profile show extra", &[]);
+
+        lab.write("site/b.yaml", "profiles: [{nam: web}]\n");
+        lab.until("seedbed source list -f csv | grep Stalled");
+        lab.write("site/password", "new-password");
+        repairs_web();
+        lab.sh(0, "seedbed profile get app environment.DB_PASSWORD; rm site/password", &["new-password"]);
+        repairs_web();
+        lab.sh(0, "seedbed profile get app environment.DB_PASSWORD", &["new-password"]);
     });
 }

@@ -47,6 +47,90 @@ fn a_controller_follows_its_directory_repairs_drift_and_prunes() {
 }
 
 #[test]
+fn a_controller_reads_secrets_again_and_its_repairs_neither_prune_nor_interrupt() {
+    with(|server| {
+        server.sh("mkdir site; printf old-password > password");
+        let app =
+            format!("- {{name: app, config: {{environment.DB: 'file:{}'}}}}\n", server.path("password").display());
+        let network = "networks: [{name: br0, config: {ipv4.address: 10.9.0.1/24, ipv6.address: none}}]\n";
+        server.write("site/a.yaml", &format!("{}{app}{network}", manifest(1)));
+        let _watch =
+            server.spawn("watch.log", "watch site --source site --prune --interval 1s --listen 127.0.0.1:9100");
+        let logs = |text: &str| eventually(text, || server.read("watch.log").contains(text));
+        let password = || server.sh("lxc profile get app environment.DB").trim().to_owned();
+        let repairs_web = || {
+            server.sh("lxc profile set web limits.cpu=9");
+            eventually("the repair", || cpu(server) == "1");
+        };
+        logs("applied 3 objects");
+        server.sh("printf new-password > next; mv next password");
+        eventually("the new password", || password() == "new-password");
+
+        server.sh("mv password away");
+        logs("cannot resolve the secret of `environment.DB` of profile/app");
+        repairs_web();
+        assert_eq!(password(), "new-password");
+        server.sh("mv away password");
+        eventually("it is healthy", || server.sh("curl -s 127.0.0.1:9100/healthz") == "ok\n");
+
+        server.sh("lxc profile create extra; lxc network set br0 ipv4.address=10.9.1.1/24");
+        server.seedbed(0, "adopt profile/extra --source site");
+        logs("not repaired, as something would stop: network/br0");
+        repairs_web();
+        assert_eq!(server.get("/1.0/networks/br0")["config"]["ipv4.address"], "10.9.1.1/24");
+        assert_has(&server.sh("curl -sf 127.0.0.1:9100/metrics"), &["seedbed_watch_unrepaired_objects 1"]);
+        server.sh("lxc network set br0 ipv4.address=10.9.0.1/24");
+        repairs_web();
+        assert!(server.has("/1.0/profiles/extra"), "only the apply of a set prunes");
+
+        // What the apply of a set could not prune is pruned by a later round.
+        server.seedbed(0, "hold profile/app --for 1h --reason testing");
+        server.write("site/a.yaml", &format!("{}{network}", manifest(1)));
+        eventually("the second set", || !server.has("/1.0/profiles/extra"));
+        assert!(server.has("/1.0/profiles/app"));
+        server.seedbed(0, "hold release profile/app");
+        eventually("the late deletion", || !server.has("/1.0/profiles/app"));
+        let log = server.read("watch.log");
+        assert!(!log.contains("-password") && log.matches("something would stop").count() == 1, "{log}");
+    });
+}
+
+#[test]
+fn objects_that_keep_failing_or_ending_are_backed_off_and_the_others_are_repaired() {
+    with(|server| {
+        server.import_image("tiny");
+        server.sh("mkdir site; lxc storage create data dir; lxc profile device add default root disk path=/ pool=data");
+        server.write("site/a.yaml", &(manifest(1) + "instances: [{name: steady, image: tiny, state: running}]\n"));
+        let _watch = server.spawn("watch.log", "watch site --interval 1h --listen 127.0.0.1:9100");
+        let count = |text: &str| server.read("watch.log").matches(text).count();
+        let is_running = || server.get("/1.0/instances/steady")["status"] == "Running";
+        eventually("the first set", || count("applied 2 objects") == 1);
+
+        let refused =
+            "instances: [{name: app, image: tiny, devices: {d: {type: disk, source: /srv/later, path: /srv}}}]\n";
+        server.write("next.yaml", &format!("{}---\n{refused}", server.read("site/a.yaml").replace("cpu: 1", "cpu: 2")));
+        server.sh("mv next.yaml site/a.yaml");
+        eventually("two more attempts", || count("the same failure for instance/app") >= 2);
+        assert_eq!((cpu(server).as_str(), count("+ instance/app"), count("repaired profile/web")), ("2", 1, 0));
+        assert_has(&server.sh("curl -s 127.0.0.1:9100/healthz"), &["failed"]);
+        server.sh("lxc stop --force steady");
+        eventually("the start of the other instance", is_running);
+        server.sh("for srv in srv*; do mkdir $srv/later; done");
+        eventually("the rest of the set", || count("is now applied completely") == 1);
+        assert!(server.has("/1.0/instances/app"));
+
+        // The delay doubles with each start, until an end falls into it.
+        eventually("the backoff of an instance that keeps ending", || {
+            server.try_on(1, "lxc stop --force steady");
+            count("instance/steady keeps ending") > 0
+        });
+        eventually("its next start", is_running);
+        server.sh("lxc stop --force steady; lxc profile set web limits.cpu=9");
+        eventually("the repair of the profile", || cpu(server) == "2");
+    });
+}
+
+#[test]
 fn of_two_controllers_one_acts_and_the_other_takes_over() {
     with(|server| {
         let commit = |cpu: u32| {

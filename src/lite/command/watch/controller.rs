@@ -78,8 +78,9 @@ impl<'a> DriftHints<'a> {
         Self { lxd, events: listen(lxd).await, interval, due: Instant::now() + interval, changes: Vec::new() }
     }
 
-    /// Waits for the next hint, and returns the events since the last one. Cancel-safe.
-    pub async fn next(&mut self) -> Vec<ServerChange> {
+    /// Waits for the next hint, at most until a retry is due, and returns the events since the last one. Cancel-safe.
+    pub async fn next(&mut self, retry: Option<Instant>) -> Vec<ServerChange> {
+        self.due = retry.map_or(self.due, |retry| self.due.min(retry));
         while let Some(events) = &mut self.events {
             let change = tokio::select! {
                 biased;

@@ -9,6 +9,7 @@ use tokio::task::JoinHandle;
 use super::WatchArgs;
 use seedbed_model::Finding;
 use seedbed_sync::git::{self, GitAccess, GitRemote};
+use seedbed_sync::round::retry_delay;
 use seedbed_sync::{Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -34,10 +35,14 @@ pub struct RepositoryFeed {
     screen: Screen,
     /// The pause before the next fetch.
     pause: Duration,
+    /// The applies in a row that have failed and are tried again.
+    failures: u32,
     /// The newest commit.
     commit: String,
-    /// The commit or the error that was reported last, and need not be reported again.
+    /// The commit that was applied or refused last, and need not be loaded again.
     settled: Option<String>,
+    /// Why the last fetch has failed. The same error is reported once.
+    error: Option<String>,
 }
 
 impl SetFeed {
@@ -68,8 +73,10 @@ impl SetFeed {
             is_strict: args.strict,
             screen,
             pause,
+            failures: 0,
             commit: String::new(),
             settled: None,
+            error: None,
         };
         Ok(Self::Repository(Box::new(feed)))
     }
@@ -86,7 +93,11 @@ impl SetFeed {
     pub fn took(&mut self, verdict: Verdict) {
         match self {
             Self::Files(follower) => follower.took(verdict),
-            Self::Repository(feed) => feed.settled = Some(feed.commit.clone()).filter(|_| verdict != Verdict::Later),
+            Self::Repository(feed) if verdict == Verdict::Later => {
+                feed.failures = feed.failures.saturating_add(1);
+                (feed.settled, feed.pause) = (None, retry_delay(feed.failures, feed.interval));
+            }
+            Self::Repository(feed) => (feed.settled, feed.failures) = (Some(feed.commit.clone()), 0),
         }
     }
 
@@ -138,11 +149,12 @@ impl RepositoryFeed {
             match fetched {
                 Ok((commit, tree, ambiguity)) if self.settled.as_ref() != Some(&commit) => {
                     ambiguity.into_iter().for_each(|warning| self.screen.say(&warning.to_string()));
-                    self.commit = commit;
+                    (self.commit, self.error) = (commit, None);
                     return FollowerEvent::Load(tree);
                 }
-                Err(why) if self.settled.as_ref() != Some(&why) => {
-                    self.settled = Some(why.clone());
+                Ok((_, tree, _)) if self.error.take().is_some() => return FollowerEvent::Unchanged(tree.digest),
+                Err(why) if self.error.as_ref() != Some(&why) => {
+                    self.error = Some(why.clone());
                     return FollowerEvent::Nothing(why);
                 }
                 Ok(_) | Err(_) => {}

@@ -34,6 +34,7 @@ pub struct WatchHealth {
     rounds: Counter,
     failures: Counter,
     repairs: Counter,
+    unrepaired: Gauge,
 }
 
 impl WatchHealth {
@@ -50,8 +51,24 @@ impl WatchHealth {
     pub fn set_taken(&self, is_applied: bool) {
         self.set_refused.set((!is_applied).into());
         if is_applied {
+            self.set_unrepaired(0);
             self.round_ended(true);
         }
+    }
+
+    /// The newest set was not refused, but its apply has failed.
+    pub fn set_failed(&self) {
+        self.set_refused.set(0);
+        self.round_ended(false);
+    }
+
+    /// The missing manifests are back, and are those in force.
+    pub fn set_restored(&self) {
+        self.set_refused.set(0);
+    }
+
+    pub fn set_unrepaired(&self, objects: usize) {
+        self.unrepaired.set(objects.try_into().unwrap_or(i64::MAX));
     }
 
     pub fn round_ended(&self, has_succeeded: bool) {
@@ -77,6 +94,7 @@ impl WatchHealth {
         registry.register("rounds", "Comparisons with the server", it.rounds);
         registry.register("failed_rounds", "Those that have failed", it.failures);
         registry.register("repaired_objects", "Objects whose drift was repaired", it.repairs);
+        registry.register("unrepaired_objects", "Objects that the last repair has left out", it.unrepaired);
         encode(&mut text, &registry).map_or_else(|cause| cause.to_string(), |()| text)
     }
 

@@ -5,6 +5,8 @@
 mod controller;
 mod feed;
 mod health;
+mod log;
+mod repair;
 mod round;
 
 use std::net::SocketAddr;
@@ -20,6 +22,7 @@ use crate::session::Session;
 use controller::DriftHints;
 use feed::SetFeed;
 use round::{RoundOutcome, Watcher};
+use seedbed_sync::Verdict;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
@@ -123,17 +126,20 @@ async fn follow(
     mut hints: Option<DriftHints<'_>>,
 ) -> Result<Option<Exit>, Failure> {
     loop {
+        let due = watch.rounds.due();
         let event = tokio::select! {
             biased;
             event = feed.next() => event,
-            Some(changes) = async { Some(hints.as_mut()?.next().await) } => {
-                watch.repair(&changes).await?;
+            Some(changes) = async { Some(hints.as_mut()?.next(due).await) } => {
+                repair::run(watch, &changes).await?;
                 continue;
             }
         };
         match watch.round(event, &feed.commit()).await? {
             RoundOutcome::Ended => return Ok(None),
             RoundOutcome::Round(_, exit) | RoundOutcome::NoSet(exit) if watch.args.once => return Ok(Some(exit)),
+            // The repairs of a controller finish the set, with a backoff for each object.
+            RoundOutcome::Round(..) if hints.is_some() && watch.rounds.is_unfinished() => feed.took(Verdict::Good),
             RoundOutcome::Round(verdict, _) => feed.took(verdict),
             RoundOutcome::NoSet(_) | RoundOutcome::Waits => {}
         }

@@ -3,22 +3,23 @@
 use std::convert::Infallible;
 
 use serde_json::json;
+use tokio::time::Instant;
 
 use super::WatchArgs;
 use super::health::WatchHealth;
+use super::log::WatchLog;
 use crate::apply::{self, Invocation};
 use crate::duration;
 use crate::follow::Ended;
-use crate::session::{Session, failure_in};
+use crate::session::{Session, cause_of, failure_in};
 use crate::status_view::DisplayTime;
 use seedbed_api::PlanRequest;
 use seedbed_manifest::{self as manifest, Loaded, Source};
-use seedbed_model::{Finding, Severity, SyncPolicy};
+use seedbed_model::{Desired, Finding, Severity, SyncPolicy};
 use seedbed_plan::Plan;
-use seedbed_remote::ServerChange;
 use seedbed_sync::child_protocol::LoadedSet;
-use seedbed_sync::round::{RoundRules, Unfit, prepare, set_name};
-use seedbed_sync::{FollowerEvent, RawSource, Recipe, TargetError, Tree, Verdict, load};
+use seedbed_sync::round::{RoundRules, RoundState, Unfit, prepare, set_name};
+use seedbed_sync::{Digest, FollowerEvent, RawSource, Recipe, TargetError, Tree, Verdict, load};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::{Input, count, plural};
@@ -41,16 +42,18 @@ pub enum RoundOutcome {
 pub struct Watcher<'a> {
     pub args: &'a WatchArgs,
     pub health: WatchHealth,
-    session: &'a Session,
-    /// The last set that could be planned.
-    in_force: Option<Invocation>,
-    /// The last failure that was shown. The same one is not shown again.
-    last_shown: String,
+    pub log: WatchLog,
+    pub session: &'a Session,
+    /// The set in force, with unresolved secrets, and the backoff of its repairs.
+    pub rounds: RoundState<Invocation>,
+    /// The set that is tried again, and the digest of its plan. Its findings and that plan were shown.
+    retried: Option<(Digest, String)>,
 }
 
 impl<'a> Watcher<'a> {
     pub fn new(args: &'a WatchArgs, session: &'a Session) -> Self {
-        Self { args, health: WatchHealth::default(), session, in_force: None, last_shown: String::new() }
+        let (log, rounds) = (WatchLog::new(session.screen), RoundState::new(args.interval()));
+        Self { args, health: WatchHealth::default(), log, session, rounds, retried: None }
     }
 
     /// The owner of the applied objects.
@@ -62,7 +65,7 @@ impl<'a> Watcher<'a> {
     pub async fn round(&mut self, event: FollowerEvent, commit: &str) -> Result<RoundOutcome, Failure> {
         let outcome = self.outcome(event, commit).await?;
         match outcome {
-            RoundOutcome::Round(Verdict::Later, _) => self.health.round_ended(false),
+            RoundOutcome::Round(Verdict::Later, _) => self.health.set_failed(),
             RoundOutcome::Round(verdict, _) => self.health.set_taken(verdict == Verdict::Good),
             RoundOutcome::NoSet(_) => self.health.set_taken(false),
             RoundOutcome::Waits | RoundOutcome::Ended => {}
@@ -70,56 +73,11 @@ impl<'a> Watcher<'a> {
         Ok(outcome)
     }
 
-    /// Applies the set in force again, if the server differs from it. `changes` are the events since the last time.
-    pub async fn repair(&mut self, changes: &[ServerChange]) -> Result<(), Failure> {
-        let (Some(invocation), session) = (&self.in_force, self.session) else { return Ok(()) };
-        let repaired = async {
-            let request = PlanRequest { whole: false, ..invocation.request() };
-            let plan = session.target().plan(request, invocation.secrets()).await;
-            let plan = plan.map_err(|error| failure_in(error, &invocation.sources))?;
-            if plan.is_empty() {
-                Ok(None)
-            } else {
-                apply::commit(plan, invocation, self.args.timeout, session).await.map(Some)
-            }
-        };
-        let repaired = repaired.await;
-        self.health.round_ended(repaired.is_ok());
-        match repaired {
-            Ok(done) => {
-                self.last_shown.clear();
-                done.map_or(Ok(()), |done| self.report_repair(&done, changes))
-            }
-            Err(failure) => {
-                self.show_once(&failure);
-                Ok(())
-            }
-        }
-    }
-
-    fn report_repair(&self, done: &apply::Done, changes: &[ServerChange]) -> Result<(), Failure> {
-        let screen = self.session.screen;
-        self.health.repaired(done.plan.changes.len());
-        if screen.format.is_for_programs() {
-            let value =
-                json!({ "format_version": 1, "outcome": "repaired", "plan": done.plan, "revision": done.revision });
-            return screen.write_value(&value);
-        }
-        screen.write(&apply::text(&done.plan, "drift", screen))?;
-        for key in done.plan.changes.iter().map(|change| change.key.unlocated().to_string()) {
-            let by = changes.iter().rev().find_map(|change| change.by.as_ref().filter(|_| change.object == key));
-            self.line(&format!(
-                "repaired {key}{}",
-                by.map(|by| format!(", which {by} had changed")).unwrap_or_default()
-            ));
-        }
-        Ok(())
-    }
-
     async fn outcome(&mut self, event: FollowerEvent, commit: &str) -> Result<RoundOutcome, Failure> {
         match event {
             FollowerEvent::Load(tree) => self.load(&tree, commit).await,
             FollowerEvent::Nothing(why) => {
+                self.rounds.superseded();
                 self.report_no_set(&why);
                 Ok(RoundOutcome::NoSet(Exit::NoInput))
             }
@@ -128,6 +86,10 @@ impl<'a> Watcher<'a> {
                 Ok(RoundOutcome::Waits)
             }
             FollowerEvent::Unchanged(digest) => {
+                if self.rounds.in_force().is_some_and(|set| set.reason == set_name(&digest, commit)) {
+                    self.rounds.restored();
+                    self.health.set_restored();
+                }
                 self.line(&format!("{} is back, unchanged", digest.short()));
                 Ok(RoundOutcome::Waits)
             }
@@ -141,7 +103,12 @@ impl<'a> Watcher<'a> {
     async fn load(&mut self, tree: &Tree, commit: &str) -> Result<RoundOutcome, Failure> {
         let (screen, session) = (self.session.screen, self.session);
         let (variables, warnings) = self.args.layers.variables()?;
-        self.show_findings(tree, &warnings);
+        self.rounds.superseded();
+        let shown_plan = self.retried.take().filter(|(set, _)| *set == tree.digest).map(|(_, plan)| plan);
+        if shown_plan.is_none() {
+            self.log.forget();
+            self.show_findings(tree, &warnings);
+        }
         let recipe = Recipe { overlays: self.args.layers.overlays.len(), variables };
         let rules =
             RoundRules { prunes: self.args.how.prune, is_strict: self.args.strict, is_commit: !commit.is_empty() };
@@ -166,26 +133,50 @@ impl<'a> Watcher<'a> {
                 return Ok(RoundOutcome::Round(Verdict::Bad, Exit::Failed));
             }
         };
-        self.show_findings(tree, &set.findings);
+        if shown_plan.is_none() {
+            self.show_findings(tree, &set.findings);
+        }
         let invocation = Invocation::new(set.desired, texts(tree), &self.args.paths, &self.args.how);
         let sync_policy = SyncPolicy { source: self.source(), ..self.args.how.sync_policy() };
         let invocation = Invocation { reason: set_name(&tree.digest, commit), sync_policy, ..invocation };
+        self.apply(tree, (invocation, set.declared), shown_plan.unwrap_or_default()).await
+    }
+
+    /// `declared` has the objects of the invocation with unresolved secrets. The plan with the digest `shown_plan` is not shown again.
+    async fn apply(
+        &mut self,
+        tree: &Tree,
+        (invocation, declared): (Invocation, Desired),
+        shown_plan: String,
+    ) -> Result<RoundOutcome, Failure> {
+        let (screen, session) = (self.session.screen, self.session);
         let request = PlanRequest { whole: false, ..invocation.request() };
-        let plan: Plan = match self.session.target().plan(request, invocation.secrets()).await {
+        let plan: Plan = match session.target().plan(request, invocation.secrets()).await {
             Ok(plan) => plan,
-            Err(error) => return Ok(self.failed(error, &invocation.sources)),
+            Err(error) => {
+                let verdict = error.verdict();
+                return Ok(self.failed(verdict, &failure_in(error, &invocation.sources), (tree, shown_plan)));
+            }
         };
-        if !screen.format.is_for_programs() && !plan.is_empty() {
+        if !screen.format.is_for_programs() && !plan.is_empty() && plan.digest != shown_plan {
             screen.write(&apply::text(&plan, &invocation.title, screen))?;
         }
         if self.args.dry_run {
             return self.dry(tree, &plan);
         }
+        let (changes, plan_digest) = (plan.changes.clone(), plan.digest.clone());
         let done = apply::commit(plan, &invocation, self.args.timeout, session).await;
-        self.in_force = Some(invocation);
+        let set = Invocation { desired: declared, ..invocation };
         match done {
-            Ok(done) => self.report(tree, &done),
-            Err(failure) => Ok(self.failed_later(&failure)),
+            Ok(done) => {
+                self.rounds.applied(set, &changes, Ok(&done.plan.notes), Instant::now());
+                self.report(tree, &done)
+            }
+            Err(failure) => {
+                let error = cause_of(&failure).cloned().unwrap_or_else(|| TargetError::not_ready(&failure.message));
+                self.rounds.applied(set, &changes, Err(&error), Instant::now());
+                Ok(self.failed(error.verdict(), &failure, (tree, plan_digest)))
+            }
         }
     }
 
@@ -233,7 +224,7 @@ impl<'a> Watcher<'a> {
 
     /// Writes one line for people, or one value for programs.
     fn write_outcome(&mut self, tree: &Tree, mut value: serde_json::Value, line: &str) -> Result<(), Failure> {
-        self.last_shown.clear();
+        self.log.forget();
         if self.session.screen.format.is_for_programs() {
             value["format_version"] = json!(1);
             value["digest"] = json!(tree.digest.to_string());
@@ -243,30 +234,21 @@ impl<'a> Watcher<'a> {
         Ok(())
     }
 
-    fn failed(&mut self, error: TargetError, sources: &[Source]) -> RoundOutcome {
-        let is_refused = error.verdict() == Verdict::Bad;
-        let failure = failure_in(error, sources);
-        if is_refused {
-            self.session.screen.fail(&failure);
-            self.line("the last applied set stays in force");
-            return RoundOutcome::Round(Verdict::Bad, failure.exit);
-        }
-        self.failed_later(&failure)
-    }
-
-    fn failed_later(&mut self, failure: &Failure) -> RoundOutcome {
-        self.show_once(failure);
-        RoundOutcome::Round(Verdict::Later, failure.exit)
-    }
-
-    /// Shows a failure that may pass, unless it is the last one shown.
-    pub fn show_once(&mut self, failure: &Failure) {
-        if self.last_shown != failure.message {
-            self.last_shown.clone_from(&failure.message);
+    fn failed(&mut self, verdict: Verdict, failure: &Failure, (tree, shown_plan): (&Tree, String)) -> RoundOutcome {
+        if verdict == Verdict::Bad {
             self.session.screen.fail(failure);
-            if !self.args.once {
-                self.line("trying again");
-            }
+            self.line("the last applied set stays in force");
+        } else {
+            self.retried = Some((tree.digest.clone(), shown_plan));
+            self.show_once(failure);
+        }
+        RoundOutcome::Round(verdict, failure.exit)
+    }
+
+    /// Shows a failure that may pass, unless it was shown already.
+    pub fn show_once(&mut self, failure: &Failure) {
+        if self.log.show_once(failure) && !self.args.once {
+            self.line("trying again");
         }
     }
 
@@ -281,7 +263,7 @@ impl<'a> Watcher<'a> {
     }
 
     pub fn line(&self, text: &str) {
-        self.session.screen.say(&format!("{}  {text}", DisplayTime::here().clock()));
+        self.log.line(text);
     }
 }
 

@@ -1,0 +1,221 @@
+//! What the rounds of one source remember, and what they decide from it. Pure: the time is an argument.
+//!
+//! - A set is in force once the target has committed it, or a part of it. Repairs from an older set would undo that part.
+//! - A repair deletes nothing and interrupts no service, except to finish what the apply of the newest set has left open.
+//! - A repair leaves out the objects that cannot be repaired now, and repairs the others.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::backoff::{DELAY_MAX, ObjectBackoff, retry_delay};
+use crate::target_error::{TargetError, TargetErrorKind};
+use crate::tracker::Verdict;
+use seedbed_model::{Code, Finding, Key};
+use seedbed_plan::{Action, Impact, Plan, PlannedChange};
+
+/// Findings on work that a later round may finish without a change of the set.
+const OPEN: [Code; 4] = [Code::NotPruned, Code::Held, Code::NotAdopted, Code::LevelTooLow];
+/// Those among them that keep a declared change from being made.
+const DEFERRING: [Code; 2] = [Code::Held, Code::LevelTooLow];
+
+/// Whether a round with these findings has left work that a later one may finish.
+pub fn is_open(findings: &[Finding]) -> bool {
+    findings.iter().any(|finding| Code::is_any(&finding.code, &OPEN))
+}
+
+/// Whether a change interrupts a service. The restart of an instance does not count: its declaration has allowed it.
+pub fn interrupts(change: &PlannedChange) -> bool {
+    change.impact == Impact::Restart && !change.stops().is_empty()
+}
+
+/// Why a repair leaves an object out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Withheld {
+    /// The repair would stop this service, which needs a decision by a person.
+    Interrupts(String),
+    /// The last attempt has failed.
+    Failed,
+    /// The instance has ended after so many starts in a row. It is started again at this time.
+    KeepsEnding(u32, Instant),
+    /// The plan has an error for the object, or one of its secrets cannot be read.
+    Refused,
+    /// The object needs another one that is left out and does not exist.
+    Needs(Key),
+}
+
+impl Withheld {
+    /// What the repair would stop, if that is the reason.
+    pub fn stops(&self) -> Option<&String> {
+        if let Self::Interrupts(what) = self { Some(what) } else { None }
+    }
+}
+
+/// The state of the rounds of one source. `S` is what its reader keeps of a set.
+pub struct RoundState<S> {
+    in_force: Option<S>,
+    /// Whether no other set was read after the one in force.
+    is_newest: bool,
+    /// Whether changes of the set in force have failed, and were not made since.
+    is_partial: bool,
+    /// The findings on what the set in force has left open.
+    open: Vec<Finding>,
+    objects: ObjectBackoff,
+    /// The repairs in a row that have failed as a whole.
+    failures: u32,
+    /// The longest wait after these.
+    interval: Duration,
+    due: Option<Instant>,
+}
+
+impl<S> RoundState<S> {
+    /// The state before the first round. `interval` is the usual time between two rounds.
+    pub fn new(interval: Duration) -> Self {
+        let (open, objects) = (Vec::new(), ObjectBackoff::default());
+        Self { in_force: None, is_newest: false, is_partial: false, open, objects, failures: 0, interval, due: None }
+    }
+
+    /// The set that repairs restore.
+    pub fn in_force(&self) -> Option<&S> {
+        self.in_force.as_ref()
+    }
+
+    /// The set in force, if it is the newest and was applied completely. Another apply of it could only repair.
+    pub fn settled(&self) -> Option<&S> {
+        self.in_force().filter(|_| self.is_newest && !self.is_partial)
+    }
+
+    /// Whether the newest set is in force in part.
+    pub fn is_unfinished(&self) -> bool {
+        self.is_newest && self.is_partial
+    }
+
+    /// Whether a repair may delete, if its source prunes: only to finish the apply of the newest set.
+    pub fn may_prune(&self) -> bool {
+        self.is_newest && (self.is_partial || self.open.iter().any(|finding| finding.code == Code::NotPruned))
+    }
+
+    /// When a failed repair or an object should be tried again.
+    pub fn due(&self) -> Option<Instant> {
+        self.due
+    }
+
+    /// Whether the last repair has failed as a whole, and its backoff has not ended.
+    pub fn is_paused(&self, now: Instant) -> bool {
+        self.failures > 0 && self.due.is_some_and(|due| now < due)
+    }
+
+    /// The newest manifests are not the set in force: they are others, or they are missing.
+    pub fn superseded(&mut self) {
+        self.is_newest = false;
+    }
+
+    /// The set in force is the newest one again.
+    pub fn restored(&mut self) {
+        self.is_newest = self.in_force.is_some();
+    }
+
+    /// The set in force was read again.
+    pub fn reloaded(&mut self, set: S) {
+        self.in_force = Some(set);
+    }
+
+    /// Records the commit of a set, with its notes or its error. `changes` are those of its plan, if one was made beforehand.
+    pub fn applied(
+        &mut self,
+        set: S,
+        changes: &[PlannedChange],
+        outcome: Result<&[Finding], &TargetError>,
+        now: Instant,
+    ) {
+        self.is_newest = match outcome.map_err(|error| error.kind) {
+            Ok(_) | Err(TargetErrorKind::PartlyDone(_)) => true,
+            // The commit may have happened. Without a plan, the set may also be one that the target refuses.
+            Err(TargetErrorKind::Unavailable(_)) => !changes.is_empty(),
+            Err(TargetErrorKind::Refused(_) | TargetErrorKind::Stale) => false,
+        };
+        if !self.is_newest {
+            return;
+        }
+        (self.in_force, self.is_partial, self.objects) = (Some(set), outcome.is_err(), ObjectBackoff::default());
+        self.open = open_among(outcome.unwrap_or_default());
+        if self.is_partial {
+            self.objects.record(changes, true, now);
+        }
+        (self.failures, self.due) = (0, self.objects.next_after(now));
+    }
+
+    /// Decides which changes of a plan a repair leaves out. `refused` are the objects with errors.
+    pub(super) fn withhold(&mut self, plan: &Plan, refused: &BTreeSet<Key>, now: Instant) -> BTreeMap<Key, Withheld> {
+        self.objects.observe(&plan.changes, now);
+        let has_ended = |note: &Finding| plan.notes.iter().all(|it| it.message != note.message);
+        let is_deferred = self.open.iter().any(|note| Code::is_any(&note.code, &DEFERRING) && has_ended(note));
+        let mut withheld: BTreeMap<Key, Withheld> =
+            refused.iter().map(|key| (key.clone(), Withheld::Refused)).collect();
+        let mut missing = BTreeSet::new();
+        for change in &plan.changes {
+            let streak = self.objects.streak(change);
+            let is_of_set = self.is_newest && (is_deferred || streak.is_some_and(|it| it.has_failed));
+            let why = match streak.filter(|it| now < it.next()) {
+                _ if refused.contains(&change.key) || !change.barred.is_empty() => Some(Withheld::Refused),
+                _ if interrupts(change) && !is_of_set => Some(Withheld::Interrupts(change.restarts.clone())),
+                Some(attempt) if attempt.has_failed => Some(Withheld::Failed),
+                Some(attempt) => Some(Withheld::KeepsEnding(attempt.count, attempt.next())),
+                None => change.depends_on.iter().find(|key| missing.contains(key)).cloned().map(Withheld::Needs),
+            };
+            let Some(why) = why else { continue };
+            if change.precondition.is_none() || change.earlier_key().is_some() {
+                missing.insert(&change.key);
+            }
+            withheld.insert(change.key.clone(), why);
+        }
+        // Deletions and unfinished restarts are planned only for a whole set. Backoffs that overlap would delay them for ever.
+        let needs_all = |it: &PlannedChange| is_of_whole_set(it) && !withheld.contains_key(&it.key);
+        let is_timed = |why: &Withheld| !matches!(why, Withheld::Interrupts(_) | Withheld::Refused);
+        if plan.changes.iter().any(needs_all) && withheld.values().all(is_timed) {
+            withheld.clear();
+        }
+        withheld
+    }
+
+    /// Whether all these changes are the same as in the last attempt of their objects.
+    pub(super) fn is_repeated(&self, changes: &[PlannedChange]) -> bool {
+        changes.iter().all(|change| self.objects.is_repeated(change))
+    }
+
+    /// Records a repair that began at `begun` and has tried these changes. `notes` are those of the plan of the whole set, if it
+    /// could be made.
+    pub(super) fn repaired(
+        &mut self,
+        (changes, notes): (&[PlannedChange], Option<&[Finding]>),
+        error: Option<&TargetError>,
+        (begun, now): (Instant, Instant),
+    ) {
+        let is_attempt = |it: &TargetError| {
+            !changes.is_empty() && matches!(it.kind, TargetErrorKind::PartlyDone(_) | TargetErrorKind::Unavailable(_))
+        };
+        if let Some(error) = error.filter(|it| !is_attempt(it)) {
+            self.failures = self.failures.saturating_add(1);
+            let delay = retry_delay(self.failures, self.interval.min(DELAY_MAX));
+            self.due = (error.verdict() == Verdict::Later).then(|| now + delay);
+            return;
+        }
+        self.objects.record(changes, error.is_some(), now);
+        if let Some(notes) = notes.filter(|_| self.is_newest) {
+            let has_deletions = changes.iter().any(|change| change.action == Action::Delete);
+            self.is_partial = (self.is_partial || has_deletions) && self.objects.has_failures();
+            self.open = open_among(notes);
+        }
+        (self.failures, self.due) = (0, self.objects.next_after(begun));
+    }
+}
+
+/// Whether a plan of a part of the set lacks this change.
+pub(super) fn is_of_whole_set(change: &PlannedChange) -> bool {
+    matches!(change.action, Action::Delete | Action::Retry)
+}
+
+fn open_among(notes: &[Finding]) -> Vec<Finding> {
+    notes.iter().filter(|note| Code::is_any(&note.code, &OPEN)).cloned().collect()
+}
