@@ -125,7 +125,7 @@ impl ConnectionPool {
 
     pub(super) fn socket(&self) -> Option<&Path> {
         match &*self.server {
-            DaemonAddress::Unix(path) => Some(path),
+            DaemonAddress::Unix(path, _) => Some(path),
             DaemonAddress::Https { .. } => None,
         }
     }
@@ -146,7 +146,7 @@ impl ConnectionPool {
     pub(super) async fn open(&self, request: Request<Body>) -> Result<Response<Incoming>, ClientError> {
         let (mut head, sent) = request.into_parts();
         let host = match &*self.server {
-            DaemonAddress::Unix(_) => "localhost",
+            DaemonAddress::Unix(..) => "localhost",
             DaemonAddress::Https { address, .. } => address,
         };
         head.headers.insert(HOST, HeaderValue::from_str(host).map_err(|cause| self.protocol(&cause.to_string()))?);
@@ -180,7 +180,7 @@ impl ConnectionPool {
 impl fmt::Display for ConnectionPool {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &*self.server {
-            DaemonAddress::Unix(path) => write!(f, "the daemon at `{}`", path.display()),
+            DaemonAddress::Unix(path, _) => write!(f, "the daemon at `{}`", path.display()),
             DaemonAddress::Https { address, .. } => write!(f, "`{address}`"),
         }
     }
@@ -250,7 +250,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("unix.socket");
         let server = tokio::spawn(serve_one_each(UnixListener::bind(&path).expect("a socket")));
-        let connections = ConnectionPool::new(DaemonAddress::Unix(path));
+        let connections = ConnectionPool::new(DaemonAddress::Unix(path, None));
         let ask = |method: Method| {
             let request = Request::builder().method(method).uri("/1.0").body(body(Bytes::new())).expect("a request");
             connections.exchange(request)

@@ -42,14 +42,21 @@ impl Connection for Box<dyn Duplex> {
 
 /// The server of a client.
 pub(super) enum DaemonAddress {
-    Unix(PathBuf),
-    Https { address: String, name: ServerName<'static>, config: Arc<rustls::ClientConfig> },
+    /// A socket, and the hint for when no daemon listens on it. Without one, the daemon is Seedbed's.
+    Unix(PathBuf, Option<&'static str>),
+    Https {
+        address: String,
+        name: ServerName<'static>,
+        config: Arc<rustls::ClientConfig>,
+    },
 }
 
 impl DaemonAddress {
     async fn connect(&self) -> Result<Box<dyn Duplex>, ClientError> {
         match self {
-            Self::Unix(path) => Ok(Box::new(UnixStream::connect(path).await.map_err(|cause| no_daemon(path, cause))?)),
+            Self::Unix(path, hint) => {
+                Ok(Box::new(UnixStream::connect(path).await.map_err(|cause| no_daemon(path, *hint, cause))?))
+            }
             Self::Https { address, name, config } => {
                 let stream = dial(address).await?;
                 let handshake = TlsConnector::from(Arc::clone(config)).connect(name.clone(), stream);
@@ -121,11 +128,13 @@ pub fn detect_dead_peer(socket: impl AsFd, probe_after: Duration) -> rustix::io:
     sockopt::set_tcp_keepcnt(socket, 3)
 }
 
-fn no_daemon(path: &Path, cause: io::Error) -> ClientError {
+fn no_daemon(path: &Path, hint: Option<&'static str>, cause: io::Error) -> ClientError {
     let hint = match cause.kind() {
-        io::ErrorKind::NotFound => "start it with `seedbed daemon`, or name its directory with SEEDBED_DIR",
+        io::ErrorKind::NotFound => {
+            hint.unwrap_or("start it with `seedbed daemon`, or name its directory with SEEDBED_DIR")
+        }
         io::ErrorKind::PermissionDenied => "run this as root, or as a member of the daemon's group",
-        _ => "it is not running: start it with `seedbed daemon`",
+        _ => hint.unwrap_or("it is not running: start it with `seedbed daemon`"),
     };
     ClientError::NoDaemon { socket: path.to_owned(), cause, hint }
 }

@@ -57,7 +57,7 @@ impl Client {
     /// A client for the daemon on this socket.
     pub fn unix(path: impl Into<PathBuf>) -> Self {
         Self {
-            connections: Arc::new(ConnectionPool::new(DaemonAddress::Unix(path.into()))),
+            connections: Arc::new(ConnectionPool::new(DaemonAddress::Unix(path.into(), None))),
             timeout: None,
             listener: None,
             fingerprint: None,
@@ -70,7 +70,13 @@ impl Client {
     /// none, and would block the socket for all its users.
     #[doc(hidden)]
     pub fn foreign_unix(path: impl Into<PathBuf>) -> Self {
-        let connections = Arc::new(ConnectionPool::keeping(DaemonAddress::Unix(path.into()), 0));
+        Self::foreign_unix_with_hint(path, "the daemon of this socket is not running: start it")
+    }
+
+    /// The same with the hint for when no daemon listens on the socket.
+    #[doc(hidden)]
+    pub fn foreign_unix_with_hint(path: impl Into<PathBuf>, hint: &'static str) -> Self {
+        let connections = Arc::new(ConnectionPool::keeping(DaemonAddress::Unix(path.into(), Some(hint)), 0));
         Self { connections, timeout: None, listener: None, fingerprint: None }
     }
 

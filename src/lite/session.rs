@@ -105,7 +105,12 @@ impl Session {
                 .hint("make a token there with `lxc config trust add` or `incus config trust add NAME`")
                 .hint("then: seedbed remote add NAME https://HOST:PORT --token TOKEN"));
         }
-        Ok(Self { lxd: Some(Arc::new(LxdTarget::new(&self.client, info, product, holder()))), ..self.clone() })
+        let hint = match info.product == "incus" {
+            true => "Incus is not running: start its service",
+            false => "LXD is not running: start its service",
+        };
+        let client = self.client.socket().map_or(self.client.clone(), |it| Client::foreign_unix_with_hint(it, hint));
+        Ok(Self { lxd: Some(Arc::new(LxdTarget::new(&client, info, product, holder()))), ..self.clone() })
     }
 
     /// The server, when [`detected`](Self::detected) has found an LXD or an Incus.
