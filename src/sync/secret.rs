@@ -106,7 +106,7 @@ async fn resolve_values(
     key: &Key,
     declared: &mut Declared,
     resolver: &Resolver<'_>,
-    known: &mut BTreeMap<String, Result<String, String>>,
+    known: &mut BTreeMap<String, Result<String, SecretFault>>,
 ) -> Vec<Finding> {
     let (mut findings, mut resolved) = (Vec::new(), Vec::new());
     for (name, value) in secrets::values(&mut declared.spec) {
@@ -115,19 +115,23 @@ async fn resolve_values(
             continue;
         };
         if !known.contains_key(value.as_str()) {
-            known.insert(value.clone(), fetch(reference, resolver).await);
+            known.insert(value.clone(), fetch_checked(reference, resolver).await);
         }
         match &known[value.as_str()] {
             Ok(secret) => {
                 findings.extend(trailing_space(secret, &name, key).map(|it| it.at(declared.at.clone())));
                 secret.clone_into(value);
             }
-            Err(why) => findings.push(
-                Code::UnreadableSecret
-                    .error(format!("cannot resolve the secret of `{name}` of {key}: {why}"))
-                    .at(declared.at.clone())
-                    .helping(format!("if the value is not a reference, write: text:{value}")),
-            ),
+            Err(fault) => {
+                let (why, help) = match fault {
+                    SecretFault::Unread(why) => (why, format!("if the value is not a reference, write: text:{value}")),
+                    SecretFault::Unusable(why) => {
+                        (why, "store the secret there; for no value, remove the key from the manifest".to_owned())
+                    }
+                };
+                let text = format!("cannot resolve the secret of `{name}` of {key}: {why}");
+                findings.push(Code::UnreadableSecret.error(text).at(declared.at.clone()).helping(help));
+            }
         }
         resolved.push(name);
     }
@@ -161,9 +165,38 @@ fn refused_reference(key: &Key, name: &str, is_secret: bool) -> Finding {
     Code::ReferenceNotAllowed.warning(format!("`{name}` of {key} is not a secret: the reference is used as plain text"))
 }
 
+/// Why a reference gives no secret.
+enum SecretFault {
+    /// What it names cannot be read. The value may not be meant as a reference.
+    Unread(String),
+    /// What it names was read, and holds no secret.
+    Unusable(String),
+}
+
 /// The secret of one reference. The error never contains it.
 pub async fn fetch(reference: SecretReference, resolver: &Resolver<'_>) -> Result<String, String> {
-    let secret = match reference {
+    fetch_checked(reference, resolver).await.map_err(|(SecretFault::Unread(why) | SecretFault::Unusable(why))| why)
+}
+
+async fn fetch_checked(reference: SecretReference, resolver: &Resolver<'_>) -> Result<String, SecretFault> {
+    let origin = match &reference {
+        SecretReference::File(path) => format!("{path}: "),
+        SecretReference::Env(name) => format!("the variable {name}: "),
+        SecretReference::Exec(_) => "the output of the program: ".to_owned(),
+    };
+    let secret = content(reference, resolver).await.map_err(SecretFault::Unread)?;
+    let secret = secret.trim_start_matches('\u{feff}');
+    let secret = secret.strip_suffix('\n').map(|line| line.strip_suffix('\r').unwrap_or(line)).unwrap_or(secret);
+    let unusable = |why: &str| Err(SecretFault::Unusable(format!("{origin}{why}")));
+    match secret {
+        "" => unusable("it is empty"),
+        secret if SecretReference::parse(secret).is_some() => unusable("it is a reference itself"),
+        secret => Ok(secret.to_owned()),
+    }
+}
+
+async fn content(reference: SecretReference, resolver: &Resolver<'_>) -> Result<String, String> {
+    Ok(match reference {
         SecretReference::Env(name) if !resolver.names.has(&name) => {
             return Err(format!(
                 "the variable {name} may not be used here; allow it for a source: `source add --allow-env {name}`"
@@ -175,14 +208,7 @@ pub async fn fetch(reference: SecretReference, resolver: &Resolver<'_>) -> Resul
             return Err("programs may not be run here; allow them for a source: `source add --allow-exec`".to_owned());
         }
         SecretReference::Exec(words) => run(words).await?,
-    };
-    let secret = secret.trim_start_matches('\u{feff}');
-    let secret = secret.strip_suffix('\n').map(|line| line.strip_suffix('\r').unwrap_or(line)).unwrap_or(secret);
-    match secret {
-        "" => Err("it is empty".to_owned()),
-        secret if SecretReference::parse(secret).is_some() => Err("it is a reference itself".to_owned()),
-        secret => Ok(secret.to_owned()),
-    }
+    })
 }
 
 async fn read(path: String, files: SecretFiles) -> Result<String, String> {
@@ -373,6 +399,18 @@ mod tests {
                 }
                 (read, wanted) => assert_eq!(read.as_deref().ok(), wanted.ok(), "{content:?}"),
             }
+        }
+    }
+
+    #[tokio::test]
+    async fn only_a_reference_that_cannot_be_read_may_be_meant_as_text() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        let empty = file.path().display().to_string();
+        for (path, help) in [(empty.as_str(), "store the secret there"), ("/no/such/file", "write: text:file:")] {
+            let text = format!("profiles: [{{name: app, config: {{environment.TOKEN: 'file:{path}'}}}}]");
+            let mut desired = manifest::load(&[Source::new("a.yaml", text)], &Options::default()).desired;
+            let findings = resolve(&mut desired, &for_a_command(&|_| None)).await;
+            assert!(findings[0].message.contains(path) && findings[0].help[0].contains(help), "{findings:?}");
         }
     }
 
