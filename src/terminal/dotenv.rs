@@ -1,19 +1,24 @@
 //! Reads files of variables in the dotenv format. Nothing is expanded: a value never comes from the environment.
 
+/// The number of a line, and the name and value that begin in it.
+pub type VariableLine = (usize, (String, String));
+
 /// The variables of a file, in their order.
 ///
 /// # Errors
 /// The number of the first line that is no variable, and why. The line itself may be secret.
-pub fn read(text: &str) -> Result<Vec<(String, String)>, (usize, &'static str)> {
+pub fn read(text: &str) -> Result<Vec<VariableLine>, (usize, &'static str)> {
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
     let (mut variables, mut rest) = (Vec::new(), text.trim_start());
+    let (mut line, mut counted) = (1, 0);
     while !rest.is_empty() {
-        let line = || text[..text.len() - rest.len()].matches('\n').count() + 1;
+        let start = text.len() - rest.len();
+        line += text[std::mem::replace(&mut counted, start)..start].matches('\n').count();
         rest = match rest.starts_with('#') {
             true => split_line(rest).1,
             false => {
-                let (variable, after) = variable(rest).map_err(|why| (line(), why))?;
-                variables.push(variable);
+                let (variable, after) = variable(rest).map_err(|why| (line, why))?;
+                variables.push((line, variable));
                 after
             }
         }
@@ -88,8 +93,9 @@ mod tests {
         ] {
             let script = format!("{line}\nprintf %s \"$A\"");
             let shell = std::process::Command::new("sh").args(["-c", &script]).output().expect("it runs");
-            let wanted = vec![("A".to_owned(), String::from_utf8_lossy(&shell.stdout).into_owned())];
-            for (start, end) in [("", "\n"), ("\u{feff}", "\r\n"), ("# note\n\n", "\r")] {
+            let variable = ("A".to_owned(), String::from_utf8_lossy(&shell.stdout).into_owned());
+            for (start, end, number) in [("", "\n", 1), ("\u{feff}", "\r\n", 1), ("# note\n\n", "\r", 3)] {
+                let wanted = vec![(number, variable.clone())];
                 assert_eq!(read(&format!("{start}{line}\n").replace('\n', end)).as_ref(), Ok(&wanted), "{line}");
             }
         }

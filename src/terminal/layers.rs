@@ -56,7 +56,10 @@ impl LayerArgs {
             warnings.extend(found);
         }
         for file in &self.env_file {
-            all.extend(dotenv::read(&text_of(file)?).map_err(|it| invalid(file, it))?);
+            let lines = dotenv::read(&text_of(file)?).map_err(|it| invalid(file, it))?;
+            let (read, found) = vars_file::last_values(&file.to_string_lossy(), lines);
+            all.extend(read);
+            warnings.extend(found);
         }
         all.extend(self.variables.iter().cloned());
         let has_none = self.variables.is_empty() && self.vars.is_empty() && self.env_file.is_empty();

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::dotenv;
+use super::dotenv::{self, VariableLine};
 use seedbed_manifest::Variables;
 use seedbed_model::{Code, Finding};
 
@@ -13,36 +13,55 @@ use seedbed_model::{Code, Finding};
 /// # Errors
 /// The error of [`dotenv::read`], when neither reading is possible.
 pub fn read(file: &str, text: &str) -> Result<(Variables, Vec<Finding>), (usize, &'static str)> {
-    match (dotenv::read(text).map(Variables::from_iter), literal(text)) {
-        (Ok(variables), literal) => {
-            let differing = literal.into_iter().flatten().filter_map(|(name, (line, value))| {
+    match (dotenv::read(text), literal(text)) {
+        (Ok(lines), literal) => {
+            let (variables, mut warnings) = last_values(file, lines);
+            let last: BTreeMap<_, _> =
+                literal.iter().flatten().map(|(line, (name, value))| (name, (*line, value))).collect();
+            warnings.extend(last.into_iter().filter_map(|(name, (line, value))| {
                 variables.get(name).filter(|read| *read != value).map(|_| both_readings(file, line, name, value))
-            });
-            let warnings = differing.collect();
+            }));
             Ok((variables, warnings))
         }
         (Err((line, why)), Some(literal)) => {
             let warning = Code::AmbiguousInput
                 .warning(format!("{file}, line {line}: {why}, so all values of the file are read literally, with their quotes and `#`"))
                 .helping("to read it as a dotenv file, correct that line, and pass the file with --env-file");
-            Ok((
-                literal.into_iter().map(|(name, (_, value))| (name.to_owned(), value.to_owned())).collect(),
-                vec![warning],
-            ))
+            let (variables, repeated) = last_values(file, literal);
+            Ok((variables, [warning].into_iter().chain(repeated).collect()))
         }
         (Err(error), None) => Err(error),
     }
 }
 
-/// The line and the text behind `=` of each name; `None` when a line has no name.
-fn literal(text: &str) -> Option<BTreeMap<&str, (usize, &str)>> {
+/// The last value of each name, and a warning for each name that has another value in an earlier line.
+pub fn last_values(file: &str, lines: Vec<VariableLine>) -> (Variables, Vec<Finding>) {
+    let (mut last, mut overridden) = (BTreeMap::new(), BTreeMap::new());
+    for (line, (name, value)) in lines {
+        if let Some((earlier, _)) = last.get(&name).filter(|(_, known)| *known != value) {
+            overridden.insert(name.clone(), *earlier);
+        }
+        last.insert(name, (line, value));
+    }
+    let warning = |(name, earlier): (String, usize)| {
+        let line = last[&name].0;
+        Code::AmbiguousInput
+            .warning(format!("{file}, line {line}: {name} is set again, so its value in line {earlier} is not used"))
+            .helping("remove one of the lines")
+    };
+    let warnings = overridden.into_iter().map(warning).collect();
+    (last.into_iter().map(|(name, (_, value))| (name, value)).collect(), warnings)
+}
+
+/// The name and the text behind `=` of each line; `None` when a line has no name.
+fn literal(text: &str) -> Option<Vec<VariableLine>> {
     let lines = (1..).zip(text.trim_start_matches('\u{feff}').lines());
     lines
         .filter(|(_, line)| !line.trim().is_empty() && !line.trim_start().starts_with('#'))
         .map(|(number, line)| {
             let (name, value) =
                 line.split_once('=').filter(|(name, _)| !name.trim().is_empty() && !line.contains('\r'))?;
-            Some((name.trim(), (number, value)))
+            Some((number, (name.trim().to_owned(), value.to_owned())))
         })
         .collect()
 }
@@ -73,6 +92,8 @@ mod tests {
             ("B=1\nA=Room #4", "Room", Some("line 2: the value of A is read without the comment")),
             ("A=\"sekret\"", "sekret", Some("without its quotes")),
             ("A= sekret ", "sekret", Some("without the white space")),
+            ("A=first\nB=1\nA=last", "last", Some("line 3: A is set again, so its value in line 1 is not used")),
+            ("A=same\nA=same", "same", None),
             ("A='90s music", "'90s music", Some("read literally")),
             ("A=Room #4\nC='90s music", "Room #4", Some("line 2: its quote is not closed")),
         ] {
