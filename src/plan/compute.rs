@@ -14,6 +14,7 @@ use super::projects;
 use super::report::{FORMAT_VERSION, Plan, PlannedWrite, Summary};
 use super::rollout::arrange::{arrange, resumed};
 use super::rollout::turns;
+use super::rules::addresses;
 use super::rules::adopted_image;
 use super::rules::effective;
 use super::rules::grant;
@@ -108,6 +109,10 @@ fn compute(
         findings
             .all
             .extend(violations(&changes, &completed, (state, &assumed)).into_iter().filter(|it| hosts.minds(&it.code)));
+        // A rollback may also delete the holder of an address, after this plan is made.
+        if hosts == HostedBy::Seedbed && context.sync_policy.is_some() {
+            findings.all.extend(addresses::clashes(&changes, &assumed));
+        }
     }
     findings.all.extend(overlap::check(&input, changes.iter().map(|(_, change)| change)));
     let waves = arrange(&input, &mut changes, &completed.at_once).unwrap_or_else(|finding| {

@@ -56,6 +56,7 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
         reaches_instances |= effective::read(&mut reads, &key, merged.as_ref().unwrap_or(&declared.spec), known);
         reads.kinds.extend(compared_kinds(&key));
         succession::read(&mut reads, &key, &declared, known);
+        addresses::read(&mut reads, &key, &declared, stored);
         // The number of failed members is counted over all objects of a rollout, whatever their kinds are.
         reads.placed |= sync_policy.resume || stored.is_some_and(|stored| stored.management.waves.is_some());
         reads.projects.extend(stored.and_then(|stored| {

@@ -1,17 +1,19 @@
 //! What a change does beyond its fields: deleted data, moves, replaced interfaces, lower quotas and power over the host.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::change::{Action, FieldChange, PlannedChange};
+use crate::rules::effective::is_instance;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
+use seedbed_kinds::instance::expanded;
 use seedbed_kinds::instance::power::is_up;
 use seedbed_kinds::tables::value::read_size;
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{ByteSize, ClusterState, Key, MemberName, Object, PlacementPolicy};
+use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy};
 
 /// A consequence of a planned change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -85,7 +87,11 @@ fn rounded(bytes: u64) -> String {
 }
 
 /// The consequences of a change whose users are known.
-pub fn of(change: &PlannedChange, state: &ClusterState, host_power: Vec<String>) -> Vec<Consequence> {
+pub fn of(
+    change: &PlannedChange,
+    (state, after): (&ClusterState, &ClusterState),
+    host_power: Vec<String>,
+) -> Vec<Consequence> {
     let new = |message| Consequence {
         key: change.key.clone(),
         kind: ConsequenceKind::HostPower,
@@ -93,10 +99,10 @@ pub fn of(change: &PlannedChange, state: &ClusterState, host_power: Vec<String>)
         used_bytes: None,
         quota_bytes: None,
     };
-    host_power.into_iter().map(new).chain(of_stored(change, state)).collect()
+    host_power.into_iter().map(new).chain(of_stored(change, state, after)).collect()
 }
 
-fn of_stored(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
+fn of_stored(change: &PlannedChange, state: &ClusterState, after: &ClusterState) -> Vec<Consequence> {
     let Some(stored) = state.get(&change.stored_key()) else { return Vec::new() };
     let new =
         |kind, message| Consequence { key: change.key.clone(), kind, message, used_bytes: None, quota_bytes: None };
@@ -130,7 +136,8 @@ fn of_stored(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
     if let Some(to) = destination(change, stored) {
         found.push(new(ConsequenceKind::Moved, format!("moves from {members} to {to}, with its files")));
     }
-    found.extend(replaced_interfaces(change, stored, state).map(|text| new(ConsequenceKind::InterfaceReplaced, text)));
+    let interfaces = replaced_interfaces(change, stored, (state, after));
+    found.extend(interfaces.into_iter().map(|text| new(ConsequenceKind::InterfaceReplaced, text)));
     let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
     for (size, bytes) in
         fields.filter(|_| stored.placement_policy != PlacementPolicy::Everywhere).filter_map(lowered_quota)
@@ -155,25 +162,41 @@ pub fn destination<'a>(change: &'a PlannedChange, stored: &Object) -> Option<&'a
     change.members.iter().map(|row| &row.member).find(is_new).filter(|_| moves)
 }
 
-fn replaced_interfaces<'a>(
-    change: &'a PlannedChange,
-    stored: &'a Object,
-    state: &'a ClusterState,
-) -> impl Iterator<Item = String> {
-    let device_of = |object: &'a Object, name: &str| object.spec.0.get("devices")?.get(name);
-    let changed = change.fields.iter().filter_map(|field| field.path.strip_prefix("devices.")?.rsplit_once('.'));
-    let devices: BTreeSet<&str> =
-        changed.filter(|(_, key)| FIXED_OF_INTERFACES.contains(key)).map(|(name, _)| name).collect();
-    let interfaces =
-        devices.into_iter().filter(move |name| device_of(stored, name).is_some_and(|it| it["type"] == "nic"));
-    interfaces.filter_map(move |name| {
+fn replaced_interfaces(
+    change: &PlannedChange,
+    stored: &Object,
+    (state, after): (&ClusterState, &ClusterState),
+) -> Vec<String> {
+    let is_reached = |name: &str| {
+        let device = format!("devices.{name}.");
+        change.fields.iter().any(|field| field.path == "profiles" || field.path.starts_with(&device))
+    };
+    if !change.fields.iter().any(|field| field.path == "profiles" || field.path.starts_with("devices.")) {
+        return Vec::new();
+    }
+    let planned = after.get(&change.key).map(|it| devices(it, after)).unwrap_or_default();
+    let mut interfaces = devices(stored, state);
+    interfaces.retain(|name, old| {
+        let differs = |key: &&str| old.value(key) != planned.get(name).and_then(|new| new.value(key));
+        old.value("type") == Some("nic") && is_reached(name) && FIXED_OF_INTERFACES.iter().any(differs)
+    });
+    let text = |name: String| {
         let users = change.used_by.iter().filter_map(|key| state.get(key));
-        let heirs = users.filter(|user| device_of(user, name).is_none());
+        let heirs = users.filter(|user| user.spec.0.get("devices").and_then(|own| own.get(&name)).is_none());
         let running: Vec<Key> = heirs.chain([stored]).filter(|it| is_up(it)).map(|it| it.key.clone()).collect();
         let names = names(&running);
         (!running.is_empty())
             .then(|| format!("replaces or removes the interface `{name}` in running instances: {names}"))
-    })
+    };
+    interfaces.into_keys().filter_map(text).collect()
+}
+
+/// The devices of a profile, or those of an instance together with its profiles.
+fn devices(object: &Object, state: &ClusterState) -> BTreeMap<String, Config> {
+    if is_instance(&object.key) {
+        return object.spec.read().map(|spec| expanded(&object.key, &spec, state).devices).unwrap_or_default();
+    }
+    object.spec.0.get("devices").and_then(|own| BTreeMap::deserialize(own).ok()).unwrap_or_default()
 }
 
 fn lowered_quota(field: &FieldChange) -> Option<(&str, u64)> {

@@ -99,7 +99,7 @@ impl Plan {
         self.consequences = self
             .changes
             .iter()
-            .flat_map(|change| consequence::of(change, state, host_power::gained(change, state, &after)))
+            .flat_map(|change| consequence::of(change, (state, &after), host_power::gained(change, state, &after)))
             .collect();
         self.notes.extend(left_behind::warnings(&self, state, &after));
         self

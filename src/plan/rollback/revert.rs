@@ -283,7 +283,9 @@ impl Plan {
             if let Change::Put(put) = change
                 && let Some(previous) = previous(&put.key)
             {
-                put.applied = Some(applied(previous));
+                // An object that no manifest has declared stays so: only then does it follow later renames.
+                let is_declared = state.get(&put.key).is_some_and(|now| now.applied.is_some());
+                put.applied = previous.applied.clone().or_else(|| is_declared.then(Spec::default));
                 put.management = Some(Management { waves: None, ..previous.management.clone() });
             }
         }

@@ -1,12 +1,20 @@
 //! The static addresses of instances. Two instances of one member cannot have the same one on the same network.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use serde::Deserialize as _;
+
+use super::effective::is_instance;
+use crate::change::PlannedChange;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{Instance, InstanceSpec};
-use seedbed_model::{ClusterState, Config, Object};
+use seedbed_kinds::network::Network;
+use seedbed_model::{
+    Change, ClusterState, Code, Config, Declared, Finding, Key, MemberName, Object, Phase, ReadSet, Spec,
+};
 
-/// The keys of an interface that hold an address.
+/// The keys of an interface that hold an address. The first is that of the MAC address.
 const KEYS: [&str; 3] = ["hwaddr", "ipv4.address", "ipv6.address"];
 
 /// A network, and an address on it in one spelling.
@@ -20,6 +28,68 @@ fn claim<'a>(device: &'a Config, key: &str) -> Option<Claim<'a>> {
 
 fn claims(spec: &InstanceSpec) -> Vec<Claim<'_>> {
     spec.devices.values().flat_map(|device| KEYS.iter().filter_map(|key| claim(device, key))).collect()
+}
+
+/// The IP addresses that a member reserves for an instance. A MAC address can be shared, which `status` reports.
+fn reserved(spec: &Spec) -> Vec<(String, String)> {
+    let devices = spec.0.get("devices").and_then(|devices| BTreeMap::<String, Config>::deserialize(devices).ok());
+    let of_device = |device: Config| {
+        let claims = KEYS[1..].iter().filter_map(|key| claim(&device, key));
+        claims.map(|(network, address)| (network.to_owned(), address)).collect::<Vec<_>>()
+    };
+    devices.into_iter().flat_map(BTreeMap::into_values).flat_map(of_device).collect()
+}
+
+/// Adds the users of the networks on which a declared instance may get an address, or take one to another member.
+pub fn read(reads: &mut ReadSet, key: &Key, declared: &Declared, stored: Option<&Object>) {
+    if !is_instance(key) {
+        return;
+    }
+    let stays = |it: &&Object| declared.members.keys().all(|to| to.is_every() || it.assigned().any(|(on, _)| on == to));
+    let held = stored.filter(stays).map(|it| reserved(&it.spec));
+    let mut wanted = reserved(&declared.spec);
+    wanted.extend(stored.filter(|_| held.is_none()).into_iter().flat_map(|it| reserved(&it.spec)));
+    wanted.retain(|it| held.as_ref().is_none_or(|held| !held.contains(it)));
+    reads.referring.extend(wanted.into_iter().map(|(network, _)| (Network::KIND.into(), network)));
+}
+
+/// An error for each instance that gets an address which another one keeps on the same member.
+pub fn clashes(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec<Finding> {
+    type Reservation = (MemberName, (String, String));
+    let on = |member: Option<&MemberName>, spec: &Spec| -> Vec<Reservation> {
+        member.into_iter().flat_map(|member| reserved(spec).into_iter().map(|it| (member.clone(), it))).collect()
+    };
+    let of_stored = |it: &Object| on(it.assigned().next().map(|(member, _)| member), &it.spec);
+    let mut holders: BTreeMap<Reservation, &Key> = BTreeMap::new();
+    let mut gained = Vec::new();
+    for (planned, change) in changes.iter().filter(|(planned, _)| is_instance(&planned.key)) {
+        let Change::Put(put) = change else { continue };
+        let before = state.get(&put.key).map(of_stored).unwrap_or_default();
+        for reservation in on(put.placements.keys().next(), &put.spec) {
+            match before.contains(&reservation) {
+                true => drop(holders.insert(reservation, &put.key)),
+                false => gained.push((planned, reservation)),
+            }
+        }
+    }
+    if gained.is_empty() {
+        return Vec::new();
+    }
+    let changed: BTreeSet<&Key> = changes.iter().map(|(planned, _)| &planned.key).collect();
+    for other in state.of_kind(Instance::KIND).filter(|it| it.phase != Phase::Deleting && !changed.contains(&it.key)) {
+        holders.extend(of_stored(other).into_iter().map(|it| (it, &other.key)));
+    }
+    let mut errors = Vec::new();
+    for (planned, reservation) in gained {
+        let holder = *holders.entry(reservation.clone()).or_insert(&planned.key);
+        if *holder != planned.key {
+            let (member, (network, address)) = reservation;
+            let text = format!("{} cannot have {address} on `{network}`: {holder} has it on {member}", planned.key);
+            let error = Code::AddressClash.error(text).helping("give one of them another address");
+            errors.push(Finding { place: planned.at.clone(), ..error });
+        }
+    }
+    errors
 }
 
 /// Whether a snapshot has an address that its instance does not have now.

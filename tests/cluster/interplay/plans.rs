@@ -64,3 +64,39 @@ fn the_rename_of_a_profile_restarts_nothing() {
         assert!(!submit(lab, (2, "plan"), &site("new", ", renamed_from: old"), &[]).contains("restart"));
     });
 }
+
+#[test]
+fn a_plan_refuses_the_address_of_an_instance_that_it_does_not_declare() {
+    with_simulated(|lab| {
+        let instance = |name: &str, last: u8| {
+            format!("{{name: {name}, devices: {{eth0: {{type: nic, network: br7, ipv4.address: 10.8.0.{last}}}}}}}")
+        };
+        let network = "networks: [{name: br7, config: {ipv4.address: 10.8.0.1/24}}]";
+        apply(lab, &format!("{network}\ninstances: [{}]", instance("a", 5)), &[]);
+        let refusal = ["instance/b cannot have 10.8.0.5 on `br7`: instance/a has it"];
+        submit(lab, (1, "apply"), &format!("instances: [{}]", instance("b", 5)), &refusal);
+        apply(lab, &format!("instances: [{}, {}]", instance("a", 6), instance("b", 5)), &[]);
+        apply(lab, &format!("instances: [{}]", instance("c, renamed_from: b", 5)), &[]);
+    });
+}
+
+#[test]
+fn a_plan_names_an_interface_that_is_replaced_through_the_profiles() {
+    with_simulated(|lab| {
+        super::import_images(lab, &["one"]);
+        let site = |more: &str| {
+            format!(
+                "networks: [{{name: br7, config: {{ipv4.address: 10.8.0.1/24}}}}]\n\
+                 profiles: [{{name: p, devices: {{eth0: {{type: nic, network: br7, hwaddr: '02:00:00:00:00:07'}}}}}}]\n\
+                 instances: [{{name: a, image: one, state: running, {more}}}]"
+            )
+        };
+        let (own, replaced) =
+            ("profiles: [default, p], devices: {eth0: {type: nic, network: br7", "the interface `eth0`");
+        apply(lab, &site("profiles: [default, p]"), &[]);
+        submit(lab, (2, "plan"), &site("profiles: [default]"), &[replaced]);
+        submit(lab, (2, "plan"), &site(&format!("{own}}}}}")), &[replaced]);
+        let same = site(&format!("{own}, hwaddr: '02:00:00:00:00:07'}}}}"));
+        assert!(!submit(lab, (2, "plan"), &same, &[]).contains(replaced));
+    });
+}
