@@ -75,7 +75,7 @@ pub fn change(
             .map_or(DiffOutcome::Unchanged, |lost| lost_note(lost, declared, "name a member: members: {NAME: {}}")));
     };
     let mut problems = diff.problems(&spec, &placed, action);
-    problems.iter_mut().for_each(|problem| turns::explain_rebuild(problem, key, &declared.spec, input.hosts));
+    problems.iter_mut().for_each(|problem| turns::explain_rebuild(problem, key, &declared.spec, input));
     let may_move = must_stay.is_none();
     problems.extend(must_stay);
     if action != Action::Adopt {

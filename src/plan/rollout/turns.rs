@@ -38,13 +38,26 @@ pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
 }
 
 /// Tells the ways to another image in the refusal of one.
-pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec, hosts: HostedBy) {
+pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec, input: &PlanInput<'_>) {
     if directives::has(key, REBUILD) && problem.code == Code::ImpossibleChange && problem.path == [IMAGE] {
         let (image, name, project) = (declared.text(IMAGE), &key.name, key.project.option());
         problem.help = vec!["to replace its root and keep its volumes, declare it with `rebuild: allow`".to_owned()];
-        let by_hand = format!("or by hand: seedbed stop {name}{project}; seedbed rebuild '{image}' {name}{project}");
-        problem.help.extend((!image.is_empty() && hosts == HostedBy::Seedbed).then_some(by_hand));
+        if input.state.get(key).is_some_and(|stored| is_protected(stored, &stored.spec, input)) {
+            problem.help.push(format!("it is protected: {UNPROTECT}"));
+        } else if !image.is_empty() && input.hosts == HostedBy::Seedbed {
+            let by_hand = format!("seedbed stop {name}{project}; seedbed rebuild '{image}' {name}{project}");
+            problem.help.push(format!("or by hand: {by_hand}"));
+        }
     }
+}
+
+const UNPROTECT: &str = "apply it without `protect` and `security.protection.delete` first";
+
+/// Whether an instance with this spec must keep its root.
+fn is_protected(stored: &Object, spec: &Spec, input: &PlanInput<'_>) -> bool {
+    let config = spec.read().map(|spec| expanded(&stored.key, &spec, input.state).config).unwrap_or_default();
+    stored.management.protect
+        || config.value("security.protection.delete").and_then(seedbed_model::read_bool) == Some(true)
 }
 
 /// Adds the restarts that the changes need, and puts them and the rebuilds into waves. `before` is the state without the renames
@@ -115,13 +128,10 @@ fn name_rebuild(
         planned.fields.push(FieldChange::new(REBUILD, before, None));
         return Ok(());
     };
-    let config = spec.read().map(|spec| expanded(&stored.key, &spec, input.state).config).unwrap_or_default();
-    if stored.management.protect
-        || config.value("security.protection.delete").and_then(seedbed_model::read_bool) == Some(true)
-    {
+    if is_protected(stored, spec, input) {
         let finding = Code::ImpossibleChange
             .error(format!("{} is protected, and a rebuild would delete its root", stored.key))
-            .helping("apply it without `protect` and `security.protection.delete` first");
+            .helping(UNPROTECT);
         return Err(Box::new(Finding { place: planned.at.clone(), ..finding }));
     }
     let before = stored.applied.as_ref().filter(|applied| !applied.text(IMAGE).is_empty()).unwrap_or(&stored.spec);

@@ -82,6 +82,12 @@ fn the_rollback_of_a_rebuild_rebuilds_while_that_is_allowed() {
         lab.sh(0, &back, &["1 rebuilt"]);
         assert_eq!(image(), first);
         submit(lab, (0, "plan"), "instances: [{name: a, image: one}]", &[]);
+
+        // No hint stops an instance for a rebuild that will be refused.
+        let other = "instances: [{name: a, image: two}]";
+        submit(lab, (1, "plan"), other, &["seedbed stop a"]);
+        lab.sh(0, "seedbed protect instance/a", &[]);
+        assert!(!submit(lab, (1, "plan"), other, &["it is protected"]).contains("seedbed stop"));
     });
 }
 
