@@ -52,7 +52,9 @@ pub fn report(request: &DriftRequest, snapshot: &ServerSnapshot, inventory: &Inv
                 let of_manifest = || Some(inventory.digests(key, &declaration((*declared)?, &snapshot.here())));
                 let digests = entry.and_then(|entry| entry.digests.clone()).or_else(of_manifest).unwrap_or_default();
                 let compared = DriftComparison { object, values: restored(object, &digests, *declared), digests };
-                report.drift.extend(compared.shared().into_iter().chain(compared.own(snapshot)));
+                report.drift.extend(
+                    compared.shared().into_iter().chain(compared.own(snapshot)).chain(compared.member(*declared)),
+                );
             }
         }
     }
@@ -139,6 +141,14 @@ impl DriftComparison<'_> {
             }
         }
         items
+    }
+
+    /// An instance that is on another member than the declared one. The inventory does not record which that is.
+    fn member(&self, declared: Option<&Declared>) -> Option<DriftItem> {
+        let (key, named) = (&self.object.key, &declared?.members);
+        let found = self.object.placements.keys().next().filter(|_| seedbed_plan::effective::is_instance(key))?;
+        let name = named.keys().find(|it| !it.is_every()).filter(|_| !named.contains_key(found))?;
+        Some(item(key, "members".to_owned(), [Some(name.to_string()), Some(found.to_string())], false))
     }
 
     fn differs(&self, name: &str, wanted: &str, found: Option<&Value>) -> bool {

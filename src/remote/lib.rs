@@ -6,11 +6,12 @@
 //! | validate | `product`, `extensions` | manifests | findings by the rules of that product and version |
 //! | read | `snapshot` | the API | its answers |
 //! | convert | `mapping`, `state`, `records` | answers, and digests of the last declarations | the state that the planner reads |
-//! | plan | `planning`, `refusals`, `restarts` | desired and state | a plan |
-//! | commit | `write` | the plan | API calls under a lock; the server is then read and planned again |
+//! | plan | `planning`, `refusals`, `checks`, `restarts` | desired, state, and further answers | a plan |
+//! | commit | `write` | the plan | API calls under a lock, each announced in a journal; the server is then read and planned again |
 //!
-//! Only `snapshot`, `events`, the lock and the executor use the network.
+//! Only `snapshot`, `checks`, `events`, `records` and `write` use the network.
 
+mod checks;
 mod drift;
 pub mod enrol;
 mod events;

@@ -3,9 +3,10 @@
 use serde_json::{Value, json};
 
 use crate::records::inventory::Inventory;
+use crate::records::storage::store;
 use crate::snapshot::ServerSnapshot;
 use crate::target::LxdTarget;
-use crate::write::commit::store;
+use crate::write::commit::at_rest;
 use seedbed_api::ManageRequest;
 use seedbed_model::{Key, Spec};
 use seedbed_sync::TargetError;
@@ -62,11 +63,11 @@ impl LxdTarget {
         change: impl FnOnce(&mut Inventory, &ServerSnapshot) -> Result<(), TargetError>,
     ) -> Result<(), TargetError> {
         let locked = async {
-            let snapshot = self.link.snapshot().await?;
+            let snapshot = at_rest(self.link.snapshot().await?, &self.link, &self.control).await?;
             let mut inventory = Inventory::of(&snapshot)?;
             change(&mut inventory, &snapshot)?;
             inventory.bind(&snapshot);
-            store(&self.link.client, &inventory).await
+            store(&self.link.client, &inventory.text()).await
         };
         self.link.locked(locked).await
     }

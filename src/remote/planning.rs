@@ -1,7 +1,9 @@
 //! Plans against a snapshot, with the planner of a Seedbed cluster, and adds what only the server knows or does.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
+use crate::checks::obstacles;
 use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
 use crate::records::inventory::{Inventory, add_source};
@@ -11,7 +13,7 @@ use seedbed_api::PlanRequest;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
-use seedbed_model::{ClusterState, Desired, Finding, Key, Severity, SyncPolicy};
+use seedbed_model::{Change, ClusterState, Command, Desired, Finding, Key, Severity, SyncPolicy, Timestamp};
 use seedbed_plan::{Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, select};
 use seedbed_sync::TargetError;
 
@@ -51,9 +53,10 @@ pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, C
     plan.changes.iter_mut().for_each(|change| add_effects(change, snapshot));
     restarts::name_needed(&mut plan, &state);
     if request.selection.is_everything() {
-        restarts::add_open(&mut plan, &inventory, &state);
+        restarts::add_open(&mut plan, &inventory, (desired, &state));
     }
     findings.extend(refusals::of_changes(&plan, desired, &state, snapshot));
+    findings.extend(obstacles::of_instances(&plan, &writes(&plan), &state));
     let is_new = |it: &Finding| findings.iter().all(|known| known.message != it.message);
     let retyped: Vec<Finding> = refusals::retyped(&request.desired, &state).into_iter().filter(is_new).collect();
     plan.barred.extend(findings.into_iter().chain(retyped));
@@ -66,7 +69,20 @@ pub fn keys(plan: &Plan) -> Vec<Key> {
     plan.changes.iter().flat_map(|change| change.earlier_key().into_iter().chain([change.key.clone()])).collect()
 }
 
-/// Plans, and prunes no object for which the server knows a user that the planner does not, such as the network of an ACL.
+/// What a plan stores, by the keys of the objects.
+pub fn writes(plan: &Plan) -> BTreeMap<Key, Change> {
+    let Command::Write(entry) = plan.write(String::new(), Timestamp::default(), String::new()) else {
+        return BTreeMap::new();
+    };
+    let key_of = |change: &Change| match change {
+        Change::Put(put) => Some(put.key.clone()),
+        Change::Delete { key } | Change::Forget { key } => Some(key.clone()),
+        Change::ForgetMember { .. } | Change::Remember { .. } | Change::RenameMember { .. } => None,
+    };
+    entry.changes.into_iter().filter_map(|it| Some((key_of(&it)?, it))).collect()
+}
+
+/// Plans, and prunes no object that the server protects, or for which it knows a user that the planner does not, such as the network of an ACL.
 fn without_used_deletions(
     desired: &Desired,
     state: &ClusterState,

@@ -8,6 +8,7 @@ use crate::extensions::{absent, listed};
 use crate::info::Info;
 use crate::mapping::instance::STATE;
 use crate::records::inventory::declarations;
+use crate::restarts::with_renamed_volume;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
 use seedbed_kinds::certificate::Certificate;
@@ -18,9 +19,12 @@ use seedbed_kinds::network_acl::NetworkAcl;
 use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity};
+use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity, read_bool};
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange};
 use seedbed_sync::TargetError;
+
+/// The key with which a server refuses to delete an instance.
+const DELETE_PROTECTION: &str = "security.protection.delete";
 
 /// Findings for what this server cannot do, where the table of extensions does not tell.
 pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> {
@@ -146,7 +150,7 @@ pub(crate) fn of_changes(
     plan.changes.iter().filter_map(finding).collect()
 }
 
-/// The deletions of objects that the server knows to be in use, each with its note.
+/// The deletions of objects that the server protects or knows to be in use, each with its note.
 pub(crate) fn used_deletions(plan: &Plan, snapshot: &ServerSnapshot) -> Vec<(Key, Finding)> {
     let changed: BTreeSet<Key> =
         plan.changes.iter().filter(|it| it.action != Action::Adopt).map(|it| it.key.unlocated()).collect();
@@ -155,10 +159,15 @@ pub(crate) fn used_deletions(plan: &Plan, snapshot: &ServerSnapshot) -> Vec<(Key
 }
 
 fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Option<Finding> {
-    let note = |user: &str| {
-        let text = format!("{key} is no longer declared, but stays: {user} uses it");
+    let kept = |why: &str| {
+        let text = format!("{key} is no longer declared, but stays: {why}");
         Finding { severity: Severity::Note, ..Code::NotPruned.warning(text) }
     };
+    let note = |user: &str| kept(&format!("{user} uses it"));
+    let protection = snapshot.objects.get(key)?.shared["expanded_config"][DELETE_PROTECTION].as_str();
+    if protection.and_then(read_bool) == Some(true) {
+        return Some(kept(&format!("it has `{DELETE_PROTECTION}`; to delete it, unset that key first")));
+    }
     if snapshot.own_certificate.as_ref() == Some(key) {
         return Some(note("this client"));
     }
@@ -205,12 +214,22 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         format!("{server} cannot rebuild an instance: keep its `image`, or delete it and apply again")
     } else if resizes_pool(change) && !snapshot.info.extensions.contains("storage_pool_loop_resize") {
         format!("{server} would store the new `size`, and leave the pool as it is: declare the old one")
+    } else if let Some(user) = blocks_rename(change, state, &snapshot.info) {
+        format!(
+            "{server} cannot rename a volume that is a device of {user} itself: remove the device in one apply, and add it again with the rename"
+        )
     } else if old != *key && key.kind.as_str() == Network::KIND && (is_used || snapshot.info.is_clustered) {
         format!("{server} renames no network that is in use or in a cluster")
     } else {
         return None;
     };
     Some(Code::NotAppliedToLxd.error(format!("{key}: {text}")))
+}
+
+/// Incus updates such an instance inside a transaction, and so blocks its own database until that times out.
+fn blocks_rename<'a>(change: &PlannedChange, state: &'a ClusterState, info: &Info) -> Option<&'a Key> {
+    let users = with_renamed_volume(change, state, |user| user.spec.read().unwrap_or_default());
+    users.first().copied().filter(|_| info.product == "incus").map(|user| &user.key)
 }
 
 fn resizes_pool(change: &PlannedChange) -> bool {
@@ -233,14 +252,18 @@ fn stops_ephemeral(change: &PlannedChange, stored: &Object) -> bool {
     is_ephemeral && stops && power::is_up(stored)
 }
 
-/// An ACL or a zone that a changed key names, and that will not exist.
-fn dangling(change: &PlannedChange, desired: &Desired, state: &ClusterState) -> Option<Finding> {
-    let kind_of = |path: &str| match path {
+/// The kind of the objects that the value at a path lists, where only a server follows the reference.
+pub(crate) fn kind_named_in(path: &str) -> Option<&'static str> {
+    match path {
         _ if path.ends_with(".security.acls") => Some(NetworkAcl::KIND),
         _ => path.starts_with("config.dns.zone.").then_some(NetworkZone::KIND),
-    };
+    }
+}
+
+/// An ACL or a zone that a changed key names, and that will not exist.
+fn dangling(change: &PlannedChange, desired: &Desired, state: &ClusterState) -> Option<Finding> {
     change.fields.iter().find_map(|field| {
-        let kind = kind_of(&field.path)?;
+        let kind = kind_named_in(&field.path)?;
         let exists = |name: &&str| {
             state.objects.keys().chain(desired.objects.keys()).any(|it| it.kind.as_str() == kind && it.name == *name)
         };

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
+use crate::mapping::instance::STATE;
 use crate::records::inventory::Inventory;
-use seedbed_kinds::instance::{is_read_at_start_on_lxd, needs_restart, power};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::instance::{Expanded, PowerState, expanded, is_read_at_start_on_lxd, needs_restart, power};
 use seedbed_kinds::profile::is_heritable;
-use seedbed_model::{ClusterState, Key, Object, ReasonCode};
-use seedbed_plan::{Action, Impact, Plan, PlannedChange};
+use seedbed_model::{ClusterState, Config, Desired, Key, Object, ReasonCode};
+use seedbed_plan::{Action, Impact, Plan, PlannedChange, effective};
 
 /// Names for each change the running instances that take it up only with a restart, and get none from the plan.
 pub fn name_needed(plan: &mut Plan, state: &ClusterState) {
@@ -24,20 +26,42 @@ pub fn name_needed(plan: &mut Plan, state: &ClusterState) {
     }
 }
 
-/// Whether a failed restart has left an instance stopped.
+/// The running instances that have the volume which a change renames. A server renames none that is mounted.
+pub fn stopped_for<'a>(change: &PlannedChange, state: &'a ClusterState) -> Vec<&'a Object> {
+    let all = |user: &Object| user.spec.read().map(|spec| expanded(&user.key, &spec, state)).unwrap_or_default();
+    with_renamed_volume(change, state, all).into_iter().filter(|user| power::is_up(user)).collect()
+}
+
+/// The instances that have the volume which a change renames among the devices that `devices_of` gives.
+pub fn with_renamed_volume<'a>(
+    change: &PlannedChange,
+    state: &'a ClusterState,
+    devices_of: impl Fn(&Object) -> Expanded,
+) -> Vec<&'a Object> {
+    let Some(old) = change.earlier_key().filter(|old| VolumeName::of(old).is_some()) else { return Vec::new() };
+    let is_it = |device: &Config| {
+        VolumeName::attached(|key| device.value(key)).is_some_and(|it| it.key(&old.project) == old.unlocated())
+    };
+    let is_there = |user: &&Object| old.location.as_ref().is_none_or(|member| user.placements.contains_key(member));
+    let users = change.used_by.iter().filter(|key| effective::is_instance(key)).filter_map(|key| state.get(key));
+    users.filter(is_there).filter(|user| devices_of(user).devices.values().any(is_it)).collect()
+}
+
+/// Whether an apply has left an instance stopped.
 pub fn is_left_stopped(instance: &Object) -> bool {
     instance.placements.values().any(|placement| placement.condition.reason == ReasonCode::RestartFailed)
 }
 
 /// Adds the restarts that an earlier apply has not got to.
-pub fn add_open(plan: &mut Plan, inventory: &Inventory, state: &ClusterState) {
+pub fn add_open(plan: &mut Plan, inventory: &Inventory, (desired, state): (&Desired, &ClusterState)) {
     for (key, _) in inventory.entries().filter(|(_, entry)| entry.awaits_restart || entry.has_failed_turn) {
         let Some(instance) = state.get(&key).filter(|it| power::is_up(it) || is_left_stopped(it)) else { continue };
         let retry = json!({
             "key": key, "action": Action::Retry, "precondition": instance.generation, "impact": Impact::Restart,
             "restarts": "the instance, which an earlier apply has changed",
         });
-        if plan.changes.iter().all(|change| change.key != key) {
+        let stays_off = desired.objects.get(&key).is_some_and(|it| it.spec.text(STATE) == PowerState::Stopped.word());
+        if !stays_off && plan.changes.iter().all(|change| change.stored_key() != key) {
             plan.changes.extend(serde_json::from_value(retry).ok());
             plan.summary.resume += 1;
         }

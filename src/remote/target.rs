@@ -4,13 +4,15 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
+use crate::checks::inquiry;
 use crate::events::ServerEvents;
 use crate::info::Info;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
 use crate::records::inventory::Inventory;
 use crate::records::lease::{LockName, ServerLock, remove_records};
 use crate::snapshot::ServerSnapshot;
-use crate::write::commit::commit;
+use crate::write::commit::{commit, is_untidy, tidy};
+use crate::write::control::ApplyControl;
 use crate::{drift, planning, view};
 use seedbed_api::{ApplyReply, ApplyRequest, DriftReport, DriftRequest, ObjectsReply, PlanRequest};
 use seedbed_client::Client;
@@ -29,12 +31,43 @@ pub struct LxdTarget {
     pub product: Product,
     pub(crate) link: ServerLink,
     last: Mutex<Option<LastRead>>,
+    pub(crate) control: ApplyControl,
 }
 
 impl LxdTarget {
     /// The target behind a client. `holder` names this process in the lock.
     pub fn new(client: &Client, info: Info, product: Product, holder: String) -> Self {
-        Self { link: ServerLink::new(client, &info, holder), info, product, last: Mutex::new(None) }
+        Self {
+            link: ServerLink::new(client, &info, holder),
+            info,
+            product,
+            last: Mutex::new(None),
+            control: ApplyControl::default(),
+        }
+    }
+
+    /// Sets the function that gets one line for each wait of a plan or an apply.
+    pub fn on_wait(&self, listener: impl Fn(&str) + Send + 'static) {
+        self.control.listen(Box::new(listener));
+    }
+
+    /// Ends the running apply after its current step, and refuses later ones. Returns when that apply has ended, so its future has
+    /// to be polled meanwhile.
+    pub async fn interrupt(&self) {
+        self.control.interrupt().await;
+    }
+
+    /// Stands in for the commit of the last plan, if that is empty: closes the journal of a killed apply, and forgets the failures
+    /// that the request has overcome. Usually there are none, and nothing is sent.
+    ///
+    /// # Errors
+    /// When the server cannot be read, or refuses the inventory.
+    pub async fn tidy(&self, request: &PlanRequest) -> Result<(), TargetError> {
+        let is_due = |last: &mut LastRead| Inventory::of(&last.snapshot).is_ok_and(|it| is_untidy(&it, request));
+        if self.last.lock().take_if(is_due).is_none() {
+            return Ok(());
+        }
+        tidy(&self.link, &self.control, request).await
     }
 
     /// Removes the inventory and the locks. The objects stay.
@@ -75,13 +108,13 @@ impl LxdTarget {
         last.as_ref().map_or(Ok(Vec::new()), |last| view::finish_export(desired, &last.snapshot))
     }
 
-    /// All objects as [`Target::read`] gives them, and the answers of the server that they are made of.
+    /// All objects as [`Target::read`] gives them, but without failures, and the answers of the server that they are made of.
     ///
     /// # Errors
     /// When the server cannot be read.
     pub async fn read_whole(&self) -> Result<(ObjectsReply, ServerSnapshot), TargetError> {
         let snapshot = self.link.snapshot().await?;
-        let reply = view::reply(&snapshot, &[])?;
+        let reply = view::reply(&snapshot, &Inventory::of(&snapshot)?, &[]);
         *self.last.lock() = Some(LastRead { snapshot: snapshot.clone(), at: None, planned: Vec::new() });
         Ok((reply, snapshot))
     }
@@ -96,7 +129,7 @@ impl LxdTarget {
             Some(last) => last.snapshot,
             None => self.link.snapshot().await?,
         };
-        let reply = view::reply(&snapshot, keys);
+        let reply = Inventory::of(&snapshot).map(|inventory| view::with_failures(&snapshot, &inventory, keys));
         *self.last.lock() = Some(LastRead { snapshot, at: None, planned: Vec::new() });
         reply
     }
@@ -113,8 +146,14 @@ impl Target for LxdTarget {
 
     fn plan(&self, request: PlanRequest, secrets: SecretsInPlan) -> TargetFuture<'_, Plan> {
         Box::pin(async move {
-            let snapshot = self.link.snapshot().await?;
+            let mut snapshot = self.link.snapshot().await?;
+            let open = Inventory::of(&snapshot)?.open;
+            // A plan can be shown while an operation goes on. The commit insists on its end.
+            if inquiry::wait_for_operations(&self.link, &open.keys, &self.control).await != Ok(false) {
+                snapshot = self.link.snapshot().await?;
+            }
             let (mut plan, state) = planning::plan(&request, &snapshot)?;
+            plan.barred.extend(inquiry::of_roots(&self.link, &plan, &state).await?);
             if !request.whole && !plan.barred.is_empty() {
                 return Err(TargetError::barred(plan.barred));
             }
@@ -136,7 +175,7 @@ impl Target for LxdTarget {
     fn commit<'a>(&'a self, request: &'a ApplyRequest) -> TargetFuture<'a, ApplyReply> {
         Box::pin(async move {
             let last = self.last.lock().take();
-            let (reply, snapshot) = commit(&self.link, request, last).await?;
+            let (reply, snapshot) = commit((&self.link, &self.control), request, last).await?;
             self.keep(snapshot, Vec::new());
             Ok(reply)
         })

@@ -11,12 +11,15 @@ use seedbed_api::ObjectsReply;
 use seedbed_kinds::directives::{self, IMAGE};
 use seedbed_kinds::image::Image;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
-use seedbed_model::{Desired, Key, Object, ProjectName, Spec};
+use seedbed_model::{
+    Assignment, Condition, ConditionState, Config, Desired, Generation, Key, Object, Phase, Placement, PlacementPhase,
+    ProjectName, ReasonCode, Spec, Timestamp,
+};
 use seedbed_sync::TargetError;
 
 /// The objects with these keys, or all objects for none, without their secrets.
-pub fn reply(snapshot: &ServerSnapshot, keys: &[Key]) -> Result<ObjectsReply, TargetError> {
-    let state = Inventory::of(snapshot)?.state(snapshot, &Desired::default());
+pub fn reply(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[Key]) -> ObjectsReply {
+    let state = inventory.state(snapshot, &Desired::default());
     let (liveness, offline) = (state::liveness(snapshot).members, snapshot.unknown.keys().cloned().collect());
     let mut reply = ObjectsReply { revision: state.revision, liveness, offline, ..ObjectsReply::default() };
     let keys: BTreeSet<&Key> = keys.iter().collect();
@@ -28,7 +31,57 @@ pub fn reply(snapshot: &ServerSnapshot, keys: &[Key]) -> Result<ObjectsReply, Ta
         object.applied = Some(remembered(&object, snapshot));
         reply.objects.push(object);
     }
-    Ok(reply)
+    reply
+}
+
+/// The same with the failures of the last applies. An object that could not be created is listed as errored.
+pub fn with_failures(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[Key]) -> ObjectsReply {
+    let mut reply = reply(snapshot, inventory, keys);
+    let failed = inventory.failures.iter().filter_map(|(key, failure)| {
+        Some((key.parse().ok()?, format!("the last apply has failed: {}", failure.message), failure.at))
+    });
+    // Whoever waits for single objects does not wait for the apply of somebody else.
+    let unwritten = inventory.open.unwritten.iter().filter(|_| keys.is_empty()).map(|key| {
+        let by = inventory.open.by.as_deref().unwrap_or_default();
+        (
+            key.clone(),
+            format!("an apply ({by}) has not changed it yet: that is still running, or was killed"),
+            snapshot.at,
+        )
+    });
+    let is_requested = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
+    for (key, message, since) in unwritten.chain(failed).filter(|(key, _, _)| is_requested(key)) {
+        let at = reply.objects.binary_search_by(|it| it.key.cmp(&key)).unwrap_or_else(|at| {
+            reply.objects.insert(at, Object { phase: Phase::Errored, ..state::record(key, Spec::default()) });
+            at
+        });
+        stall(&mut reply.objects[at], &message, (since, snapshot));
+    }
+    reply
+}
+
+fn stall(object: &mut Object, message: &str, (since, snapshot): (Timestamp, &ServerSnapshot)) {
+    let condition = Condition::plain(ConditionState::Stalled, ReasonCode::NotConverged.as_str(), since);
+    if object.placements.is_empty() {
+        let placement = Placement {
+            config: Config::default(),
+            assignment: Assignment::Assigned,
+            phase: PlacementPhase::Pending,
+            observed: object.generation,
+            applied_generation: Generation(0),
+            inputs: String::new(),
+            condition: condition.clone(),
+        };
+        object.placements.insert(object.key.location.clone().unwrap_or_else(|| snapshot.here()), placement);
+    }
+    for placement in object.placements.values_mut() {
+        (placement.phase, placement.observed) = (PlacementPhase::Pending, object.generation);
+        let held = &placement.condition;
+        placement.condition = match held.reason == ReasonCode::RestartFailed {
+            true => Condition { message: format!("{}; {message}", held.message), since, ..held.clone() },
+            false => Condition { message: message.to_owned(), ..condition.clone() },
+        };
+    }
 }
 
 /// Removes the secrets of an object, and returns their keys. A server shows nearly all of them in clear.
@@ -54,6 +107,11 @@ fn remembered(object: &Object, snapshot: &ServerSnapshot) -> Spec {
 
 /// Removes from an export what the server would refuse, and returns the objects whose names no manifest can have.
 pub fn finish_export(desired: &mut Desired, snapshot: &ServerSnapshot) -> Result<Vec<Key>, TargetError> {
+    let inventory = Inventory::of(snapshot)?;
+    let failed = inventory.failures.keys().filter_map(|key| key.parse().ok()).chain(inventory.open.unwritten);
+    for key in failed.filter(|key: &Key| !snapshot.objects.contains_key(key)) {
+        desired.objects.remove(&if snapshot.info.is_clustered { key } else { key.unlocated() });
+    }
     for member in snapshot.unknown.keys() {
         if let Some(key) = desired
             .objects

@@ -1,5 +1,7 @@
 //! What cannot be read is unknown, and what fails halfway is finished by the next apply.
 
+mod interruptions;
+
 use crate::server::{assert_has, with};
 
 #[test]
@@ -10,12 +12,55 @@ storage_pools: [{name: data, driver: dir, description: mine, members: {'*': {sou
 profiles: [{name: web}]";
         server.write("site.yaml", manifest);
         let output = server.seedbed(1, "apply site.yaml");
-        assert_has(&output, &["cannot create storage-pool/data", "done: project/shop", "not done: storage-pool/data"]);
-        assert_has(&server.seedbed(0, "history"), &["failed: 1 created"]);
+        assert_has(
+            &output,
+            &["cannot create storage-pool/data", "done: project/shop, profile/web", "not done: storage-pool/data"],
+        );
+        // In a cluster, the pool is left as errored.
+        let created = if server.is_clustered() { "failed: 4 created" } else { "failed: 3 created" };
+        assert_has(&server.seedbed(0, "history"), &[created]);
         server.sh("for srv in srv*; do mkdir $srv/later; done");
         server.apply(manifest, "");
         let pool = server.get("/1.0/storage-pools/data");
         assert_eq!((pool["status"].as_str(), pool["description"].as_str()), (Some("Created"), Some("mine")));
+    });
+}
+
+#[test]
+fn an_apply_goes_on_past_a_failure_which_stays_in_the_status_and_erases_no_history() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |profiles: &str, instances: &str| {
+            format!(
+                "storage_pools: [{{name: data, driver: dir}}]
+profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}}}}}, {profiles}]
+instances: [{instances} {{name: onward, image: tiny, state: running}}]\n"
+            )
+        };
+        server.write("site.yaml", &manifest("{name: old}", ""));
+        server.seedbed(0, "apply site.yaml --source site --reason first");
+        let instances = "{name: heir, image: tiny, devices: {d: {type: disk, pool: data, source: bad, path: /srv}}},
+  {name: app, image: tiny, devices: {d: {type: disk, source: /no/such/place, path: /srv}}},";
+        server.write("site.yaml", &(manifest("", instances) + "storage_volumes: [{name: bad, pool: data}]"));
+        // The directory of the volume is taken.
+        server.sh("for pool in node*/storage-pools/data; do mkdir -p $pool/custom/default_bad; done");
+        for _ in 0..3 {
+            server.sh("lxc stop --force onward");
+            let output = server.seedbed(1, "apply site.yaml --source site --prune");
+            assert_has(&output, &["cannot create storage-volume/data/custom/bad", "also: cannot create instance/app"]);
+            assert_has(&output, &["done: instance/onward", "held back by a failure: instance/heir and profile/old"]);
+        }
+        let history = server.seedbed(0, "history");
+        assert_has(&history, &["first", "(3 times)"]);
+        assert_has(
+            &server.seedbed(4, "status"),
+            &["instance/app", "custom/bad", "the last apply has failed: cannot create"],
+        );
+        assert!(!server.sh("lxc profile show seedbed-inventory").contains("/no/such"));
+        let export = server.seedbed(0, "export --with-sources");
+        assert!(!export.contains("name: app") && !export.contains("name: bad"), "{export}");
+        server.apply(&manifest("{name: old}", ""), "--source site --prune");
+        server.seedbed(0, "status");
     });
 }
 
@@ -59,6 +104,27 @@ instances: [{{name: saved, image: tiny, state: running}}]"
         assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot update profile/default", "still saved"]);
         assert_has(&server.seedbed(0, "history"), &["failed: 1 "]);
         assert_has(&server.seedbed(0, "plan site.yaml"), &["nothing to change"]);
+    });
+}
+
+#[test]
+fn the_address_of_a_server_changes_last_and_what_was_done_is_listed() {
+    with(|server| {
+        let name = if server.is_incus { "ci" } else { "--name ci" };
+        // The members of a cluster keep the address that they have for it.
+        let port = if server.is_clustered() { 8443 } else { 8444 };
+        server.sh(&format!(
+            "lxc config set core.https_address=10.86.0.1:{port}
+            seedbed remote add prod 10.86.0.1:{port} --token $(lxc config trust add {name} --quiet | tail -n 1)"
+        ));
+        server.write("site.yaml", "config: {core.https_address: '10.86.0.1:8445'}\nprofiles: [{name: web}]");
+        let (code, output) = server.try_on(1, "seedbed apply site.yaml --source site --remote prod");
+        if code != 0 {
+            assert_eq!(code, 4, "{output}");
+            assert_has(&output, &["done: profile/web", "`core.https_address` was changed last"]);
+        }
+        assert_has(&server.seedbed(0, "plan site.yaml --source site"), &["nothing to change"]);
+        assert!(!server.seedbed(0, "history").contains("unfinished"));
     });
 }
 

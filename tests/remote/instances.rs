@@ -1,5 +1,7 @@
 //! Instances: their power, their data, and the changes that interrupt them.
 
+mod obstacles;
+
 use serde_json::Value;
 
 use crate::server::{Server, assert_has, with};
@@ -176,7 +178,7 @@ fn an_instance_whose_restart_has_failed_runs_again_with_the_last_good_manifest()
 }
 
 #[test]
-fn a_stopped_instance_stays_stopped_after_a_failed_rebuild() {
+fn an_instance_has_its_earlier_power_after_a_failed_rebuild() {
     with(|server| {
         server.import_image("tiny");
         let manifest = |image: &str| format!("{BASE}instances: [{{name: idle, image: '{image}', rebuild: allow}}]");
@@ -185,5 +187,15 @@ fn a_stopped_instance_stays_stopped_after_a_failed_rebuild() {
         assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot rebuild"]);
         server.apply(&manifest("tiny"), "");
         assert_eq!(state(server, "idle")["status"], "Stopped");
+        if server.is_incus {
+            server.sh("lxc start idle");
+            server.write(
+                "site.yaml",
+                &manifest("https://10.86.0.1:9#none").replace("rebuild:", "config: {user.a: b}, rebuild:"),
+            );
+            assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot rebuild", "has been started again"]);
+            assert_eq!(state(server, "idle")["status"], "Running");
+            assert_has(&server.seedbed(2, "plan site.yaml"), &["is rebuilt"]);
+        }
     });
 }

@@ -184,11 +184,11 @@ fn the_next_apply_finishes_one_that_was_killed() {
     with(|server| {
         let manifest = profiles("p", 300);
         server.write("site.yaml", &manifest);
-        let apply = server.spawn("apply.log", "apply site.yaml");
+        let apply = server.spawn("apply.log", "apply site.yaml --source site");
         eventually("the first profile", || server.has("/1.0/profiles/p0"));
         drop(apply);
-        assert!(!server.has("/1.0/profiles/seedbed-inventory"), "{}", server.read("apply.log"));
-        server.apply(&manifest, "");
+        assert_has(&server.seedbed(5, "apply site.yaml"), &["profile/p0 belongs to the source `site`"]);
+        server.apply(&manifest, "--source site");
         assert_eq!(server.get("/1.0/profiles/p299")["config"]["user.n"], "299");
     });
 }

@@ -78,3 +78,18 @@ instances: [{{name: far, image: tiny, config: {{user.a: b}}, members: {{node{las
         assert_eq!(server.get("/1.0/networks/br0")["status"], "Created");
     });
 }
+
+#[test]
+#[ignore = "needs a cluster: make test-remote"]
+fn an_instance_that_was_moved_by_hand_is_drift() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = "storage_pools: [{name: data, driver: dir}]
+profiles: [{name: default, devices: {root: {type: disk, path: /, pool: data}}}]
+instances: [{name: placed, image: tiny, members: {node1: {}}}, {name: anywhere, image: tiny}]";
+        server.apply(manifest, "");
+        server.seedbed(0, "drift site.yaml");
+        server.sh("lxc move placed --target node2");
+        assert_has(&server.seedbed(2, "drift site.yaml"), &["instance/placed", "members", "node1", "node2"]);
+    });
+}

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
+use super::interruption::interruptible;
 use super::invocation::Invocation;
 use super::plan::{plan, text};
 use super::refusal::refused;
@@ -51,6 +52,9 @@ pub async fn execute(invocation: &Invocation, limit: Duration, session: &Session
 pub async fn commit(plan: Plan, invocation: &Invocation, limit: Duration, session: &Session) -> Result<Done, Failure> {
     let begun = Instant::now();
     let sent = if plan.is_empty() { None } else { Some(send(&plan, invocation, session).await?) };
+    if let Some(lxd) = session.lxd().filter(|_| sent.is_none()) {
+        lxd.tidy(&invocation.request()).await.map_err(crate::session::failure)?;
+    }
     let revision = sent.as_ref().and_then(|reply| reply.revision);
     let confirm_until = sent.and_then(|reply| reply.confirm_until);
     // Without a new entry, the wait is for earlier applies of the same objects.
@@ -79,7 +83,12 @@ async fn send(plan: &Plan, invocation: &Invocation, session: &Session) -> Result
         reason: invocation.reason.clone(),
         ..ApplyRequest::default()
     };
-    session.target().commit(&request).await.map_err(|error| refused(error, &invocation.sources))
+    let committed = session.target().commit(&request);
+    let reply = match session.lxd() {
+        Some(lxd) => interruptible(committed, lxd, session.screen).await?,
+        None => committed.await,
+    };
+    reply.map_err(|error| refused(error, &invocation.sources))
 }
 
 /// Reports the result, and how to watch an apply that is not finished.

@@ -3,6 +3,7 @@
 //! The commands `plan`, `apply`, `watch` and `sandbox` share this.
 
 mod commit;
+mod interruption;
 mod invocation;
 mod plan;
 mod refusal;

@@ -142,9 +142,11 @@ fn by(apply: &Value) -> String {
 
 fn what(apply: &Value) -> String {
     let summary = apply["summary"].as_str().unwrap_or_default();
+    let times =
+        apply["times"].as_u64().filter(|times| *times > 1).map(|times| format!(" ({times} times)")).unwrap_or_default();
     match apply["why"].as_str() {
-        None | Some("") => summary.to_owned(),
-        Some(why) => format!("{why}: {summary}"),
+        None | Some("") => format!("{summary}{times}"),
+        Some(why) => format!("{why}: {summary}{times}"),
     }
 }
 

@@ -10,7 +10,9 @@ use seedbed_model::{Key, Revision, Timestamp};
 use seedbed_plan::{AppliedChange, FieldChange, PlannedChange};
 
 /// The applies that are kept. Every command reads them all, as part of the inventory.
-pub const APPLIES_MAX: usize = 20;
+const APPLIES_MAX: usize = 20;
+/// The repairs that are kept beside them.
+const REPAIRS_MAX: usize = 10;
 /// The objects that one apply names. The others are only counted.
 const CHANGES_MAX: usize = 50;
 /// The keys that are named for one object.
@@ -21,38 +23,84 @@ const FIELDS_MAX: usize = 10;
 pub struct PastApply {
     pub revision: Revision,
     at: Timestamp,
-    by: String,
+    pub by: String,
     reason: String,
     /// Whether it has ended halfway. Only the changes that were made are listed.
     has_failed: bool,
+    /// Whether a signal or a crash has ended it, or it is still running.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_unfinished: bool,
+    /// Whether it has changed no declaration, and only brought objects back to theirs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_repair: bool,
+    /// How often the same repair was made, if more than once. The revision and the time are those of the last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    times: Option<u64>,
     counts: BTreeMap<String, usize>,
     changes: Vec<PastChange>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct PastChange {
+/// How an apply has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ApplyEnding {
+    Complete,
+    Failed,
+    Unfinished,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PastChange {
     key: String,
     action: String,
     fields: Vec<String>,
 }
 
+impl PastChange {
+    pub fn of(change: &PlannedChange) -> Self {
+        let own =
+            change.members.iter().flat_map(|row| row.fields.iter().map(|it| format!("{} {}", row.member, it.path)));
+        let fields = change.fields.iter().map(|field| field.path.clone()).chain(own).take(FIELDS_MAX).collect();
+        Self { key: change.key.to_string(), action: change.action.word(), fields }
+    }
+}
+
+/// Adds an apply to a history, which has the newest first. Repairs have a limit of their own, so they displace no other apply.
+pub fn add(history: &mut Vec<PastApply>, mut apply: PastApply) {
+    let same = history.iter().take_while(|it| it.is_repair).position(|it| apply.repeats(it));
+    if let Some(earlier) = same.map(|at| history.remove(at)) {
+        apply.times = Some(earlier.times.unwrap_or(1).saturating_add(1));
+    }
+    history.insert(0, apply);
+    let (mut applies, mut repairs) = (0..APPLIES_MAX, 0..REPAIRS_MAX);
+    history.retain(|it| if it.is_repair { repairs.next() } else { applies.next() }.is_some());
+}
+
 impl PastApply {
-    pub fn new(
-        revision: Revision,
-        (at, by, reason): (Timestamp, &str, &str),
-        done: &[&PlannedChange],
-        has_failed: bool,
-    ) -> Self {
-        let mut counts = BTreeMap::new();
-        done.iter().for_each(|change| *counts.entry(change.action.word()).or_default() += 1);
-        let past = |change: &&PlannedChange| {
-            let own =
-                change.members.iter().flat_map(|row| row.fields.iter().map(|it| format!("{} {}", row.member, it.path)));
-            let fields = change.fields.iter().map(|field| field.path.clone()).chain(own).take(FIELDS_MAX).collect();
-            PastChange { key: change.key.to_string(), action: change.action.word(), fields }
-        };
-        let changes = done.iter().take(CHANGES_MAX).map(past).collect();
-        Self { revision, at, by: by.to_owned(), reason: reason.to_owned(), has_failed, counts, changes }
+    /// An apply that has changed nothing yet.
+    pub fn begin(revision: Revision, at: Timestamp, (by, reason): (&str, &str)) -> Self {
+        let (by, reason) = (by.to_owned(), reason.to_owned());
+        Self { revision, at, by, reason, has_failed: true, is_unfinished: true, is_repair: true, ..Self::default() }
+    }
+
+    pub fn add(&mut self, change: &PastChange, is_repair: bool) {
+        self.is_repair &= is_repair;
+        *self.counts.entry(change.action.clone()).or_default() += 1;
+        self.changes.extend((self.changes.len() < CHANGES_MAX).then(|| change.clone()));
+    }
+
+    pub fn end(&mut self, ending: ApplyEnding) {
+        (self.has_failed, self.is_unfinished) = (ending != ApplyEnding::Complete, ending == ApplyEnding::Unfinished);
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.counts.is_empty()
+    }
+
+    /// The same user may make each attempt with another process.
+    fn repeats(&self, earlier: &Self) -> bool {
+        let [user, earlier_user] = [self, earlier].map(|it| it.by.split(", process ").next());
+        let (revision, at, by, times) = (earlier.revision, earlier.at, earlier.by.clone(), earlier.times);
+        user == earlier_user && *earlier == Self { revision, at, by, times, ..self.clone() }
     }
 
     /// The apply as the API of a Seedbed cluster shows one.
@@ -72,9 +120,35 @@ impl PastApply {
         let objects: Vec<&Key> = changes.iter().take(NAMED_MAX).map(|change| &change.key).collect();
         let summary = ApplyRecord { counts: self.counts.clone(), ..ApplyRecord::default() }.summary();
         let at = jiff::Timestamp::from_millisecond(self.at.0).unwrap_or_default().to_string();
+        let why = match (self.is_unfinished, self.has_failed) {
+            (true, _) => "unfinished",
+            (false, true) => "failed",
+            (false, false) => "",
+        };
         json!({
-            "revision": self.revision, "at": at, "by": self.by, "why": if self.has_failed { "failed" } else { "" },
+            "revision": self.revision, "at": at, "by": self.by, "why": why, "times": self.times.unwrap_or(1),
             "reason": self.reason, "summary": summary, "counts": self.counts, "objects": objects, "changes": changes,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repairs_displace_no_apply_and_equal_ones_share_an_entry() {
+        let mut history = Vec::new();
+        let mut apply = |revision: u64, name: u64, is_repair: bool| {
+            let mut apply = PastApply::begin(Revision(revision), Timestamp::default(), ("ann", ""));
+            apply.add(&PastChange { key: format!("instance/c{name}"), ..PastChange::default() }, is_repair);
+            add(&mut history, apply);
+        };
+        (1..=25).for_each(|revision| apply(revision, 0, false));
+        (26..=50).for_each(|revision| apply(revision, revision, true));
+        (51..=90).for_each(|revision| apply(revision, revision % 2, true));
+        let revisions: Vec<u64> = history.iter().map(|it| it.revision.0).collect();
+        assert_eq!(revisions, (6..=25).chain(43..=50).chain([89, 90]).rev().collect::<Vec<_>>());
+        assert_eq!([history[0].times, history[1].times, history[2].times], [Some(20), Some(20), None]);
     }
 }

@@ -1,15 +1,17 @@
 //! What was applied to a server: for each object its owner and its last declaration, the holds, and the history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::digests;
-use super::history::{APPLIES_MAX, PastApply};
+use super::history::{self, PastApply};
+use super::journal::{ApplyFailure, ApplyJournal, OpenWork, WriteIntent};
+use super::{digests, settle};
 use crate::mapping::{self, instance};
 use crate::snapshot::ServerSnapshot;
 use crate::state::{self, HIDDEN};
+use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::instance::{PowerState, power};
 use seedbed_kinds::project::Project;
@@ -17,8 +19,8 @@ use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    Change, ClusterState, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object, Placement,
-    Put, ReasonCode, Revision, Spec,
+    ClusterState, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object, Placement,
+    ReasonCode, Revision, Spec,
 };
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 
@@ -41,6 +43,18 @@ pub struct Inventory {
     outdated: BTreeMap<String, String>,
     /// Newest first.
     pub history: Vec<PastApply>,
+    /// The apply that is being made. It is stored only until that ends, and every reader settles it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub journal: Option<ApplyJournal>,
+    /// The instances that an apply stops for a step, by the texts of their keys.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub paused: BTreeSet<String>,
+    /// Why the last apply of an object has failed, by the texts of the keys.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub failures: BTreeMap<String, ApplyFailure>,
+    /// What was open when the inventory was read.
+    #[serde(skip)]
+    pub open: OpenWork,
     /// The salt of password hashes: the fingerprint of the server's certificate.
     #[serde(skip)]
     salt: String,
@@ -57,16 +71,19 @@ pub struct InventoryEntry {
     /// What tells the object from a later one of the same name, where the server has something like it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub uuid: Option<String>,
+    /// The same for a volume without one: the time of its creation, where the server has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub created_at: Option<i64>,
     /// Whether an apply has changed the instance, and has not restarted it yet.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub awaits_restart: bool,
-    /// Whether its restart or rebuild has failed, which may have left it stopped.
+    /// Whether an apply has stopped it for a step, and has not started it again.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_failed_turn: bool,
 }
 
 impl Inventory {
-    /// The inventory of a server, without the entries of objects that were replaced by hand.
+    /// The inventory of a server, with its journal settled, and without the entries of objects that were replaced by hand.
     pub fn of(snapshot: &ServerSnapshot) -> Result<Self, TargetError> {
         let read = snapshot.inventory.as_deref().map_or_else(|| Ok(Self::default()), Self::parse).map_err(|cause| {
             let (server, remedy) = (snapshot.info.display_name(), "to start without it: seedbed remote release");
@@ -76,9 +93,12 @@ impl Inventory {
             )
         })?;
         let mut inventory = Self { format: FORMAT, salt: snapshot.info.fingerprint.clone(), ..read };
+        inventory.open = inventory.settle(snapshot);
+        inventory.paused.clear();
         inventory.objects.retain(|key, entry| {
-            let now = key.parse().ok().and_then(|key| uuid(snapshot, &key));
-            entry.uuid.as_deref().zip(now).is_none_or(|(then, now)| then == now)
+            let Ok(key) = key.parse() else { return true };
+            entry.uuid.as_deref().zip(uuid(snapshot, &key)).is_none_or(|(then, now)| then == now)
+                && entry.created_at.zip(created_at(snapshot, &key)).is_none_or(|(then, now)| then == now)
         });
         inventory.outdated.retain(|key, then| key.parse().is_ok_and(|key| started_at(snapshot, &key) == Some(then)));
         Ok(inventory)
@@ -108,53 +128,83 @@ impl Inventory {
         self.objects.iter().filter_map(|(key, entry)| Some((key.parse().ok()?, entry)))
     }
 
-    pub fn remove(&mut self, key: &Key) -> Option<InventoryEntry> {
-        self.objects.remove(&key.to_string())
-    }
-
-    /// Records a change that the server has accepted.
-    pub fn record(&mut self, change: &Change) {
-        match change {
-            Change::Put(Put { key, applied, management, .. }) => {
-                let digests = applied.as_ref().map(|applied| self.digests(key, applied));
-                let entry = self.entry(key);
-                entry.digests = digests.or(entry.digests.take());
-                entry.management = management.clone().unwrap_or_else(|| entry.management.clone());
+    /// Records a change that is complete, and closes its intent.
+    pub fn fulfil(&mut self, key: &Key, intent: &WriteIntent) {
+        let key = key.to_string();
+        let held = self.objects.remove(intent.from.as_ref().unwrap_or(&key));
+        if let Some(management) = intent.management.clone() {
+            // What was deleted by hand and is created again is another object.
+            let mut entry = held.filter(|_| intent.generation.is_some()).unwrap_or_default();
+            if intent.is_copied {
+                (entry.uuid, entry.created_at) = (None, None);
             }
-            Change::Delete { key } | Change::Forget { key } => drop(self.remove(key)),
-            Change::ForgetMember { .. } | Change::Remember { .. } | Change::RenameMember { .. } => {}
+            self.objects.insert(key.clone(), InventoryEntry { digests: intent.digests.clone(), management, ..entry });
+        }
+        self.outdated.extend(intent.outdated.clone());
+        if let Some(journal) = &mut self.journal {
+            journal.intents.remove(&key);
+            journal.apply.add(&intent.change, intent.is_repair);
         }
     }
 
-    /// Adds the fields that are declared empty to the records of some objects, so that a value in one is drift.
-    pub fn record_empty_fields<'k>(&mut self, keys: impl Iterator<Item = &'k Key>, desired: &Desired) {
-        for key in keys {
-            let Some(declared) = desired.objects.get(key).or_else(|| desired.objects.get(&key.unlocated())) else {
-                continue;
-            };
-            let Some(recorded) = self.objects.get_mut(&key.to_string()).and_then(|it| it.digests.as_mut()) else {
-                continue;
-            };
-            let fields = mapping::declared_empty(&declared.spec);
-            recorded.0.extend(fields.map(|(field, value)| (field.clone(), digests::digest(field, value).into())));
+    /// Closes the journal, by what the server has now. Returns what was open.
+    pub fn settle(&mut self, snapshot: &ServerSnapshot) -> OpenWork {
+        let mut open =
+            OpenWork { keys: self.paused.iter().filter_map(|key| key.parse().ok()).collect(), ..OpenWork::default() };
+        if self.journal.is_some() || !self.failures.is_empty() {
+            let state = state::of(snapshot);
+            for (key, intent) in self.journal.as_mut().map(|it| std::mem::take(&mut it.intents)).unwrap_or_default() {
+                let Ok(key) = key.parse() else { continue };
+                open.keys.extend(intent.earlier_key());
+                open.unwritten.extend((!self.settle_intent(&key, intent, &state)).then(|| key.clone()));
+                open.keys.push(key);
+            }
+            // A failure says nothing about an object that has changed since.
+            let generation = |key: &str| Some(state.get(&key.parse().ok()?)?.generation);
+            self.failures.retain(|key, failure| failure.generation == generation(key));
         }
+        if let Some(ApplyJournal { apply, .. }) = self.journal.take() {
+            open.by = Some(apply.by.clone());
+            if !apply.is_empty() {
+                self.revision = apply.revision;
+                history::add(&mut self.history, apply);
+            }
+        }
+        for key in self.paused.iter().filter(|key| answer(snapshot, key).is_some_and(|it| !is_up(it))) {
+            self.objects.entry(key.clone()).or_default().has_failed_turn = true;
+        }
+        for (key, entry) in self.objects.iter_mut().filter(|(_, entry)| entry.has_failed_turn) {
+            entry.has_failed_turn = !answer(snapshot, key).is_some_and(is_up);
+        }
+        open
     }
 
-    /// Notes that a running instance needs a restart. The note ends with its next start.
-    pub fn note_outdated(&mut self, instance: &Key, snapshot: &ServerSnapshot) {
-        self.outdated.extend(started_at(snapshot, instance).map(|time| (instance.to_string(), time.to_owned())));
-    }
-
-    pub fn add_to_history(&mut self, apply: PastApply) {
-        self.revision = apply.revision;
-        self.history.insert(0, apply);
-        self.history.truncate(APPLIES_MAX);
+    /// Returns whether the server has taken any part of the change.
+    fn settle_intent(&mut self, key: &Key, mut intent: WriteIntent, state: &ClusterState) -> bool {
+        let stored = intent.earlier_key().filter(|old| state.get(old).is_some()).unwrap_or_else(|| key.clone());
+        let held = self.get(intent.earlier_key().as_ref().unwrap_or(key)).and_then(|entry| entry.digests.clone());
+        let (object, is_written) = (state.get(&stored), settle::is_written(key, &intent, state));
+        if is_written {
+            if let Some((object, digests)) = object.zip(intent.digests.as_mut()) {
+                let held = held.filter(|_| intent.generation.is_some()).unwrap_or_default();
+                settle::keep_unwritten(digests, &held, (object, intent.root.as_deref()));
+            }
+            self.fulfil(key, &intent);
+        } else if let Some(held) = self.objects.get_mut(&stored.to_string()).and_then(|it| it.digests.as_mut()) {
+            intent.digests.iter().for_each(|intended| settle::doubt_password(held, intended));
+        }
+        if let Some((object, passing)) = object.zip(intent.passing.as_ref()) {
+            settle::keep_stored(self.entry(&stored).digests.get_or_insert_default(), passing, object);
+        }
+        is_written
     }
 
     /// Binds the entries to the objects that a server has now.
     pub fn bind(&mut self, snapshot: &ServerSnapshot) {
         for (key, entry) in self.objects.iter_mut().filter(|(_, entry)| entry.uuid.is_none()) {
-            entry.uuid = key.parse().ok().and_then(|key| uuid(snapshot, &key)).map(str::to_owned);
+            let Ok(key) = key.parse() else { continue };
+            entry.uuid = uuid(snapshot, &key).map(str::to_owned);
+            entry.created_at = entry.created_at.or_else(|| created_at(snapshot, &key)).filter(|_| entry.uuid.is_none());
         }
     }
 
@@ -251,8 +301,21 @@ fn uuid<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
     snapshot.objects.get(key)?.shared["config"]["volatile.uuid"].as_str()
 }
 
+fn created_at(snapshot: &ServerSnapshot, key: &Key) -> Option<i64> {
+    let text = snapshot.objects.get(key)?.shared["created_at"].as_str().filter(|_| VolumeName::of(key).is_some())?;
+    Some(text.parse::<jiff::Timestamp>().ok()?.as_millisecond())
+}
+
+fn answer<'a>(snapshot: &'a ServerSnapshot, key: &str) -> Option<&'a Value> {
+    Some(&snapshot.objects.get(&key.parse().ok()?)?.shared)
+}
+
+fn is_up(answer: &Value) -> bool {
+    instance::power(answer).is_some_and(|it| it != PowerState::Stopped)
+}
+
 /// When an instance was started; `None` unless it runs.
-fn started_at<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
+pub fn started_at<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
     let answer = &snapshot.objects.get(key)?.shared;
-    answer["last_used_at"].as_str().filter(|_| instance::power(answer).is_some_and(|it| it != PowerState::Stopped))
+    answer["last_used_at"].as_str().filter(|_| is_up(answer))
 }

@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::LOCK_PREFIX;
 use crate::snapshot::users;
+use crate::write::control::ApplyControl;
 use crate::write::executor::{delete, write};
 use crate::{paths, records};
 use seedbed_client::{Client, ClientError};
@@ -84,27 +85,40 @@ impl LockName {
 }
 
 impl ServerLock {
-    /// Runs `work` under a lock. When the lease cannot be renewed in time, `work` is cancelled.
+    /// Runs `work` under a lock.
     pub(crate) async fn with<T>(
         client: &Client,
         name: LockName,
         holder: &str,
         work: impl Future<Output = Result<T, TargetError>>,
     ) -> Result<T, TargetError> {
-        let mut lease = Self::acquire(client, name, holder).await?;
+        Self::acquire(client, name, holder, &ApplyControl::default()).await?.during(work).await
+    }
+
+    /// Runs `work`, and releases the lock. When the lease cannot be renewed in time, `work` is cancelled.
+    pub(crate) async fn during<T>(
+        mut self,
+        work: impl Future<Output = Result<T, TargetError>>,
+    ) -> Result<T, TargetError> {
         let outcome = tokio::select! {
             biased;
-            lost = lease.keep() => Err(lost),
+            lost = self.keep() => Err(lost),
             done = work => done,
         };
-        lease.release().await;
+        self.release().await;
         outcome
     }
 
     /// Takes a lock, after waiting for its holder.
-    async fn acquire(client: &Client, name: LockName, holder: &str) -> Result<Self, TargetError> {
-        let begun = Instant::now();
+    pub(crate) async fn acquire(
+        client: &Client,
+        name: LockName,
+        holder: &str,
+        control: &ApplyControl,
+    ) -> Result<Self, TargetError> {
+        let (begun, mut has_reported) = (Instant::now(), false);
         loop {
+            control.check()?;
             match Self::try_acquire(client, name.clone(), holder).await? {
                 Ok(lease) => return Ok(lease),
                 Err(other) if begun.elapsed() >= WAIT_MAX => {
@@ -113,7 +127,15 @@ impl ServerLock {
                         "another apply ({other}) has not ended in {seconds} s: apply again later"
                     )));
                 }
-                Err(_) => sleep(POLL_INTERVAL).await,
+                Err(other) => {
+                    if !std::mem::replace(&mut has_reported, true) {
+                        let (seconds, lease) = (WAIT_MAX.as_secs(), LEASE.as_secs());
+                        control.report(&format!(
+                            "Waiting up to {seconds} s for the lock of another apply ({other}). If that was killed, its lock ends within {lease} s."
+                        ));
+                    }
+                    sleep(POLL_INTERVAL).await;
+                }
             }
         }
     }
@@ -199,7 +221,7 @@ impl ServerLock {
 
 /// Deletes all records of a server, unless a controller is at work there.
 pub async fn remove_records(client: &Client, holder: &str) -> Result<(), TargetError> {
-    let lease = ServerLock::acquire(client, LockName::of_applies(), holder).await?;
+    let lease = ServerLock::acquire(client, LockName::of_applies(), holder, &ApplyControl::default()).await?;
     let (list, own) = (RecordList::read(client).await?, lease.name.key(lease.number));
     let others = || list.keys.iter().filter(|key| **key != own);
     for key in others() {
@@ -242,7 +264,7 @@ impl RecordList {
 /// A lock that is gone or unreadable counts as released.
 async fn record(client: &Client, key: &Key) -> Result<LockRecord, TargetError> {
     match client.get::<Value>(&paths::of_object(key, None)).await {
-        Ok(profile) => Ok(serde_json::from_str(records::text(&profile)).unwrap_or_default()),
+        Ok(profile) => Ok(serde_json::from_str(&records::text(&profile)).unwrap_or_default()),
         Err(error) if error.status() == Some(404) => Ok(LockRecord::default()),
         Err(error) => Err(error.into()),
     }

@@ -1,10 +1,14 @@
 //! Seedbed's own records on a server. Each is one key of a profile in the default project that no instance uses: a key on the
-//! objects of users would extent their guests and their copies.
+//! objects of users would reach their guests and their copies.
 
 pub mod digests;
 pub mod history;
 pub mod inventory;
+pub mod journal;
 pub mod lease;
+mod parts;
+mod settle;
+pub mod storage;
 
 use serde_json::{Value, json};
 
@@ -32,6 +36,7 @@ pub fn profile(name: &str, record: &str) -> Value {
 }
 
 /// The record in a profile; empty when it has none.
-pub fn text(profile: &Value) -> &str {
-    profile["config"][CONFIG_KEY].as_str().unwrap_or_default()
+pub fn text(profile: &Value) -> String {
+    let head = profile["config"][CONFIG_KEY].as_str().unwrap_or_default();
+    parts::joined(head, &profile["config"]).unwrap_or_else(|| head.to_owned())
 }

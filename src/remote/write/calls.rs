@@ -42,6 +42,8 @@ pub enum WriteRequest {
         after: Spec,
     },
     Delete,
+    /// Asks an instance to shut down with this body, and ends it by force if it does not.
+    End(Value),
     /// Pulls an image, and points an alias at it. The alias keeps its old image until the new one is there.
     Pull {
         image: Value,
@@ -78,13 +80,18 @@ impl CallSubject<'_> {
         }
     }
 
-    /// The calls that delete it.
+    /// The calls that delete it. A hung instance is ended by force.
     pub fn delete(self, stored: &ObjectContent) -> Vec<ApiCall> {
         let path = match self.key.kind.as_str() {
             DeclaredImage::KIND => self.alias_path(),
             _ => paths::of_object(self.key, self.location()),
         };
-        let stop = self.power(stored.spec.text(STATE), PowerState::Stopped.word());
+        let mut stop = self.power(stored.spec.text(STATE), PowerState::Stopped.word());
+        if let Some(call) = stop.last_mut()
+            && let WriteRequest::Put(body) = &call.request
+        {
+            call.request = WriteRequest::End(body.clone());
+        }
         let delete = (!self.comes_with_project()).then(|| self.call("delete", path, WriteRequest::Delete));
         stop.into_iter().chain(delete).collect()
     }

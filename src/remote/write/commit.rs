@@ -1,53 +1,96 @@
-//! An apply: under the lock, the server is read and planned again, the calls are made, and the result is read back.
+//! An apply: under the lock, the server is read and planned again, the steps are made, and the result is read back.
 
-use std::collections::BTreeSet;
+use std::time::Duration;
 
-use hyper::Method;
-
-use super::executor::{execute, write};
-use super::steps::{self, WriteStage, WriteStep};
-use super::turn;
+use super::control::ApplyControl;
+use super::masking::without_values;
+use super::progress::ApplyProgress;
+use super::run::{self, ApplySetting};
+use super::steps::{self, WriteStep};
+use crate::checks::inquiry;
 use crate::extensions::listed;
-use crate::link::{LastRead, ServerLink};
-use crate::records::history::PastApply;
+use crate::link::{LastRead, READ_LIMIT, ServerLink};
+use crate::records::history::{ApplyEnding, PastApply};
 use crate::records::inventory::Inventory;
+use crate::records::journal::{ApplyFailure, ApplyJournal};
+use crate::records::lease::{LockName, ServerLock};
+use crate::records::storage::store;
 use crate::snapshot::ServerSnapshot;
-use crate::{paths, planning, records};
+use crate::{planning, state};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
-use seedbed_client::Client;
-use seedbed_kinds::secrets;
-use seedbed_model::{Change, Code, Key, Revision};
+use seedbed_model::{ClusterState, Revision};
 use seedbed_plan::{Action, Plan, PlannedChange};
-use seedbed_sync::{Outage, TargetError, TargetErrorKind};
+use seedbed_sync::{TargetError, TargetErrorKind};
 
-/// How many objects an error names as done, and as not done.
-const NAMED_MAX: usize = 20;
+/// How many failed objects of one apply the inventory keeps.
+const FAILURES_MAX: usize = 50;
 
-/// The changes of an apply, and those that the server has accepted.
-#[derive(Default)]
-struct ApplyProgress {
-    all: Vec<Key>,
-    done: Vec<Key>,
-    /// Those for which it has accepted at least one call.
-    begun: BTreeSet<Key>,
-}
+/// How long an apply without changes waits for the lock. That of a killed apply has ended by then.
+const TIDYING_WAIT_MAX: Duration = Duration::from_secs(25);
 
 /// Applies a request, and returns the server as it is afterwards.
 pub async fn commit(
-    link: &ServerLink,
+    (link, control): (&ServerLink, &ApplyControl),
     request: &ApplyRequest,
     last: Option<LastRead>,
 ) -> Result<(ApplyReply, ServerSnapshot), TargetError> {
     if request.confirm_ms.is_some() {
         return Err(planning::needs_seedbed("--confirm", &link.server));
     }
-    let mut progress = ApplyProgress::default();
-    let outcome = link.locked(locked(link, request, last, &mut progress)).await;
+    let (_running, mut progress) = (control.begin().await, ApplyProgress::default());
+    let outcome = lock(link, control).await?.during(locked((link, control), request, last, &mut progress)).await;
     outcome.map_err(|error| progress.explain(error))
 }
 
-async fn locked(
+/// Whether the inventory has something that an apply of this request would close, even without a change.
+pub fn is_untidy(inventory: &Inventory, request: &PlanRequest) -> bool {
+    !inventory.open.is_empty() || inventory.failures.values().any(|failure| is_superseded(failure, request))
+}
+
+/// Closes that, unless another apply is at work: that one closes the journal itself.
+pub async fn tidy(link: &ServerLink, control: &ApplyControl, request: &PlanRequest) -> Result<(), TargetError> {
+    let Ok(lock) = tokio::time::timeout(TIDYING_WAIT_MAX, lock(link, control)).await else { return Ok(()) };
+    let work = async {
+        let snapshot = at_rest(link.snapshot().await?, link, control).await?;
+        store_tidied(link, request, snapshot).await.map(drop)
+    };
+    lock?.during(work).await
+}
+
+async fn lock(link: &ServerLink, control: &ApplyControl) -> Result<ServerLock, TargetError> {
+    ServerLock::acquire(&link.client.with_timeout(READ_LIMIT), LockName::of_applies(), &link.holder, control).await
+}
+
+/// The server once it has finished what a killed apply has begun.
+pub async fn at_rest(
+    snapshot: ServerSnapshot,
     link: &ServerLink,
+    control: &ApplyControl,
+) -> Result<ServerSnapshot, TargetError> {
+    let open = Inventory::of(&snapshot)?.open;
+    if inquiry::wait_for_operations(link, &open.keys, control).await? { link.snapshot().await } else { Ok(snapshot) }
+}
+
+fn is_superseded(failure: &ApplyFailure, request: &PlanRequest) -> bool {
+    failure.source == request.sync_policy.source && request.selection.is_everything()
+}
+
+async fn store_tidied(
+    link: &ServerLink,
+    request: &PlanRequest,
+    mut snapshot: ServerSnapshot,
+) -> Result<ServerSnapshot, TargetError> {
+    let mut inventory = Inventory::of(&snapshot)?;
+    if is_untidy(&inventory, request) {
+        inventory.failures.retain(|_, failure| !is_superseded(failure, request));
+        inventory.bind(&snapshot);
+        store(&link.client, snapshot.inventory.insert(inventory.text())).await?;
+    }
+    Ok(snapshot)
+}
+
+async fn locked(
+    (link, control): (&ServerLink, &ApplyControl),
     request: &ApplyRequest,
     last: Option<LastRead>,
     progress: &mut ApplyProgress,
@@ -58,7 +101,9 @@ async fn locked(
         Some(last) => link.snapshot_after(last.snapshot, &last.planned).await?,
         None => link.snapshot().await?,
     };
-    let (plan, state) = planning::plan(&request, &snapshot)?;
+    let snapshot = at_rest(snapshot, link, control).await?;
+    let (mut plan, state) = planning::plan(&request, &snapshot)?;
+    plan.barred.extend(inquiry::of_roots(link, &plan, &state).await?);
     if !plan.barred.is_empty() {
         return Err(TargetError::barred(plan.barred));
     }
@@ -66,199 +111,82 @@ async fn locked(
         return Err(TargetError::new(TargetErrorKind::Stale, "the server has changed since the plan was made"));
     }
     if plan.is_empty() {
+        let snapshot = store_tidied(link, &request, snapshot).await?;
         return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
     }
     let steps = steps::of(&plan, &state, &snapshot.info);
     drop(state);
-    let (revision, after) = write_steps(link, (&request, &reason), (&plan, steps), snapshot, progress).await?;
-    let reply = ApplyReply { revision: Some(revision), notes: plan.notes, confirm_until: None };
-    drop(plan.changes);
-    verify(&planning::plan(&request, &after)?.0, &after)?;
-    Ok((reply, after))
+    let (revision, after) =
+        write_steps((link, control), (&request, &reason), (&plan, steps), snapshot, progress).await?;
+    verify(&planning::plan(&request, &after)?.0, &plan, &link.server)?;
+    Ok((ApplyReply { revision: Some(revision), notes: plan.notes, confirm_until: None }, after))
 }
 
-/// Makes the calls, and records what was done, also after a failure. Returns the server as it is afterwards.
-async fn write_steps<'a>(
-    link: &ServerLink,
+/// Makes the steps, and closes the journal, also after a failure. Returns the server as it is afterwards.
+async fn write_steps(
+    (link, control): (&ServerLink, &ApplyControl),
     (request, reason): (&PlanRequest, &str),
-    (plan, steps): (&'a Plan, Vec<WriteStep<'a>>),
+    (plan, steps): (&Plan, Vec<WriteStep<'_>>),
     before: ServerSnapshot,
     progress: &mut ApplyProgress,
 ) -> Result<(Revision, ServerSnapshot), TargetError> {
-    let (client, at, mut inventory) = (&link.client, before.at, Inventory::of(&before)?);
-    if prepare(&steps, &mut inventory) {
-        store(client, &inventory).await?;
-    }
-    progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
-    let mut done = Vec::new();
-    let executed = execute_steps(client, &steps, &mut inventory, (&mut done, progress)).await;
-    done.iter().flat_map(|change| &change.restart_needed).for_each(|key| inventory.note_outdated(key, &before));
-    let after = link.snapshot_after(before, &planning::keys(plan)).await;
-    if let (Err(_), Ok(after)) = (&executed, &after)
-        && let Some(step) = stored_despite_error(&steps, done.len(), request, after)
-    {
-        finish(step, &mut inventory, (&mut done, progress));
-    }
-    inventory.record_empty_fields(done.iter().map(|change| &change.key), &request.desired);
-    after.iter().for_each(|after| inventory.bind(after));
+    let (at, mut inventory) = (before.at, Inventory::of(&before)?);
     let revision = Revision(inventory.revision.0 + 1);
-    done.extend(plan.changes.iter().filter(|change| executed.is_err() && progress.is_partly_done(&change.key)));
-    if !done.is_empty() {
-        inventory.add_to_history(PastApply::new(revision, (at, &link.holder, reason), &done, executed.is_err()));
+    inventory.bind(&before);
+    inventory.journal =
+        Some(ApplyJournal { apply: PastApply::begin(revision, at, (&link.holder, reason)), ..ApplyJournal::default() });
+    progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
+    let setting = ApplySetting { link, control, desired: &request.desired, before: &before };
+    let (stored, ended) = run::all(&steps, setting, &mut inventory, progress).await;
+    if ended.is_ok() {
+        let ending = if progress.failed.is_empty() { ApplyEnding::Complete } else { ApplyEnding::Failed };
+        inventory.journal.iter_mut().for_each(|journal| journal.apply.end(ending));
+        inventory.failures.retain(|_, failure| !is_superseded(failure, request));
     }
-    let stored = store(client, &inventory).await;
-    Ok((revision, ServerSnapshot { inventory: Some(inventory.text()), ..executed.and(stored).and(after)? }))
-}
-
-/// Forgets what was deleted by hand and is created again. Notes the restarts, which no later plan could tell from the server,
-/// and returns whether there are any.
-fn prepare(steps: &[WriteStep<'_>], inventory: &mut Inventory) -> bool {
-    for step in steps.iter().filter(|step| step.planned.action == Action::Create) {
-        inventory.remove(&step.planned.key);
-    }
-    let restarted = || steps.iter().filter(|step| step.calls.iter().any(|call| call.verb == "restart"));
-    restarted().for_each(|step| inventory.entry(&step.planned.key).awaits_restart = true);
-    restarted().next().is_some()
-}
-
-async fn execute_steps<'a>(
-    client: &Client,
-    steps: &[WriteStep<'a>],
-    inventory: &mut Inventory,
-    (done, progress): (&mut Vec<&'a PlannedChange>, &mut ApplyProgress),
-) -> Result<(), TargetError> {
-    for step in steps {
-        let key = &step.planned.key;
-        let is_turn = matches!(step.stage, WriteStage::Turn(_));
-        let needs_address = is_turn && turn::has_address(client, key).await?;
-        for call in &step.calls {
-            execute(client, call).await.map_err(|error| {
-                // The rebuild of a stopped instance has no such call, and must not lead to a start.
-                if is_turn && step.calls.iter().any(|call| ["start", "restart"].contains(&call.verb)) {
-                    inventory.entry(key).has_failed_turn = true;
-                }
-                let on = call.member.as_ref().map(|member| format!(" on {member}")).unwrap_or_default();
-                let cause = without_secrets(error.to_string(), step.change.as_ref());
-                let outage = if error.status().is_some() { Outage::Failed } else { Outage::NotReady };
-                TargetError::new(
-                    TargetErrorKind::Unavailable(outage),
-                    format!("cannot {} {key}{on}: {cause}", call.verb),
-                )
-            })?;
-            match call.verb {
-                // The object has its owner from now on, even if a later call fails.
-                "create" => step.change.iter().for_each(|change| inventory.record(change)),
-                // The keys of an instance are written, so the next manifest can remove them, even if it does not start.
-                "update" if step.stage == WriteStage::Instances => {
-                    step.change.iter().for_each(|change| inventory.record(change))
-                }
-                "rename" => *inventory.entry(key) = inventory.remove(&step.planned.stored_key()).unwrap_or_default(),
-                _ => {}
-            }
-            progress.begun.insert(key.clone());
-        }
-        if needs_address {
-            turn::wait_for_address(client, key).await?;
-        }
-        if is_turn || step.calls.iter().any(|call| call.verb == "start") {
-            inventory.entry(key).awaits_restart = false;
-        }
-        if step.is_last {
-            finish(step, inventory, (done, progress));
+    let after = link.snapshot_after(ServerSnapshot { inventory: stored, ..before }, &planning::keys(plan)).await;
+    // Without an answer the journal stays open, and the next reader settles it.
+    if let Ok(after) = &after {
+        inventory.settle(after);
+        inventory.bind(after);
+        let state = if progress.failed.is_empty() { ClusterState::default() } else { state::of(after) };
+        for (key, error) in progress.failed.iter().take(FAILURES_MAX) {
+            let Some(step) = steps.iter().find(|step| step.planned.key == *key) else { continue };
+            let object = state.get(key).or_else(|| state.get(&step.planned.stored_key()));
+            let (message, source) =
+                (without_values(&error.message, step.change.as_ref()), request.sync_policy.source.clone());
+            let failure = ApplyFailure { at, message, source, generation: object.map(|it| it.generation) };
+            inventory.failures.insert(object.map_or(key, |it| &it.key).to_string(), failure);
         }
     }
-    Ok(())
-}
-
-fn finish<'a>(
-    step: &WriteStep<'a>,
-    inventory: &mut Inventory,
-    (done, progress): (&mut Vec<&'a PlannedChange>, &mut ApplyProgress),
-) {
-    if inventory.get(&step.planned.key).is_some() {
-        inventory.entry(&step.planned.key).has_failed_turn = false;
-    }
-    step.change.iter().for_each(|change| inventory.record(change));
-    done.push(step.planned);
-    progress.done.push(step.planned.key.clone());
-}
-
-/// The step after the finished ones, if the server has its change. It saves a profile even when an instance refuses it.
-fn stored_despite_error<'s, 'a>(
-    steps: &'s [WriteStep<'a>],
-    finished: usize,
-    request: &PlanRequest,
-    after: &ServerSnapshot,
-) -> Option<&'s WriteStep<'a>> {
-    let step = steps.iter().filter(|step| step.is_last).nth(finished).filter(|step| step.stage == WriteStage::Early)?;
-    let (rest, _) = planning::plan(request, after).ok()?;
-    let is_stored = rest.changes.iter().all(|it| it.key != step.planned.key || it.action == Action::Adopt);
-    (is_stored && rest.barred.is_empty()).then_some(step)
-}
-
-/// A server quotes the values that it refuses.
-fn without_secrets(message: String, change: Option<&Change>) -> String {
-    let Some(Change::Put(put)) = change else { return message };
-    let (mut spec, marked) = (put.spec.clone(), put.applied.iter().flat_map(secrets::marked).collect::<Vec<_>>());
-    let is_secret = |name: &str| seedbed_kinds::is_secret(put.key.kind.as_str(), name) || marked.contains(&name);
-    let values = secrets::values(&mut spec).into_iter().filter(|(name, value)| is_secret(name) && !value.is_empty());
-    values.fold(message, |message, (_, value)| message.replace(value.as_str(), "***"))
-}
-
-/// Writes the inventory. The caller has the lock.
-pub async fn store(client: &Client, inventory: &Inventory) -> Result<(), TargetError> {
-    let (key, profile) = (paths::profile(records::INVENTORY), records::profile(records::INVENTORY, &inventory.text()));
-    let written = match write(client, Method::PUT, &paths::of_object(&key, None), &profile).await {
-        Err(error) if error.status() == Some(404) => {
-            write(client, Method::POST, &paths::of_collection(&key, None), &profile).await
-        }
-        written => written,
-    };
-    written.map_err(|error| TargetError::not_ready(format!("cannot write {key}: {error}")))
+    let text = inventory.text();
+    let stored = store(&link.client, &text).await;
+    let refused = progress.failed.first().map_or(Ok(()), |(_, error)| Err(error.clone()));
+    Ok((
+        revision,
+        ServerSnapshot { inventory: Some(text), ..ended.and(refused).and(after).and_then(|it| stored.map(|()| it))? },
+    ))
 }
 
 /// A server accepts some values and ignores them. Then the plan after the apply is not empty.
-fn verify(rest: &Plan, snapshot: &ServerSnapshot) -> Result<(), TargetError> {
-    let Some(change) = rest.changes.iter().find(|change| change.action != Action::Adopt) else { return Ok(()) };
-    let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
-    let paths: Vec<&str> = fields.map(|field| field.path.as_str()).collect();
-    let what = if paths.is_empty() { String::new() } else { format!(" in {}", listed(&paths)) };
-    let server = snapshot.info.display_name();
-    Err(TargetError::not_ready(format!(
-        "{server} has accepted {}, but has stored something else{what}: see `seedbed plan`",
-        change.key
-    )))
-}
-
-impl ApplyProgress {
-    fn is_partly_done(&self, key: &Key) -> bool {
-        self.begun.contains(key) && !self.done.contains(key)
+fn verify(rest: &Plan, applied: &Plan, server: &str) -> Result<(), TargetError> {
+    fn paths(change: &PlannedChange) -> Vec<&str> {
+        let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
+        fields.map(|field| field.path.as_str()).collect()
     }
-
-    /// Adds what was done and what was not to an error of an unfinished apply.
-    fn explain(&self, error: TargetError) -> TargetError {
-        let done: BTreeSet<&Key> = self.done.iter().collect();
-        let open: Vec<&Key> = self.all.iter().filter(|key| !done.contains(key)).collect();
-        if open.is_empty() {
-            return error;
-        }
-        let kind = match error.kind {
-            TargetErrorKind::Unavailable(Outage::Failed) => TargetErrorKind::PartlyDone(Outage::Failed),
-            _ => TargetErrorKind::PartlyDone(Outage::NotReady),
-        };
-        let partly: Vec<&Key> = open.iter().copied().filter(|key| self.begun.contains(key)).collect();
-        let mut finding = Code::PartlyApplied
-            .error(error.message.clone())
-            .helping(format!("done: {}", named(&self.done.iter().collect::<Vec<_>>())))
-            .helping(format!("not done: {}", named(&open)));
-        finding.help.extend((!partly.is_empty()).then(|| format!("of these, changed in part: {}", named(&partly))));
-        let finding = finding.helping("when the cause is removed, the next apply continues with the rest");
-        TargetError { kind, message: error.message, findings: vec![finding] }
-    }
-}
-
-fn named(keys: &[&Key]) -> String {
-    let mut names: Vec<String> = keys.iter().take(NAMED_MAX).map(ToString::to_string).collect();
-    names.extend((keys.len() > NAMED_MAX).then(|| format!("{} more", keys.len() - NAMED_MAX)));
-    if names.is_empty() { "nothing".to_owned() } else { listed(&names) }
+    // An object may have become free for pruning only now.
+    let is_left = |change: &&PlannedChange| match change.action {
+        Action::Delete => applied.changes.iter().any(|it| it.key == change.key),
+        action => action != Action::Adopt,
+    };
+    let Some(change) = rest.changes.iter().find(is_left) else { return Ok(()) };
+    let (key, differing) = (&change.key, paths(change));
+    let what = if differing.is_empty() { String::new() } else { format!(" in {}", listed(&differing)) };
+    let written = applied.changes.iter().find(|it| it.key == *key).map(paths);
+    let text = match written.is_some_and(|written| differing.iter().any(|path| written.contains(path))) {
+        true => format!(
+            "{server} has accepted {key}, but has stored something else{what}, or somebody has changed it since"
+        ),
+        false => format!("{key} has changed during the apply, and differs from its manifest{what}"),
+    };
+    Err(TargetError::not_ready(format!("{text}: see `seedbed plan`")))
 }

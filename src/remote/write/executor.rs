@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use hyper::Method;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::calls::{ApiCall, WriteRequest, edited};
 use seedbed_api::paths::SERVER;
@@ -20,8 +20,24 @@ pub(super) async fn execute(client: &Client, ApiCall { path, request, .. }: &Api
         WriteRequest::Post(body) => write(client, Method::POST, path, body).await,
         WriteRequest::Put(body) => write(client, Method::PUT, path, body).await,
         WriteRequest::Delete => delete(client, path).await,
+        WriteRequest::End(body) => end(client, path, body).await,
         WriteRequest::Edit { before, after } => edit(client, path, before, after).await,
         WriteRequest::Pull { image, alias } => pull(client, path, image, alias.clone()).await,
+    }
+}
+
+/// Makes a call, which may rename a volume with so many users. A server first gives them the new name. After each profile with instances it fails,
+/// because those find no such volume yet, but it keeps that profile as changed. So each attempt gets further.
+pub(super) async fn execute_past_profiles(
+    client: &Client,
+    call: &ApiCall,
+    mut users: usize,
+) -> Result<(), ClientError> {
+    loop {
+        match execute(client, call).await {
+            Err(error) if users > 0 && error.to_string().contains("profile change still saved") => users -= 1,
+            outcome => return outcome,
+        }
     }
 }
 
@@ -35,6 +51,25 @@ pub async fn delete(client: &Client, path: &str) -> Result<(), ClientError> {
     match write(client, Method::DELETE, path, &Value::Null).await {
         Err(error) if error.status() == Some(404) => Ok(()),
         outcome => outcome,
+    }
+}
+
+/// Takes back an edit of devices, unless the object has other devices by now. Returns whether it has.
+pub(super) async fn undo(client: &Client, ApiCall { path, request, .. }: &ApiCall) -> Result<bool, ClientError> {
+    let WriteRequest::Edit { before, after } = request else { return Ok(false) };
+    if client.get::<Value>(path).await?.get("devices") != after.0.get("devices") {
+        return Ok(false);
+    }
+    edit(client, path, after, before).await.map(|()| true)
+}
+
+async fn end(client: &Client, path: &str, body: &Value) -> Result<(), ClientError> {
+    match write(client, Method::PUT, path, body).await {
+        Err(error) if error.status().is_some() && client.get::<Value>(path).await?["status"] != "Stopped" => {
+            write(client, Method::PUT, path, &json!({ "action": "stop", "force": true, "timeout": -1 })).await
+        }
+        Err(error) if error.status().is_none() => Err(error),
+        _ => Ok(()),
     }
 }
 

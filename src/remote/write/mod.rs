@@ -1,8 +1,15 @@
-//! From a plan to a changed server: `steps` orders the changes, `calls` turns each into requests, `executor` sends them, and
-//! `commit` does all that under the lock.
+//! From a plan to a changed server: `steps` orders the changes, `calls` turns each into requests, `run` goes through the steps and
+//! keeps the journal, `executor` sends the requests, and `commit` does all that under the lock.
 
 pub mod calls;
 pub mod commit;
+pub mod control;
+mod dependents;
 pub mod executor;
+mod handover;
+mod intent;
+mod masking;
+mod progress;
+mod run;
 pub mod steps;
 mod turn;

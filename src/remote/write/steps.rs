@@ -1,21 +1,29 @@
 //! Orders the changes of a plan for a server that takes one at a time.
 //!
-//! The plan has the order of the kinds. What an object says about a later one is written in a second step, before the instances.
-//! Restarts and rebuilds follow all other writes, one instance after the other, and deletions come last.
+//! Addresses that change hands are released first. Then the plan has the order of the kinds. What an object says about a later one
+//! is written in a second step, before the instances. Restarts and rebuilds follow all other writes, one instance after the other.
+//! Then come the deletions, and last the address at which the server listens.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::json;
 
 use super::calls::{ApiCall, CallSubject, ObjectContent};
+use super::handover::{DeviceChange, DeviceMap, all_devices, own_devices};
 use crate::info::Info;
 use crate::mapping::instance::STATE;
 use crate::mapping::{self, ApiKind};
 use crate::planning::{chosen_subnet, virtual_feature};
-use crate::restarts::is_left_stopped;
+use crate::restarts::{is_left_stopped, stopped_for};
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{Instance, PowerState, power};
-use seedbed_model::{Change, ClusterState, Command, Config, Key, Object, Phase, Put, Timestamp};
-use seedbed_plan::{Action, Plan, PlannedChange};
+use seedbed_model::{Change, ClusterState, Config, Key, Object, Phase, Put};
+use seedbed_plan::{Action, Plan, PlannedChange, effective};
+
+/// The key with the address at which a server listens.
+pub const HTTPS_ADDRESS: &str = "core.https_address";
 
 /// Some calls about one object.
 pub struct WriteStep<'a> {
@@ -25,65 +33,190 @@ pub struct WriteStep<'a> {
     pub stage: WriteStage,
     /// Whether the change is complete after it.
     pub is_last: bool,
+    /// The instances that are down for it, and have to run again if it fails.
+    pub pauses: Vec<InstancePause>,
+    /// Whether it only makes way for a later step, and is undone unless that follows.
+    pub is_preparation: bool,
+    /// The devices that the object has only between the steps of its change.
+    pub passing: DeviceMap,
+    /// What the server does to the users of a volume before it renames that, and does not undo if it fails.
+    pub rewrites: Vec<DeviceEdit>,
+}
+
+/// An edit of the devices of an instance or a profile.
+#[derive(Clone)]
+pub struct DeviceEdit {
+    pub key: Key,
+    pub call: ApiCall,
+}
+
+/// An instance that is down for a step.
+#[derive(Clone)]
+pub struct InstancePause {
+    /// Its key before the step.
+    pub key: Key,
+    /// Its key after the apply.
+    pub later: Key,
 }
 
 /// The parts of an apply, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum WriteStage {
+    Release,
     Early,
     Late,
     Instances,
     /// A restart or a rebuild, with its wave.
     Turn(usize),
     Deletions,
+    /// The server may be out of reach afterwards.
+    Address,
 }
 
+type StepParts = Vec<(WriteStage, Vec<ApiCall>)>;
+
 pub fn of<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteStep<'a>> {
-    let Command::Write(entry) = plan.write(String::new(), Timestamp::default(), String::new()) else {
-        return Vec::new();
-    };
-    let mut changes: BTreeMap<Key, Change> =
-        entry.changes.into_iter().filter_map(|it| Some((key_of(&it)?.clone(), it))).collect();
-    let mut steps = Vec::new();
+    let mut changes = crate::planning::writes(plan);
+    let after = effective::after(&changes.values().collect::<Vec<_>>(), state);
+    let devices: BTreeMap<&Key, DeviceChange> =
+        plan.changes.iter().filter_map(|it| Some((&it.key, device_change(it, state, &after)?))).collect();
+    let taken: BTreeSet<_> = devices.values().flat_map(DeviceChange::taken).collect();
+    let (mut steps, mut paused) = (Vec::new(), BTreeSet::new());
     for planned in &plan.changes {
         let (change, stored) = (changes.remove(&planned.key), state.get(&planned.stored_key()));
         let subject = CallSubject { key: &planned.key, is_clustered: info.is_clustered };
-        let mut parts = match (&change, stored) {
-            (Some(Change::Put(put)), _) => put_parts(subject, (planned, put), stored, info),
-            (Some(Change::Delete { .. }), Some(stored)) => {
-                vec![(WriteStage::Deletions, subject.delete(&content(stored, info)))]
+        let mut before = stored.map(|stored| content(stored, info));
+        let (mut parts, passing) = match (&mut before, devices.get(&planned.key)) {
+            (Some(before), Some(devices)) => {
+                let released = devices.released(|address| taken.contains(address));
+                preparations(CallSubject { key: &planned.stored_key(), ..subject }, before, (devices, released))
             }
-            (None, Some(stored)) if planned.action == Action::Retry => {
-                let action = if power::is_up(stored) { "restart" } else { "start" };
-                vec![(WriteStage::Turn(0), vec![subject.action(action)])]
-            }
-            _ => vec![(WriteStage::Deletions, Vec::new())],
+            _ => Default::default(),
         };
-        let last = parts.pop().map(|part| (part, true));
-        for ((stage, calls), is_last) in parts.into_iter().map(|part| (part, false)).chain(last) {
-            steps.push(WriteStep { planned, change: change.clone(), calls, stage, is_last });
+        let prepared = parts.len();
+        if paused.contains(&planned.key) {
+            before.iter_mut().for_each(|before| drop(before.spec.0.remove(STATE)));
+        }
+        parts.extend(match (&change, stored, before) {
+            (Some(Change::Put(put)), _, before) => put_parts(subject, (planned, put), (stored, before), info),
+            (Some(Change::Delete { .. }), _, Some(before)) => vec![(WriteStage::Deletions, subject.delete(&before))],
+            (None, Some(stored), _) if planned.action == Action::Retry => match power::is_up(stored) {
+                true => vec![(WriteStage::Turn(0), vec![subject.action("restart")])],
+                false => vec![(WriteStage::Instances, vec![subject.action("start")])],
+            },
+            _ => vec![(WriteStage::Deletions, Vec::new())],
+        });
+        let mut users = paused_users(planned, plan, state);
+        paused.extend(users.iter().map(|it| it.later.clone()));
+        let count = parts.len();
+        for (at, (stage, calls)) in parts.into_iter().enumerate() {
+            let mut pauses = std::mem::take(&mut users);
+            pauses.extend(own_pause(planned, change.as_ref(), (stage, &calls)));
+            let (change, passing, is_last, is_preparation) =
+                (change.clone(), passing.clone(), at + 1 == count, at < prepared);
+            let rewrites = rewrites(planned, state, info);
+            steps.push(WriteStep { planned, change, calls, stage, is_last, pauses, is_preparation, passing, rewrites });
         }
     }
     steps.sort_by_key(|step| step.stage);
     steps
 }
 
-fn key_of(change: &Change) -> Option<&Key> {
-    match change {
-        Change::Put(put) => Some(&put.key),
-        Change::Delete { key } | Change::Forget { key } => Some(key),
-        Change::ForgetMember { .. } | Change::Remember { .. } | Change::RenameMember { .. } => None,
+/// The running instances that have the volume which a change renames. Their own steps start them again.
+fn paused_users(planned: &PlannedChange, plan: &Plan, state: &ClusterState) -> Vec<InstancePause> {
+    let pause = |instance: &Object| {
+        let own = plan.changes.iter().find(|it| it.stored_key() == instance.key);
+        InstancePause { key: instance.key.clone(), later: own.map_or(&instance.key, |it| &it.key).clone() }
+    };
+    stopped_for(planned, state).into_iter().map(pause).collect()
+}
+
+fn rewrites(planned: &PlannedChange, state: &ClusterState, info: &Info) -> Vec<DeviceEdit> {
+    let stored = planned.stored_key();
+    let Some((old, new)) = VolumeName::of(&stored).zip(VolumeName::of(&planned.key)) else { return Vec::new() };
+    let edit = |user: &Object| {
+        let (before, mut devices) = (content(user, info), own_devices(&user.spec));
+        let is_it = |it: &&mut Config| {
+            VolumeName::attached(|key| it.value(key)).is_some_and(|it| (it.pool, it.name) == (old.pool, old.name))
+        };
+        devices
+            .values_mut()
+            .filter(is_it)
+            .filter_map(|device| device.0.get_mut("source"))
+            .for_each(|name| new.name.clone_into(name));
+        let mut after = before.clone();
+        after.spec.0.entry("devices").and_modify(|it| *it = json!(devices));
+        let call = CallSubject { key: &user.key, is_clustered: info.is_clustered }.put(Some(&before), &after).pop()?;
+        Some(DeviceEdit { key: user.key.clone(), call })
+    };
+    planned
+        .used_by
+        .iter()
+        .filter_map(|key| state.get(key))
+        .filter(|it| it.spec.0.contains_key("devices"))
+        .filter_map(edit)
+        .collect()
+}
+
+/// The pause of an instance that the calls stop, unless it is declared as stopped.
+fn own_pause(
+    planned: &PlannedChange,
+    change: Option<&Change>,
+    (stage, calls): (WriteStage, &[ApiCall]),
+) -> Option<InstancePause> {
+    let stays_off = matches!(change, Some(Change::Put(put)) if put.spec.text(STATE) == PowerState::Stopped.word());
+    let key = if stage == WriteStage::Instances { planned.stored_key() } else { planned.key.clone() };
+    let stops = calls.iter().any(|call| ["stop", "restart"].contains(&call.verb));
+    (stops && !stays_off).then(|| InstancePause { key, later: planned.key.clone() })
+}
+
+/// `None` unless the change itself gives an object other devices. The profiles of an instance are written before it.
+fn device_change(planned: &PlannedChange, state: &ClusterState, after: &ClusterState) -> Option<DeviceChange> {
+    let (old, new) =
+        (state.get(&planned.stored_key()), after.get(&planned.key).filter(|_| planned.action != Action::Delete));
+    let differs = |field: &&str| old.and_then(|it| it.spec.0.get(*field)) != new.and_then(|it| it.spec.0.get(*field));
+    let devices = |it: Option<&Object>| it.map(|it| all_devices(&it.key, &it.spec, after)).unwrap_or_default();
+    ["devices", "profiles"].iter().any(differs).then(|| DeviceChange { before: devices(old), after: devices(new) })
+}
+
+/// The writes that release addresses and remove replaced interfaces. Returns them with the devices that they add for that.
+fn preparations(
+    subject: CallSubject<'_>,
+    content: &mut ObjectContent,
+    (change, released): (&DeviceChange, DeviceMap),
+) -> (StepParts, DeviceMap) {
+    let own = own_devices(&content.spec);
+    let mut without_addresses = own.clone();
+    without_addresses.extend(released);
+    let mut without_interfaces = without_addresses.clone();
+    let stage = if effective::is_instance(subject.key) { WriteStage::Instances } else { WriteStage::Early };
+    for name in change.replaced() {
+        // An instance may inherit one of the same name.
+        match stage {
+            WriteStage::Instances => without_interfaces.insert(name.clone(), [("type", "none")].into()),
+            _ => without_interfaces.remove(name),
+        };
     }
+    let mut parts = Vec::new();
+    for (stage, devices) in [(WriteStage::Release, &without_addresses), (stage, &without_interfaces)] {
+        if *devices != own_devices(&content.spec) {
+            let held = content.clone();
+            content.spec.0.insert("devices".to_owned(), json!(devices));
+            parts.push((stage, subject.put(Some(&held), content)));
+        }
+    }
+    without_interfaces.retain(|name, device| own.get(name) != Some(device));
+    (parts, without_interfaces)
 }
 
 fn put_parts(
     subject: CallSubject<'_>,
     (planned, put): (&PlannedChange, &Put),
-    stored: Option<&Object>,
+    (stored, mut before): (Option<&Object>, Option<ObjectContent>),
     info: &Info,
-) -> Vec<(WriteStage, Vec<ApiCall>)> {
+) -> StepParts {
     let Some(api) = mapping::of(&put.key) else { return vec![(WriteStage::Early, Vec::new())] };
-    let (mut before, after) = (stored.map(|stored| content(stored, info)), wanted(planned, put, info));
+    let after = wanted(planned, put, info);
     let mut calls = match (planned.earlier_key(), &mut before) {
         (Some(old), Some(before)) => CallSubject { key: &old, ..subject }.rename(before, &put.key),
         _ => Vec::new(),
@@ -94,13 +227,20 @@ fn put_parts(
             InstanceTurn::of(&put.spec).zip(stored).map(|(turn, stored)| turn_part(subject, &turn, stored, &after));
         let is_left_to_us = put.applied.as_ref().is_none_or(|applied| applied.text(STATE).is_empty());
         let start = (is_left_to_us && stored.is_some_and(is_left_stopped))
-            .then(|| (turn.as_ref().map_or(WriteStage::Turn(0), |(stage, _)| *stage), vec![subject.action("start")]));
+            .then(|| (turn.as_ref().map_or(WriteStage::Instances, |(stage, _)| *stage), vec![subject.action("start")]));
         return [(WriteStage::Instances, calls)].into_iter().chain(turn).chain(start).collect();
     }
-    let early = early(api, before.as_ref(), &after);
+    let listens =
+        |it: &&ObjectContent| put.key == Key::server() && it.own.values().any(|own| own.value(HTTPS_ADDRESS).is_some());
+    let reachable = match before.as_ref().filter(listens) {
+        Some(before) => with_held(&[HTTPS_ADDRESS], Some(before), &after),
+        None => after.clone(),
+    };
+    let early = early(api, before.as_ref(), &reachable);
     calls.extend(subject.put(before.as_ref(), &early));
-    let late = (early != after).then(|| (WriteStage::Late, subject.put(Some(&early), &after)));
-    [(WriteStage::Early, calls)].into_iter().chain(late).collect()
+    let late = (early != reachable).then(|| (WriteStage::Late, subject.put(Some(&early), &reachable)));
+    let address = (reachable != after).then(|| (WriteStage::Address, subject.put(Some(&reachable), &after)));
+    [(WriteStage::Early, calls)].into_iter().chain(late).chain(address).collect()
 }
 
 fn turn_part(
@@ -146,19 +286,25 @@ fn remove_virtual_feature(key: &Key, content: &mut ObjectContent, info: &Info) {
 
 /// What can be written of an object before the objects of later kinds exist.
 fn early(api: &ApiKind, before: Option<&ObjectContent>, after: &ObjectContent) -> ObjectContent {
-    let is_late = |name: &String| api.late_keys.iter().any(|start| name.starts_with(start));
-    let with_held = |config: &Config, held: Option<&Config>| {
-        let held = held.into_iter().flat_map(|held| held.iter()).filter(|(name, _)| is_late(name));
-        let entries = config.iter().filter(|(name, _)| !is_late(name)).chain(held);
-        Config(entries.map(|(name, value)| (name.clone(), value.clone())).collect())
-    };
-    let mut early = after.clone();
-    if !api.late_keys.is_empty() {
-        early.spec.set_config(&with_held(&after.spec.config(), before.map(|it| it.spec.config()).as_ref()));
-        for (member, own) in &mut early.own {
-            *own = with_held(own, before.and_then(|it| it.own.get(member)));
-        }
-    }
+    let mut early = with_held(api.late_keys, before, after);
     (api.early)(&mut early.spec, before.map(|it| &it.spec));
     early
+}
+
+/// An object as it is to be, but with the stored values of the keys that have these beginnings.
+fn with_held(starts: &[&str], before: Option<&ObjectContent>, after: &ObjectContent) -> ObjectContent {
+    let is_held = |name: &String| starts.iter().any(|start| name.starts_with(start));
+    let mixed = |config: &Config, held: Option<&Config>| {
+        let held = held.into_iter().flat_map(|held| held.iter()).filter(|(name, _)| is_held(name));
+        let entries = config.iter().filter(|(name, _)| !is_held(name)).chain(held);
+        Config(entries.map(|(name, value)| (name.clone(), value.clone())).collect())
+    };
+    let mut content = after.clone();
+    if !starts.is_empty() {
+        content.spec.set_config(&mixed(&after.spec.config(), before.map(|it| it.spec.config()).as_ref()));
+        for (member, own) in &mut content.own {
+            *own = mixed(own, before.and_then(|it| it.own.get(member)));
+        }
+    }
+    content
 }

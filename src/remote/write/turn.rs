@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+use super::control::ApplyControl;
 use crate::paths;
 use seedbed_client::Client;
 use seedbed_model::Key;
@@ -21,9 +22,15 @@ pub async fn has_address(client: &Client, instance: &Key) -> Result<bool, Target
     Ok(interfaces.filter_map(|it| it["addresses"].as_array()).flatten().any(|address| address["scope"] == "global"))
 }
 
-pub async fn wait_for_address(client: &Client, instance: &Key) -> Result<(), TargetError> {
+pub async fn wait_for_address(client: &Client, instance: &Key, control: &ApplyControl) -> Result<(), TargetError> {
+    let line = format!("Waiting up to {} s for {instance} to get an address again.", READY_MAX.as_secs());
+    control.reporting(line, poll_address(client, instance, control)).await
+}
+
+async fn poll_address(client: &Client, instance: &Key, control: &ApplyControl) -> Result<(), TargetError> {
     let begun = Instant::now();
     while !has_address(client, instance).await? {
+        control.check()?;
         if begun.elapsed() >= READY_MAX {
             let seconds = READY_MAX.as_secs();
             return Err(TargetError::not_ready(format!(

@@ -1,0 +1,83 @@
+//! What an apply records before it writes, so that the next one knows what became of it.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::history::{PastApply, PastChange};
+use seedbed_model::{Generation, Key, Management, Spec, Timestamp};
+
+/// An apply that has not ended.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ApplyJournal {
+    /// Its entry for the history, with the changes that are complete.
+    pub apply: PastApply,
+    /// The changes that it has begun or is about to, by the texts of their keys.
+    pub intents: BTreeMap<String, WriteIntent>,
+}
+
+/// The change of one object, with what tells afterwards whether the server has taken it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct WriteIntent {
+    pub change: PastChange,
+    /// The management afterwards; `None` for a deletion.
+    pub management: Option<Management>,
+    /// The declaration afterwards, with its secret marks.
+    pub digests: Option<Spec>,
+    /// The generation before; `None` for a new object.
+    pub generation: Option<Generation>,
+    /// The text of the key before, if that is another.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from: Option<String>,
+    /// The image of the root that a rebuild replaces.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub root: Option<String>,
+    /// The digests of the devices that the object has only between two steps.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub passing: Option<Spec>,
+    /// The instances that need a restart afterwards, each with the time of its start.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub outdated: BTreeMap<String, String>,
+    /// Whether the server may give the object another identity.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_copied: bool,
+    /// Whether the declaration stays the same.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_repair: bool,
+}
+
+impl WriteIntent {
+    pub fn earlier_key(&self) -> Option<Key> {
+        self.from.as_ref()?.parse().ok()
+    }
+}
+
+/// What an apply that has not ended had open.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct OpenWork {
+    /// Who has made it.
+    pub by: Option<String>,
+    /// The objects on which the server may still be working for it.
+    pub keys: Vec<Key>,
+    /// Those that the server has not changed.
+    pub unwritten: Vec<Key>,
+}
+
+impl OpenWork {
+    pub fn is_empty(&self) -> bool {
+        self.by.is_none() && self.keys.is_empty()
+    }
+}
+
+/// Why the last apply of an object has failed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ApplyFailure {
+    pub at: Timestamp,
+    pub message: String,
+    /// The source in whose name it was made.
+    pub source: Option<String>,
+    /// The generation of the object afterwards; `None` if there is no object.
+    pub generation: Option<Generation>,
+}

@@ -1,0 +1,54 @@
+//! Tells from an object what became of an intent. Where a change may be incomplete, both declarations count: the next apply
+//! can then remove the keys of either, and the secrets of either stay hidden.
+
+use serde_json::{Value, json};
+
+use super::journal::WriteIntent;
+use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::secrets;
+use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_model::{ClusterState, Key, Object, Spec};
+
+/// Whether the server has taken any part of a change.
+pub fn is_written(key: &Key, intent: &WriteIntent, state: &ClusterState) -> bool {
+    match (state.get(key), intent.earlier_key()) {
+        (object, _) if intent.management.is_none() => object.is_none(),
+        (Some(_), Some(old)) => state.get(&old).is_none(),
+        (Some(object), None) => Some(object.generation) != intent.generation,
+        (None, _) => false,
+    }
+}
+
+/// Adds to a new declaration what the object still has of the `held` one. `root` is the image that a rebuild replaces.
+pub fn keep_unwritten(digests: &mut Spec, held: &Spec, (object, root): (&Object, Option<&str>)) {
+    keep_stored(digests, held, object);
+    let mut stored = object.spec.clone();
+    secrets::mark(
+        digests,
+        secrets::marked(held).filter(|name| secrets::take(&mut stored, name).is_some()).map(str::to_owned),
+    );
+    if root == Some(object.spec.text(IMAGE)) {
+        digests.0.insert(IMAGE.to_owned(), held.0.get(IMAGE).cloned().unwrap_or_else(|| json!(root)));
+    }
+}
+
+/// Adds those keys and devices of `other` that the object has.
+pub fn keep_stored(digests: &mut Spec, other: &Spec, object: &Object) {
+    for field in ["config", "devices"] {
+        for (name, digest) in other.0.get(field).and_then(Value::as_object).into_iter().flatten() {
+            if object.spec.0.get(field).is_some_and(|stored| stored.get(name).is_some())
+                && let Value::Object(map) = digests.0.entry(field).or_insert_with(|| json!({}))
+            {
+                map.entry(name).or_insert_with(|| digest.clone());
+            }
+        }
+    }
+}
+
+/// A server hides its trust password, so it looks the same after a write. Without the hash, the next apply writes it again.
+pub fn doubt_password(held: &mut Spec, intended: &Spec) {
+    let hash = held.0.get_mut("config").and_then(|config| config.get_mut(TRUST_PASSWORD));
+    if let Some(hash) = hash.filter(|hash| hash.as_str() != intended.config().value(TRUST_PASSWORD)) {
+        *hash = json!("");
+    }
+}

@@ -1,0 +1,45 @@
+//! Writes the inventory to its profile.
+
+use hyper::Method;
+use serde_json::{Map, Value, json};
+
+use super::{CONFIG_KEY, INVENTORY, parts, profile};
+use crate::paths;
+use crate::write::executor::write;
+use seedbed_client::{Client, ClientError};
+use seedbed_sync::TargetError;
+
+/// Writes the text of an inventory. The caller has the lock.
+pub async fn store(client: &Client, text: &str) -> Result<(), TargetError> {
+    let written = write_record(client, text).await;
+    written.map_err(|error| TargetError::not_ready(format!("cannot write {}: {error}", paths::profile(INVENTORY))))
+}
+
+async fn write_record(client: &Client, text: &str) -> Result<(), ClientError> {
+    let (key, (head, parts)) = (paths::profile(INVENTORY), parts::split(text));
+    let path = paths::of_object(&key, None);
+    let held = match client.get::<Value>(&path).await {
+        Err(error) if error.status() == Some(404) => {
+            let first = profile(INVENTORY, if parts.is_empty() { &head } else { r#"{"format":1}"# });
+            write(client, Method::POST, &paths::of_collection(&key, None), &first).await?;
+            if parts.is_empty() {
+                return Ok(());
+            }
+            first
+        }
+        held => held?,
+    };
+    let held = held["config"].as_object().into_iter().flat_map(Map::keys).filter(|key| key.starts_with(parts::PREFIX));
+    // An empty value removes a key.
+    let mut config: Map<String, Value> = held.map(|key| (key.clone(), json!(""))).collect();
+    if parts.is_empty() && config.is_empty() {
+        return write(client, Method::PUT, &path, &profile(INVENTORY, &head)).await;
+    }
+    for (key, part) in &parts {
+        if config.remove(key).is_none() {
+            write(client, Method::PATCH, &path, &json!({ "config": { key: part } })).await?;
+        }
+    }
+    config.insert(CONFIG_KEY.to_owned(), head.into());
+    write(client, Method::PATCH, &path, &json!({ "config": config })).await
+}

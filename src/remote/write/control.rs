@@ -1,0 +1,62 @@
+//! The link between a running apply and the process that makes it: interruptions go in, and the reasons of waits come out.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::{RwLock, RwLockReadGuard};
+
+use seedbed_sync::TargetError;
+
+/// A shorter wait is not worth a line.
+const SILENCE_MAX: Duration = Duration::from_secs(3);
+
+type WaitListener = Box<dyn Fn(&str) + Send>;
+
+#[derive(Default)]
+pub struct ApplyControl {
+    is_interrupted: AtomicBool,
+    /// Each running apply holds it for reading.
+    running: RwLock<()>,
+    listener: Mutex<Option<WaitListener>>,
+}
+
+impl ApplyControl {
+    /// An apply runs for as long as it keeps this.
+    pub async fn begin(&self) -> RwLockReadGuard<'_, ()> {
+        self.running.read().await
+    }
+
+    /// Ends all applies after their current steps, and waits for that.
+    pub async fn interrupt(&self) {
+        self.is_interrupted.store(true, Ordering::Relaxed);
+        drop(self.running.write().await);
+    }
+
+    /// Fails after an interruption.
+    pub fn check(&self) -> Result<(), TargetError> {
+        if self.is_interrupted.load(Ordering::Relaxed) {
+            Err(TargetError::not_ready("the apply was interrupted"))
+        } else {
+            Ok(())
+        }
+    }
+
+    pub fn listen(&self, listener: WaitListener) {
+        *self.listener.lock() = Some(listener);
+    }
+
+    pub fn report(&self, line: &str) {
+        self.listener.lock().iter().for_each(|listener| listener(line));
+    }
+
+    /// Runs `work`, and reports `line` if that takes long.
+    pub async fn reporting<T>(&self, line: String, work: impl Future<Output = T>) -> T {
+        let mut work = Box::pin(work);
+        if let Ok(done) = tokio::time::timeout(SILENCE_MAX, &mut work).await {
+            return done;
+        }
+        self.report(&line);
+        work.await
+    }
+}

@@ -1,0 +1,53 @@
+//! What the journal records of a step.
+
+use serde_json::json;
+
+use super::steps::WriteStep;
+use crate::mapping;
+use crate::records::digests::digest;
+use crate::records::history::PastChange;
+use crate::records::inventory::{Inventory, started_at};
+use crate::records::journal::WriteIntent;
+use crate::snapshot::ServerSnapshot;
+use seedbed_kinds::directives::IMAGE;
+use seedbed_model::{Change, Desired, Key, Spec};
+use seedbed_plan::Action;
+
+/// The intent for the change that a step belongs to.
+pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desired, &ServerSnapshot)) -> WriteIntent {
+    let (planned, key) = (step.planned, &step.planned.key);
+    let recorded = inventory.get(&planned.stored_key());
+    let held = recorded.filter(|_| planned.action != Action::Create).cloned().unwrap_or_default();
+    let (mut digests, management) = match &step.change {
+        Some(Change::Put(put)) => (
+            put.applied.as_ref().map(|applied| inventory.digests(key, applied)).or(held.digests),
+            Some(put.management.clone().unwrap_or(held.management)),
+        ),
+        Some(_) => (None, None),
+        None => (held.digests, Some(held.management)),
+    };
+    // A value in a field that is declared empty is drift.
+    let declared = desired.objects.get(key).or_else(|| desired.objects.get(&key.unlocated()));
+    if let Some((digests, declared)) = digests.as_mut().zip(declared) {
+        let empty = mapping::declared_empty(&declared.spec);
+        digests.0.extend(empty.map(|(field, value)| (field.clone(), digest(field, value).into())));
+    }
+    let started = |key: &Key| Some((key.to_string(), started_at(before, key)?.to_owned()));
+    let passing = Spec([("devices".to_owned(), json!(step.passing))].into_iter().collect());
+    WriteIntent {
+        change: PastChange::of(planned),
+        is_repair: planned.earlier_key().is_none()
+            && recorded.is_some_and(|it| it.digests == digests && Some(&it.management) == management.as_ref()),
+        generation: planned.precondition.filter(|_| planned.action != Action::Create),
+        from: planned.earlier_key().map(|old| old.to_string()),
+        root: match &step.change {
+            Some(Change::Put(put)) if planned.is_rebuild() => Some(put.spec.text(IMAGE).to_owned()),
+            _ => None,
+        },
+        passing: (!step.passing.is_empty()).then(|| inventory.digests(key, &passing)),
+        outdated: planned.restart_needed.iter().filter_map(started).collect(),
+        is_copied: planned.earlier_key().is_some_and(|old| seedbed_kinds::is_local(&old)),
+        management,
+        digests,
+    }
+}

@@ -1,0 +1,29 @@
+//! A server quotes the values that it refuses.
+
+use crate::records::digests::leaves;
+use seedbed_kinds::secrets;
+use seedbed_model::Change;
+
+/// The characters of a message that the inventory keeps.
+const RECORDED_MAX: usize = 400;
+
+/// A message about a change, for the user.
+pub fn without_secrets(message: String, change: Option<&Change>) -> String {
+    let Some(Change::Put(put)) = change else { return message };
+    let (mut spec, marked) = (put.spec.clone(), put.applied.iter().flat_map(secrets::marked).collect::<Vec<_>>());
+    let is_secret = |name: &str| seedbed_kinds::is_secret(put.key.kind.as_str(), name) || marked.contains(&name);
+    let values = secrets::values(&mut spec).into_iter().filter(|(name, value)| is_secret(name) && !value.is_empty());
+    values.fold(message, |message, (_, value)| message.replace(value.as_str(), "***"))
+}
+
+/// The same message for the inventory, which has no values: of all that it quotes, only the names of keys and devices stay.
+pub fn without_values(message: &str, change: Option<&Change>) -> String {
+    let names: Vec<&str> = match change {
+        Some(Change::Put(put)) => leaves(&put.spec.0).into_keys().flatten().collect(),
+        _ => Vec::new(),
+    };
+    let line = message.lines().next().unwrap_or_default().replace("\\\"", "");
+    let parts =
+        line.split('"').enumerate().map(|(at, part)| if at % 2 == 0 || names.contains(&part) { part } else { "…" });
+    parts.collect::<Vec<_>>().join("\"").chars().take(RECORDED_MAX).collect()
+}

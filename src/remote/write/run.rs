@@ -1,0 +1,306 @@
+//! Goes through the steps of an apply. The journal is stored before the calls that it announces. A failed step is taken back as far
+//! as that is possible, and the apply goes on with what does not depend on it.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::calls::{ApiCall, CallSubject};
+use super::control::ApplyControl;
+use super::dependents::FailedChanges;
+use super::executor::{execute, execute_past_profiles, undo};
+use super::progress::ApplyProgress;
+use super::steps::{DeviceEdit, HTTPS_ADDRESS, InstancePause, WriteStage, WriteStep};
+use super::{intent, masking, turn};
+use crate::link::ServerLink;
+use crate::mapping::instance;
+use crate::paths;
+use crate::records::history::ApplyEnding;
+use crate::records::inventory::{Inventory, InventoryEntry};
+use crate::records::journal::WriteIntent;
+use crate::records::storage::store;
+use crate::snapshot::ServerSnapshot;
+use seedbed_client::ClientError;
+use seedbed_kinds::instance::PowerState;
+use seedbed_kinds::{self as kinds, Prune};
+use seedbed_model::{Desired, Key};
+use seedbed_plan::Action;
+use seedbed_sync::{Outage, TargetError, TargetErrorKind};
+
+/// How many steps one write of the journal announces.
+const ANNOUNCED_MAX: usize = 100;
+
+/// What an apply works with.
+#[derive(Clone, Copy)]
+pub struct ApplySetting<'a> {
+    pub link: &'a ServerLink,
+    pub control: &'a ApplyControl,
+    pub desired: &'a Desired,
+    /// The server when the plan was made.
+    pub before: &'a ServerSnapshot,
+}
+
+struct ApplyRun<'a> {
+    setting: ApplySetting<'a>,
+    inventory: &'a mut Inventory,
+    progress: &'a mut ApplyProgress,
+    /// The text of the inventory on the server.
+    stored: Option<String>,
+    failed: FailedChanges,
+    /// The objects for which a call was sent.
+    tried: BTreeSet<String>,
+    /// The instances that are down for a step, each with its power before.
+    paused: Vec<(InstancePause, PowerState)>,
+    /// The edits of devices that were made for a change which is not complete, each with the key of that change.
+    prepared: Vec<(Key, DeviceEdit)>,
+}
+
+enum StepError {
+    /// The server has refused the step.
+    Refused(TargetError),
+    /// No further step can be made.
+    Fatal(TargetError),
+}
+
+/// Makes the steps. Afterwards the journal has only the intents of changes that were begun and are not complete. Returns the text of
+/// the inventory on the server, and the error that has ended the apply early.
+pub async fn all(
+    steps: &[WriteStep<'_>],
+    setting: ApplySetting<'_>,
+    inventory: &mut Inventory,
+    progress: &mut ApplyProgress,
+) -> (Option<String>, Result<(), TargetError>) {
+    // No later plan could tell the restarts from the server.
+    for step in steps.iter().filter(|step| step.calls.iter().any(|call| call.verb == "restart")) {
+        inventory.entry(&step.planned.key).awaits_restart = true;
+    }
+    let (stored, failed, tried) = (setting.before.inventory.clone(), FailedChanges::default(), BTreeSet::new());
+    let mut run =
+        ApplyRun { setting, inventory, progress, stored, failed, tried, paused: Vec::new(), prepared: Vec::new() };
+    let ended = run.go(steps).await;
+    run.take_back(None).await;
+    run.inventory.journal.iter_mut().for_each(|journal| journal.intents.retain(|key, _| run.tried.contains(key)));
+    (run.stored, ended)
+}
+
+/// Whether the journal announces a step only when it is the next. An object with data must never pass for ours by mistake.
+fn is_announced_alone(step: &WriteStep<'_>) -> bool {
+    let has_data = kinds::of(&step.planned.key).is_some_and(|kind| kind.handling().prune == Prune::UntilMade);
+    has_data && step.planned.action == Action::Create
+}
+
+impl ApplyRun<'_> {
+    async fn go(&mut self, steps: &[WriteStep<'_>]) -> Result<(), TargetError> {
+        for (at, step) in steps.iter().enumerate() {
+            self.setting.control.check()?;
+            let key = &step.planned.key;
+            if self.failed.holds_back(step, || self.intent(step).is_repair) {
+                self.progress.held_back.extend((!self.failed.has(key)).then(|| key.clone()));
+                self.failed.add(step, false);
+            } else {
+                let was_left_stopped = self.inventory.get(key).is_some_and(|entry| entry.has_failed_turn);
+                match self.make(step, &steps[at + 1..]).await {
+                    Ok(()) => continue,
+                    Err(StepError::Fatal(error)) => return Err(error),
+                    Err(StepError::Refused(error)) => self.progress.failed.push((key.clone(), error)),
+                }
+                self.failed.add(step, was_left_stopped || matches!(step.stage, WriteStage::Turn(_)));
+            }
+            self.take_back(Some(step)).await;
+        }
+        Ok(())
+    }
+
+    async fn make(&mut self, step: &WriteStep<'_>, later: &[WriteStep<'_>]) -> Result<(), StepError> {
+        let (ApplySetting { link, control, .. }, key) = (self.setting, &step.planned.key);
+        let is_turn = matches!(step.stage, WriteStage::Turn(_));
+        let needs_address = is_turn && turn::has_address(&link.client, key).await.map_err(StepError::Refused)?;
+        let stops = self.pause(step).await?;
+        if !step.calls.is_empty() {
+            self.announce(step, later).await.map_err(StepError::Fatal)?;
+        }
+        for (user, call) in &stops {
+            self.call(user, call, step).await?;
+        }
+        for call in &step.calls {
+            self.tried.insert(key.to_string());
+            self.call(key, call, step).await?;
+            self.progress.begun.insert(key.clone());
+            let edit = || DeviceEdit { key: step.planned.stored_key(), call: call.clone() };
+            self.prepared.extend(step.is_preparation.then(|| (key.clone(), edit())));
+        }
+        if needs_address {
+            let waited = turn::wait_for_address(&link.client, key, control).await;
+            waited.map_err(|error| control.check().map_or_else(StepError::Fatal, |()| StepError::Refused(error)))?;
+        }
+        if step.is_last {
+            self.finish(step);
+        }
+        if is_turn || step.calls.iter().any(|call| call.verb == "start") {
+            self.change_entry(key, |entry| entry.awaits_restart = false);
+        }
+        Ok(())
+    }
+
+    /// Notes the instances that are down for a step. Returns the calls that stop those which are not its own object.
+    async fn pause(&mut self, step: &WriteStep<'_>) -> Result<Vec<(Key, ApiCall)>, StepError> {
+        let mut stops = Vec::new();
+        for pause in &step.pauses {
+            let answer = self
+                .read(&pause.key)
+                .await
+                .map_err(|error| step_error(&error, format!("cannot read {}: {error}", pause.key)))?;
+            let Some(power) = instance::power(&answer).filter(|it| *it != PowerState::Stopped) else { continue };
+
+            self.inventory.paused.extend([&pause.key, &pause.later].map(ToString::to_string));
+            self.paused.retain(|(it, _)| it.later != pause.later);
+            self.paused.push((pause.clone(), power));
+            if pause.later != step.planned.key {
+                let calls = self.subject(&pause.key).power(power.word(), PowerState::Stopped.word());
+                stops.extend(calls.into_iter().map(|call| (pause.key.clone(), call)));
+            }
+        }
+        Ok(stops)
+    }
+
+    /// Stores the intent of a step, unless the server has it, together with those of the next steps.
+    async fn announce(&mut self, step: &WriteStep<'_>, later: &[WriteStep<'_>]) -> Result<(), TargetError> {
+        let is_last_contact = step.stage == WriteStage::Address;
+        if self.announced(step).is_some() && step.pauses.is_empty() && !is_last_contact {
+            return Ok(());
+        }
+        let next = later.iter().filter(|it| !it.calls.is_empty()).take_while(|it| !is_announced_alone(it));
+        let steps = [step].into_iter().chain(next).take(ANNOUNCED_MAX);
+        let intents: Vec<_> = steps.map(|it| (it.planned.key.to_string(), self.intent(it))).collect();
+        let journal = self.inventory.journal.get_or_insert_default();
+        journal.intents.extend(intents);
+        if is_last_contact {
+            journal.apply.end(ApplyEnding::Complete);
+            self.progress.remarks.push(format!(
+                "`{HTTPS_ADDRESS}` was changed last; if the server has left its old address, add the new one: seedbed remote add"
+            ));
+        }
+        let text = self.inventory.text();
+        store(&self.setting.link.client, &text).await?;
+        self.stored = Some(text);
+        Ok(())
+    }
+
+    fn announced(&self, step: &WriteStep<'_>) -> Option<&WriteIntent> {
+        self.inventory.journal.as_ref()?.intents.get(&step.planned.key.to_string())
+    }
+
+    fn intent(&self, step: &WriteStep<'_>) -> WriteIntent {
+        let new = || intent::of(step, self.inventory, (self.setting.desired, self.setting.before));
+        self.announced(step).cloned().unwrap_or_else(new)
+    }
+
+    async fn call(&mut self, key: &Key, call: &ApiCall, step: &WriteStep<'_>) -> Result<(), StepError> {
+        let ApplySetting { link, control, .. } = self.setting;
+        let on = call.member.as_ref().map(|member| format!(" on {member}")).unwrap_or_default();
+        let line = format!("Waiting for {} to {} {key}{on}.", link.server, call.verb);
+        let rewrites = if call.verb == "rename" { &step.rewrites[..] } else { &[] };
+        let Err(error) = control.reporting(line, execute_past_profiles(&link.client, call, rewrites.len())).await
+        else {
+            return Ok(());
+        };
+        self.prepared
+            .extend(rewrites.iter().filter(|_| error.status().is_some()).map(|edit| (key.clone(), edit.clone())));
+        let cause = masking::without_secrets(error.to_string(), step.change.as_ref());
+        // Somebody else has made it since the plan.
+        if call.verb == "create" && cause.contains("already exists") && !self.progress.begun.contains(key) {
+            self.tried.remove(&key.to_string());
+        }
+        if ["stop", "restart"].contains(&call.verb) && cause.contains("shutting down") {
+            let client = if self.setting.before.info.product == "incus" { "incus" } else { "lxc" };
+            let command = format!("{client} {} --force {}{}", call.verb, key.name, key.project.option());
+            self.progress.remarks.push(format!("if {key} hangs: {command}"));
+        }
+        Err(step_error(&error, format!("cannot {} {key}{on}: {cause}", call.verb)))
+    }
+
+    fn finish(&mut self, step: &WriteStep<'_>) {
+        let key = &step.planned.key;
+        let intent = self.intent(step);
+        self.inventory.fulfil(key, &intent);
+        self.change_entry(key, |entry| entry.has_failed_turn = false);
+        for name in [step.planned.stored_key().to_string(), key.to_string()] {
+            self.inventory.paused.remove(&name);
+            self.inventory.failures.remove(&name);
+        }
+        self.paused.retain(|(pause, _)| pause.later != *key);
+        self.prepared.retain(|(it, _)| it != key);
+        self.progress.done.push(key.clone());
+    }
+
+    /// Undoes the preparations and ends the pauses of a step that is not made, or all that are left.
+    async fn take_back(&mut self, step: Option<&WriteStep<'_>>) {
+        let is_own = |key: &Key| step.is_none_or(|step| step.planned.key == *key);
+        let prepared: Vec<_> = self.prepared.extract_if(.., |(key, _)| is_own(key)).collect();
+        for (_, DeviceEdit { key, call }) in prepared.iter().rev() {
+            let remark = match undo(&self.setting.link.client, call).await {
+                Ok(false) => continue,
+                Ok(true) => format!("{key} has got back the devices that it had before"),
+                Err(_) => format!("{key} could not get back the devices that it had before: check them"),
+            };
+            self.progress.remarks.push(remark);
+        }
+        let is_for_step = |key: &Key| step.is_some_and(|step| step.pauses.iter().any(|it| it.later == *key));
+        let paused: Vec<_> =
+            self.paused.extract_if(.., |(it, _)| is_own(&it.later) || is_for_step(&it.later)).collect();
+        for (pause, power) in paused {
+            let remark = match self.resume(&pause, power).await {
+                Ok(None) => continue,
+                Ok(Some(key)) => format!("{key} was stopped for a step, and has been started again"),
+                Err(_) => format!(
+                    "{} was stopped for a step, and could not be started again; the next apply tries that",
+                    pause.key
+                ),
+            };
+            self.progress.remarks.push(remark);
+        }
+    }
+
+    /// Gives an instance its power back. Returns its key if it was stopped.
+    async fn resume(&mut self, pause: &InstancePause, power: PowerState) -> Result<Option<Key>, ClientError> {
+        let (key, answer) = match self.read(&pause.key).await {
+            Err(error) if error.status() == Some(404) => (&pause.later, self.read(&pause.later).await),
+            answer => (&pause.key, answer),
+        };
+        let now = match answer {
+            Err(error) if error.status() == Some(404) => return Ok(None),
+            answer => instance::power(&answer?).unwrap_or(PowerState::Stopped),
+        };
+        for call in self.subject(key).power(now.word(), power.word()) {
+            execute(&self.setting.link.client, &call).await?;
+        }
+        // One that is still up may be late with its shutdown, so its note stays.
+        if now != PowerState::Stopped {
+            return Ok(None);
+        }
+        self.inventory.paused.retain(|name| *name != pause.key.to_string() && *name != pause.later.to_string());
+        self.change_entry(key, |entry| entry.awaits_restart = false);
+        Ok(Some(key.clone()))
+    }
+
+    async fn read(&self, instance: &Key) -> Result<Value, ClientError> {
+        self.setting.link.client.get(&paths::of_object(instance, None)).await
+    }
+
+    fn subject<'k>(&self, key: &'k Key) -> CallSubject<'k> {
+        CallSubject { key, is_clustered: self.setting.before.info.is_clustered }
+    }
+
+    fn change_entry(&mut self, key: &Key, change: impl FnOnce(&mut InventoryEntry)) {
+        if self.inventory.get(key).is_some() {
+            change(self.inventory.entry(key));
+        }
+    }
+}
+
+fn step_error(error: &ClientError, message: String) -> StepError {
+    match error.status() {
+        Some(_) => StepError::Refused(TargetError::new(TargetErrorKind::Unavailable(Outage::Failed), message)),
+        None => StepError::Fatal(TargetError::not_ready(message)),
+    }
+}

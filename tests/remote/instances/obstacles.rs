@@ -1,0 +1,142 @@
+//! What a server would refuse of an instance: the plan finds it, or the apply takes the steps in an order that works.
+
+use super::{BASE, state};
+use crate::server::{assert_has, with};
+
+#[test]
+fn a_plan_refuses_what_is_bound_to_fail_and_nothing_is_stopped() {
+    with(|server| {
+        ["tiny", "newer"].into_iter().for_each(|alias| server.import_image(alias));
+        let manifest =
+            format!("{BASE}instances: [{{name: safe, image: tiny, state: running, rebuild: allow, delete: allow}}]");
+        server.apply(&manifest, "--source site");
+        server.sh("lxc query -X POST -d '{\"name\": \"nightly\"}' --wait /1.0/instances/safe/snapshots");
+        let pid = state(server, "safe")["pid"].clone();
+        let refused = |manifest: &str, words: &[&str]| {
+            server.write("site.yaml", manifest);
+            assert_has(&server.seedbed(1, "plan site.yaml --source site"), words);
+            assert_has(&server.seedbed(1, "apply site.yaml --source site"), words);
+        };
+        refused(&manifest.replace("name: safe, image: tiny", "name: new, image: tinny"), &["instance/new", "`tinny`"]);
+        refused(&manifest.replace("image: tiny", "image: tinny"), &["instance/safe", "`tinny`"]);
+        refused(&manifest.replace("image: tiny", "image: newer"), &["has snapshots", "`nightly`"]);
+        let other_pool =
+            manifest.replace("dir}]", "dir}, {name: other, driver: dir}]").replace("pool: data", "pool: other");
+        refused(&other_pool, &["SB080", "instance/safe", "cannot move to `other`"]);
+        refused(&manifest.replace("root: {type: disk, path: /, pool: data}", ""), &["would lose its root disk"]);
+        let root = "root: {type: disk, path: /, pool: data}";
+        let own_root = manifest.replace(root, "").replace("rebuild: allow", &format!("devices: {{{root}}}"));
+        refused(&own_root, &["relies on the root disk of a profile", "second apply"]);
+        if server.is_incus {
+            let protected = "restart: allow, config: {security.protection.start: 'true', environment.A: b}";
+            refused(&manifest.replace("rebuild: allow", protected), &["security.protection.start"]);
+        }
+        server.sh("lxc profile set default security.protection.delete=true");
+        assert_has(&server.apply(BASE, "--source site --prune"), &["stays: it has `security.protection.delete`"]);
+        assert_eq!(state(server, "safe")["pid"], pid);
+        assert!(!server.has("/1.0/storage-pools/other"));
+    });
+}
+
+#[test]
+fn an_instance_is_down_only_while_its_volume_is_renamed_also_when_that_fails() {
+    with(|server| {
+        server.import_image("tiny");
+        let member = if server.is_clustered() { "members: {node1: {}}," } else { "" };
+        let manifest = |volume: &str, from: &str| {
+            format!(
+                "{BASE}- {{name: disk, devices: {{d: {{type: disk, pool: data, source: {volume}, path: /srv}}}}}}
+storage_volumes: [{{name: {volume}, pool: data, {member} {from}}}]
+instances:
+- {{name: user, image: tiny, profiles: [default, disk], {member}}}
+- {{name: direct, image: tiny, devices: {{d: {{type: disk, pool: data, source: {volume}, path: /srv}}}}, {member}}}"
+            )
+        };
+        server.apply(&manifest("old", ""), "");
+        server.sh("lxc start user direct; lxc exec user -- touch /srv/kept");
+        if server.is_incus {
+            server.write("site.yaml", &manifest("new", "renamed_from: old"));
+            assert_has(&server.seedbed(1, "apply site.yaml"), &["SB085", "a device of instance/direct itself"]);
+            server.sh("lxc config device remove direct d");
+        }
+        server.apply(&manifest("new", "renamed_from: old"), "");
+        server.sh("lxc exec user -- ls /srv/kept; lxc exec direct -- ls /srv/kept");
+
+        if server.is_incus {
+            server.sh("lxc config device remove direct d");
+        }
+        // No directory can be renamed to this.
+        server.sh("for pool in node*/storage-pools/data; do mkdir -p $pool/custom/default_taken/file; done");
+        server.write("site.yaml", &manifest("taken", "renamed_from: new"));
+        assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot rename", "instance/user was stopped for a step"]);
+        server.sh("lxc exec user -- ls /srv/kept");
+        assert_eq!(server.try_on(1, "lxc exec direct -- ls /srv/kept").0 == 0, !server.is_incus);
+    });
+}
+
+#[test]
+fn addresses_change_hands_and_interfaces_their_names_in_one_apply() {
+    with(|server| {
+        server.import_image("tiny");
+        let member = if server.is_clustered() { "members: {node1: {}}," } else { "" };
+        let manifest = |instances: &[(&str, &str, u8)]| {
+            let instance = |(name, device, host): &(&str, &str, u8)| {
+                let nic = format!("{device}: {{type: nic, name: eth0, network: br0, ipv4.address: 10.9.0.{host}}}");
+                format!("- {{name: {name}, image: tiny, state: running, delete: allow, {member} devices: {{{nic}}}}}\n")
+            };
+            let network = "networks: [{name: br0, config: {ipv4.address: 10.9.0.1/24, ipv6.address: none}}]";
+            format!("{BASE}{network}\ninstances:\n{}", instances.iter().map(instance).collect::<String>())
+        };
+        let apply = |instances: &[(&str, &str, u8)]| {
+            server.apply(&manifest(instances), "--source site --prune");
+            for (name, device, host) in instances {
+                let devices = server.get(&format!("/1.0/instances/{name}"))["devices"].clone();
+                assert_eq!(
+                    (devices[device]["ipv4.address"].as_str(), devices.as_object().map(|it| it.len())),
+                    (Some(&*format!("10.9.0.{host}")), Some(1))
+                );
+                server.sh(&format!("lxc exec {name} -- ip link show eth0"));
+            }
+        };
+        apply(&[("blue", "eth0", 10), ("green", "eth0", 20)]);
+        apply(&[("blue", "eth0", 20), ("green", "eth0", 10)]);
+        apply(&[("blue", "uplink", 20), ("green", "eth0", 10)]);
+        server.write("site.yaml", &manifest(&[("blue", "uplink", 10)]));
+        assert_has(&server.seedbed(1, "plan site.yaml --source site"), &["SB081", "10.9.0.10", "instance/green"]);
+        apply(&[("blue", "uplink", 10)]);
+
+        let broken = manifest(&[("blue", "eth0", 10)])
+            .replace("devices: {eth0", "devices: {d: {type: disk, source: /none, path: /d}, eth0");
+        server.write("site.yaml", &broken);
+        assert_has(&server.seedbed(1, "apply site.yaml --source site"), &["instance/blue has got back"]);
+        server
+            .sh("lxc exec blue -- ip link show eth0; lxc config device get blue uplink ipv4.address | grep 10.9.0.10");
+
+        for profile in ["one", "two"] {
+            let nic = |name: &str| {
+                format!("- {{name: {name}, devices: {{{name}: {{type: nic, name: eth0, network: br0}}}}}}\n")
+            };
+            let instance = format!("{{name: blue, image: tiny, state: running, profiles: [default, {profile}]}}");
+            server.apply(&format!("{BASE}{}{}instances: [{instance}]", nic("one"), nic("two")), "--source site");
+            assert_eq!(server.get("/1.0/instances/blue")["devices"], serde_json::json!({}));
+            server.sh("lxc exec blue -- ip link show eth0");
+        }
+    });
+}
+
+#[test]
+fn a_hung_instance_is_pruned_and_a_volume_that_was_made_again_by_hand_is_not() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = format!(
+            "{BASE}storage_volumes: [{{name: home, pool: data, delete: allow}}]
+instances: [{{name: hung, image: tiny, state: running, delete: allow, config: {{raw.lxc: lxc.signal.halt=SIGWINCH}}}}]"
+        );
+        server.apply(&manifest, "--source site");
+        server.sh("lxc storage volume delete data home; lxc storage volume create data home");
+        assert_has(&server.apply(BASE, "--source site --prune"), &["to stop instance/hung"]);
+        assert!(!server.has("/1.0/instances/hung"));
+        // LXD 5.0.2 has nothing that tells two volumes of one name apart.
+        assert_eq!(server.has("/1.0/storage-pools/data/volumes/custom/home"), server.is_incus);
+    });
+}
