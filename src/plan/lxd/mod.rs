@@ -44,7 +44,8 @@ pub use power::set_power;
 pub use rename::{rename, rename_instance};
 pub use replace::{delete_replaced, discard_copy, must_be_replaceable, take_over};
 pub use snapshots::{
-    SnapshotChange, change_snapshots, next_snapshot_name, restore_root, restore_snapshot, restore_warnings,
+    SnapshotChange, change_snapshots, must_be_name, next_snapshot_name, restore_root, restore_snapshot,
+    restore_warnings,
 };
 pub use update::update;
 pub use volumes::end_move;
