@@ -1,6 +1,7 @@
 //! Archives of images and volumes. They are read as strangers wrote them: nothing in them is believed. No file is touched here.
 
 mod compression;
+mod description;
 mod entries;
 mod image;
 mod layout;
@@ -10,10 +11,11 @@ mod sparse;
 mod writer;
 
 pub use compression::{FileFormat, form, open};
+pub use description::{BACKUP_SNAPSHOTS_MAX, to_first_version};
 pub use entries::{ArchiveEntry, Entries, EntryKind};
 pub use image::{parse as parse_metadata, read_metadata};
 pub use layout::{Layout, Section};
-pub use owners::{BackupOwners, SHIFT_KEYS};
+pub use owners::{BackupOwners, SHIFT_KEYS, named_ids};
 pub use pax::is_taken_along;
 pub use sparse::PARTS_MAX;
 pub use writer::{Compressor, Writer};

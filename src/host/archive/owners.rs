@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{ArchiveEntry, ArchiveError};
+use super::{ArchiveEntry, ArchiveError, to_first_version};
 
 /// The first file of a backup, and how much of it is read.
 const INDEX: &str = "backup/index.yaml";
@@ -27,9 +27,15 @@ const LAYOUTS: [(&str, &str, &str, &str, &str); 2] = [
 const ACL_USER: u8 = 2;
 const ACL_GROUP: u8 = 8;
 
-/// The id maps of a backup, each with the folder that it holds for.
+/// The id maps of a backup.
 #[derive(Default)]
-pub struct BackupOwners(Vec<(PathBuf, Vec<MapEntry>)>);
+pub struct BackupOwners {
+    /// Each map with the folder that it holds for.
+    maps: Vec<(PathBuf, Vec<MapEntry>)>,
+    /// The map of the container. The server has shifted the ids in attributes back by it, also those of snapshots.
+    undone: Vec<MapEntry>,
+    has_index: bool,
+}
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -44,16 +50,21 @@ struct MapEntry {
 impl BackupOwners {
     /// The maps in the index of a backup. Files that are not shifted have an empty one, or none.
     fn of(index: &Value) -> Self {
+        let map_of = |it: &Value, key| it["config"][key].as_str().and_then(|text| serde_json::from_str(text).ok());
         let mut maps = Vec::new();
         for (own, snapshots, folder, below, key) in LAYOUTS {
             let all = index["config"][snapshots].as_array().into_iter().flatten();
             let all = all.filter_map(|it| Some((format!("{folder}/{}", it["name"].as_str()?.rsplit('/').next()?), it)));
             for (folder, it) in all.chain([(own.to_owned(), &index["config"][own])]) {
-                let map = it["config"][key].as_str().and_then(|text| serde_json::from_str(text).ok());
-                maps.extend(map.map(|map| (format!("backup/{folder}{below}").into(), map)));
+                maps.extend(map_of(it, key).map(|map| (format!("backup/{folder}{below}").into(), map)));
             }
         }
-        Self(maps)
+        Self { maps, undone: map_of(&index["config"]["container"], SHIFT_KEYS[0]).unwrap_or_default(), has_index: true }
+    }
+
+    /// Whether the archive has shown itself to be a backup.
+    pub fn is_backup(&self) -> bool {
+        self.has_index
     }
 
     /// Takes the maps from an entry if it is the index. `content` is what the entry holds.
@@ -64,7 +75,9 @@ impl BackupOwners {
         if entry.path == Path::new(INDEX) {
             let text = std::io::read_to_string(content.take(INDEX_BYTES_MAX))?;
             // The error would quote the text, which may have secrets.
-            let index = serde_saphyr::from_str(&text).map_err(|_| ArchiveError::refused("its index is not YAML"))?;
+            let mut index: Value =
+                serde_saphyr::from_str(&text).map_err(|_| ArchiveError::refused("its index is not YAML"))?;
+            index.get_mut("config").map_or(Ok(()), to_first_version)?;
             *self = Self::of(&index);
         }
         Ok(())
@@ -72,20 +85,21 @@ impl BackupOwners {
 
     /// Shifts back the owner of an entry, and the ids in its access control lists and capabilities.
     pub fn shift_back(&self, entry: &mut ArchiveEntry) {
-        let Some((_, map)) = self.0.iter().find(|(folder, _)| entry.path.starts_with(folder)) else { return };
-        (entry.uid, entry.gid) = (inside(map, entry.uid, true), inside(map, entry.gid, false));
+        let Some((_, map)) = self.maps.iter().find(|(folder, _)| entry.path.starts_with(folder)) else { return };
+        entry.uid = inside(map, entry.uid, true).unwrap_or(entry.uid);
+        entry.gid = inside(map, entry.gid, false).unwrap_or(entry.gid);
         for (name, value) in &mut entry.attributes {
             match name.as_str() {
                 "system.posix_acl_access" | "system.posix_acl_default" => {
                     for entry in value.get_mut(4..).unwrap_or_default().chunks_exact_mut(8) {
                         if let tag @ (ACL_USER | ACL_GROUP) = entry[0] {
-                            shift_field(map, &mut entry[4..], tag == ACL_USER);
+                            self.shift_field(map, &mut entry[4..], tag == ACL_USER);
                         }
                     }
                 }
                 // Revision 3 ends with the root that it holds for. Revision 2 holds for the root of any container.
                 "security.capability" if value.len() == 24 => {
-                    shift_field(map, &mut value[20..], true);
+                    self.shift_field(map, &mut value[20..], true);
                     if value[20..] == [0; 4] {
                         value.truncate(20);
                         value[3] = 2;
@@ -95,21 +109,40 @@ impl BackupOwners {
             }
         }
     }
+
+    /// Shifts back an id in an attribute. One that the server has shifted back is not shifted twice.
+    fn shift_field(&self, map: &[MapEntry], field: &mut [u8], is_user: bool) {
+        let Ok(id) = (&*field).try_into().map(u32::from_le_bytes) else { return };
+        let left_alone = Some(id).filter(|id| inside(&self.undone, *id, is_user).is_none());
+        let mut on_disk = left_alone.into_iter().chain(outside(&self.undone, id, is_user));
+        field.copy_from_slice(&on_disk.find_map(|id| inside(map, id, is_user)).unwrap_or(id).to_le_bytes());
+    }
 }
 
-/// An id as a container sees it. One that is not in the map stays.
-fn inside(map: &[MapEntry], id: u32, is_user: bool) -> u32 {
-    let of_kind = map.iter().filter(|entry| if is_user { entry.isuid } else { entry.isgid });
-    let mut mapped = of_kind.filter_map(|it| {
-        let offset = u64::from(id).checked_sub(it.hostid).filter(|offset| *offset < it.maprange)?;
-        u32::try_from(offset.checked_add(it.nsid)?).ok()
-    });
-    mapped.next().unwrap_or(id)
+/// The users and groups of an entry: its owners, and those in its access control lists.
+pub fn named_ids(entry: &ArchiveEntry) -> impl Iterator<Item = u32> {
+    let lists = entry.attributes.iter().filter(|(name, _)| name.starts_with("system.posix_acl_"));
+    let rules = lists.flat_map(|(_, list)| list.get(4..).unwrap_or_default().as_chunks::<8>().0);
+    let named = rules.filter(|rule| matches!(rule[0], ACL_USER | ACL_GROUP));
+    named.map(|[.., a, b, c, d]| u32::from_le_bytes([*a, *b, *c, *d])).chain([entry.uid, entry.gid])
 }
 
-fn shift_field(map: &[MapEntry], field: &mut [u8], is_user: bool) {
-    let Ok(id) = (&*field).try_into().map(u32::from_le_bytes) else { return };
-    field.copy_from_slice(&inside(map, id, is_user).to_le_bytes());
+/// An id of the machine as a container sees it.
+fn inside(map: &[MapEntry], id: u32, is_user: bool) -> Option<u32> {
+    map.iter().find_map(|it| it.shifted(id, is_user, (it.hostid, it.nsid)))
+}
+
+/// An id of a container as the machine sees it.
+fn outside(map: &[MapEntry], id: u32, is_user: bool) -> Option<u32> {
+    map.iter().find_map(|it| it.shifted(id, is_user, (it.nsid, it.hostid)))
+}
+
+impl MapEntry {
+    fn shifted(&self, id: u32, is_user: bool, (from, to): (u64, u64)) -> Option<u32> {
+        let is_of_kind = if is_user { self.isuid } else { self.isgid };
+        let offset = u64::from(id).checked_sub(from).filter(|offset| is_of_kind && *offset < self.maprange)?;
+        u32::try_from(offset.checked_add(to)?).ok()
+    }
 }
 
 #[cfg(test)]
@@ -143,6 +176,31 @@ mod tests {
             let mut entry = entry(path, 3_000_007);
             owners.shift_back(&mut entry);
             assert_eq!((entry.uid, entry.gid), (expected, expected), "{path}");
+        }
+    }
+
+    #[test]
+    fn a_list_that_the_server_has_shifted_back_is_not_shifted_twice() {
+        let map = |first: u32| {
+            let map = format!(r#"[{{"Isuid":true,"Isgid":true,"Hostid":{first},"Nsid":0,"Maprange":9000000}}]"#);
+            serde_json::json!({"volatile.last_state.idmap": map})
+        };
+        let index = serde_json::json!({"config": {"version": 2, "instance": {"config": map(1_000_000)}, "snapshots": [
+            {"name": "near", "config": map(2_000_000)}, {"name": "far", "config": map(50_000_000)},
+        ]}});
+        let mut owners = BackupOwners::default();
+        owners.learn(&entry(INDEX, 0), index.to_string().as_bytes()).expect("an index");
+        for (folder, owner, written, expected) in [
+            ("container", 1_000_007, 1_500_000_u32, 1_500_000),
+            ("container", 1_000_007, 33, 33),
+            ("snapshots/near", 2_000_007, 1_000_033, 33),
+            ("snapshots/far", 50_000_007, 50_000_033, 33),
+        ] {
+            let mut entry = entry(&format!("backup/{folder}/rootfs/a"), owner);
+            let list = [[2, 0, 0, 0], [1, 0, 6, 0], [255; 4], [2, 0, 6, 0], written.to_le_bytes()].concat();
+            entry.attributes = vec![("system.posix_acl_access".to_owned(), list)];
+            owners.shift_back(&mut entry);
+            assert_eq!(Vec::from_iter(named_ids(&entry)), [expected, 7, 7], "{folder}");
         }
     }
 

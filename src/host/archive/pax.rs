@@ -30,6 +30,9 @@ pub struct About {
 /// own marks.
 const ATTRIBUTES: [&str; 4] = ["security.capability", "system.posix_acl_access", "system.posix_acl_default", "user."];
 
+/// How the kernel's form of an access control list begins.
+const ACL_VERSION: [u8; 4] = [2, 0, 0, 0];
+
 impl About {
     /// Takes in the records of one header.
     pub fn read(&mut self, mut records: &[u8]) -> Result<(), ArchiveError> {
@@ -56,6 +59,10 @@ impl About {
             "gid" => self.gid = Some(number()?),
             // With a fraction.
             "mtime" => self.modified = text().split('.').next().and_then(|seconds| seconds.parse().ok()),
+            // LXD up to 5.0.2 writes the kernel's form here. Other programs write text, whose names mean nothing on this machine.
+            "SCHILY.acl.access" | "SCHILY.acl.default" if value.starts_with(&ACL_VERSION) => {
+                self.attributes.push((key.replace("SCHILY.acl.", "system.posix_acl_"), value.to_vec()));
+            }
             _ => {
                 let attribute = key.strip_prefix("SCHILY.xattr.").filter(|name| is_taken_along(name));
                 self.attributes.extend(attribute.map(|name| (name.to_owned(), value.to_vec())));
@@ -106,6 +113,20 @@ mod tests {
         assert_eq!(about.attributes[0], ("system.posix_acl_access".to_owned(), rights.to_vec()));
         assert_eq!(about.attributes.len(), 2, "{about:?}");
         assert_eq!((about.path.as_deref(), about.modified), (Some(&b"a\nb"[..]), Some(12)));
+    }
+
+    #[test]
+    fn the_access_control_lists_of_an_old_lxd_become_attributes() {
+        let list = b"\x02\0\0\0\x02\0\x06\0\xe8\x03\0\0";
+        let records = [
+            packed("SCHILY.acl.access", list),
+            packed("SCHILY.acl.default", list),
+            packed("SCHILY.acl.access", b"user::rw-,user:bob:rw-"),
+        ];
+        let mut about = About::default();
+        about.read(&records.concat()).expect("records");
+        let names = ["system.posix_acl_access", "system.posix_acl_default"];
+        assert_eq!(about.attributes, names.map(|name| (name.to_owned(), list.to_vec())));
     }
 
     #[test]

@@ -4,8 +4,9 @@
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
-use std::io::{Read, Seek, SeekFrom, Write};
+use std::io::Read;
 use std::os::fd::OwnedFd;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{
@@ -25,6 +26,10 @@ const DOING: &str = "unpack the image";
 pub(super) const ENTRY_BYTES: u64 = 4096;
 /// So much memory the directories of a tree may take until its end: a million usual ones.
 const REMEMBERED_BYTES_MAX: usize = 256 << 20;
+/// The smallest hole that file systems have.
+const HOLE_BYTES: usize = 4096;
+/// So much of a file is written at a time.
+const CHUNK_BYTES: usize = 32 * HOLE_BYTES;
 
 /// A tree that is being written.
 pub struct TreeWriter {
@@ -38,6 +43,7 @@ pub struct TreeWriter {
     remembered_bytes: usize,
     /// How many bytes may still be written.
     left: u64,
+    finds_holes: bool,
 }
 
 impl TreeWriter {
@@ -52,7 +58,14 @@ impl TreeWriter {
             left_out: BTreeSet::new(),
             remembered_bytes: 0,
             left: bytes_max,
+            finds_holes: false,
         })
+    }
+
+    /// Whether blocks of zeros become holes, for archives that do not say where the holes were.
+    #[must_use]
+    pub fn finding_holes(self, finds_holes: bool) -> Self {
+        Self { finds_holes, ..self }
     }
 
     /// Writes an entry, whose bytes are read from `holds`.
@@ -180,18 +193,19 @@ impl TreeWriter {
     ) -> Result<(), HostError> {
         let flags = OFlags::CREATE | OFlags::EXCL | OFlags::WRONLY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
         let file = openat(self.here(), name, flags, Mode::RUSR | Mode::WUSR);
-        let mut file = File::from(file.or_else(|cause| failed(&entry.path, cause))?);
-        let mut block = vec![0; 1 << 17];
+        let file = File::from(file.or_else(|cause| failed(&entry.path, cause))?);
+        let mut chunk = vec![0; usize::try_from(size).map_or(CHUNK_BYTES, |size| size.min(CHUNK_BYTES))];
         for (from, length) in parts {
             self.spend(*length, task)?;
-            file.seek(SeekFrom::Start(*from)).doing("write", &entry.path)?;
-            let mut part = holds.by_ref().take(*length);
-            loop {
-                let count = part.read(&mut block).map_err(|cause| refusal(ArchiveError::from(cause)))?;
-                if count == 0 {
-                    break;
-                }
-                file.write_all(&block[..count]).doing("write", &entry.path)?;
+            for done in (0..*length).step_by(CHUNK_BYTES) {
+                let count = usize::try_from(length - done).map_or(CHUNK_BYTES, |left| left.min(CHUNK_BYTES));
+                let bytes = &mut chunk[..count];
+                holds.read_exact(bytes).map_err(|cause| refusal(ArchiveError::from(cause)))?;
+                let written = match self.finds_holes {
+                    true => write_around_zeros(&file, bytes, from + done),
+                    false => file.write_all_at(bytes, from + done),
+                };
+                written.doing("write", &entry.path)?;
                 task.did(count as u64)?;
             }
         }
@@ -218,6 +232,18 @@ impl TreeWriter {
         }
         Ok(())
     }
+}
+
+/// Writes bytes into a new file, except for the blocks that have only zeros.
+fn write_around_zeros(file: &File, bytes: &[u8], offset: u64) -> std::io::Result<()> {
+    let mut begin = 0;
+    for (at, block) in (0..).step_by(HOLE_BYTES).zip(bytes.chunks(HOLE_BYTES)) {
+        if block == [0; HOLE_BYTES] {
+            file.write_all_at(&bytes[begin..at], offset + begin as u64)?;
+            begin = at + HOLE_BYTES;
+        }
+    }
+    file.write_all_at(&bytes[begin..], offset + begin as u64)
 }
 
 /// Paths lead through no link, and never out of the tree.

@@ -134,7 +134,11 @@ fn unpack(
         }
         let (_, tree) = match &mut open {
             Some(open) => open,
-            none => none.insert((index, TreeWriter::new(&top_of(&directories[index], kind), bytes_left)?)),
+            none => {
+                // LXD and Incus write the holes of files as zeros.
+                let tree = TreeWriter::new(&top_of(&directories[index], kind), bytes_left)?;
+                none.insert((index, tree.finding_holes(owners.is_backup())))
+            }
         };
         match entries.is_whiteout() {
             true => tree.whiteout(&entry, task)?,

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use seedbed_api::ApiError;
-use seedbed_host::archive::{Section, shown};
+use seedbed_host::archive::{BACKUP_SNAPSHOTS_MAX, Section, shown, to_first_version};
 use seedbed_kinds::instance::RootVolume;
 use seedbed_kinds::lenient;
 use seedbed_model::{Config, Revision};
@@ -16,8 +16,6 @@ use seedbed_model::{Config, Revision};
 pub const INDEX: &str = "backup/index.yaml";
 /// The description of an instance once more. Older versions of LXD have only this one.
 pub const DESCRIPTION: &str = "backup/container/backup.yaml";
-/// All snapshots of an object are in one entry of the log.
-const SNAPSHOTS_MAX: usize = 1000;
 
 /// What is in a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -126,8 +124,10 @@ impl Index {
         if self.optimized {
             return Err(refusal("it is in the format of a storage driver: export it without --optimized-storage"));
         }
-        if self.snapshots.len() > SNAPSHOTS_MAX || BTreeSet::from_iter(&self.snapshots).len() < self.snapshots.len() {
-            return Err(refusal(&format!("it lists a snapshot twice, or more than {SNAPSHOTS_MAX}")));
+        if self.snapshots.len() > BACKUP_SNAPSHOTS_MAX
+            || BTreeSet::from_iter(&self.snapshots).len() < self.snapshots.len()
+        {
+            return Err(refusal(&format!("it lists a snapshot twice, or more than {BACKUP_SNAPSHOTS_MAX}")));
         }
         let all = self.config.unwrap_or_default();
         let (own, described) = match wanted {
@@ -151,7 +151,7 @@ impl Index {
     }
 }
 
-/// Reads the text of [`INDEX`] or [`DESCRIPTION`].
+/// Reads the text of [`INDEX`] or [`DESCRIPTION`], in either version of the format.
 ///
 /// # Errors
 /// 400 with what is wrong.
@@ -159,7 +159,9 @@ pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, ApiError> {
     let unreadable = |cause: String| {
         refusal(&format!("its description cannot be read: {}", cause.lines().next().unwrap_or_default()))
     };
-    let value: Value = serde_saphyr::from_str(text).map_err(|cause| unreadable(cause.to_string()))?;
+    let mut value: Value = serde_saphyr::from_str(text).map_err(|cause| unreadable(cause.to_string()))?;
+    let description = if value.get("config").is_some() { &mut value["config"] } else { &mut value };
+    to_first_version(description).map_err(|cause| refusal(&cause.to_string()))?;
     serde_json::from_value(value).map_err(|cause| unreadable(cause.to_string()))
 }
 
