@@ -3,19 +3,25 @@
 use std::time::Duration;
 
 use hyper::Method;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::{Client, ClientError};
 use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::paths;
 use seedbed_api::{
-    ApplyReply, ApplyRequest, Cluster, ClusterMember, InitReply, InitRequest, ObjectsReply, Operation, OperationStatus,
-    PlanRequest, RunningStep, ServerInfo,
+    ApplyReply, ApplyRequest, Cluster, ClusterMember, Envelope, InitReply, InitRequest, ObjectsReply, Operation,
+    OperationStatus, PlanRequest, RunningStep, ServerInfo,
 };
 use seedbed_model::{Key, MemberName, Revision};
 
 /// The largest number of keys in a URL. More are sent in a body.
 const LINE_KEYS_MAX: usize = 40;
+
+/// The length of one wait for an operation. Incus closes a connection that is idle for 30 seconds.
+const WAIT_SECONDS: u32 = 20;
+
+/// The error with which Incus and newer LXD end such a wait.
+const WAIT_IS_OVER: &str = "context deadline exceeded";
 
 /// The outcome of a wait for changes.
 #[derive(Debug)]
@@ -112,12 +118,30 @@ impl Client {
 
     /// Waits for the end of an operation (`/1.0/operations/ID`).
     pub async fn wait(&self, operation: &str) -> Result<Operation, ClientError> {
-        let operation: Operation = self.get(&format!("{operation}/wait")).await?;
-        match operation.status_code {
-            OperationStatus::Failure | OperationStatus::Cancelled => {
-                Err(ClientError::Api { status: 400, message: operation.err, findings: Vec::new() })
+        let failed = |message| ClientError::Api { status: 400, message, findings: Vec::new() };
+        loop {
+            let now: Operation = match self.wait_once(operation).await {
+                // The operation itself may have failed with these words.
+                Err(ClientError::Api { message, .. }) if message == WAIT_IS_OVER => self.get(operation).await?,
+                answer => answer?,
+            };
+            match now.status_code {
+                OperationStatus::Failure | OperationStatus::Cancelled => return Err(failed(now.err)),
+                OperationStatus::Success => return Ok(now),
+                OperationStatus::Running | OperationStatus::Cancelling => {}
             }
-            OperationStatus::Success | OperationStatus::Running | OperationStatus::Cancelling => Ok(operation),
+        }
+    }
+
+    /// Incus and newer LXD send the status 200 before they wait, so their errors are only in the envelope.
+    async fn wait_once(&self, operation: &str) -> Result<Operation, ClientError> {
+        let path = format!("{operation}/wait?timeout={WAIT_SECONDS}");
+        let answer = self.send(Method::GET, &path, bytes::Bytes::new()).await?;
+        match serde_json::from_slice::<Envelope<IgnoredAny>>(&answer.body) {
+            Ok(Envelope { error_code: status @ 400.., error: message, .. }) => {
+                Err(ClientError::Api { status, message, findings: Vec::new() })
+            }
+            _ => answer.metadata(),
         }
     }
 }
