@@ -1,5 +1,9 @@
 //! `seedbed migrate` from the real server to a real daemon, which has a network of its own.
 
+mod files;
+mod setbacks;
+mod waits;
+
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
@@ -71,8 +75,13 @@ impl<'a> Destination<'a> {
 
 impl Drop for Destination<'_> {
     fn drop(&mut self) {
-        self.server.try_on(1, "timeout 60 seedbed --state-dir new stop --force web");
+        self.server.try_on(1, "for it in web db; do timeout 60 seedbed --state-dir new stop --force $it || true; done");
     }
+}
+
+/// The option that puts an object on the first member.
+fn on_first(server: &Server) -> &'static str {
+    if server.is_clustered() { "--target node1" } else { "" }
 }
 
 fn furnish(server: &Server) {
@@ -109,7 +118,7 @@ fn series(metrics: &str) -> BTreeSet<String> {
 fn containers_come_over_with_their_files_snapshots_volumes_and_addresses() {
     with(|server| {
         furnish(server);
-        let target = if server.is_clustered() { "--target node1" } else { "" };
+        let target = on_first(server);
         let lease = "ip link set eth0 up; udhcpc -i eth0 -n -q -s /bin/true -r 10.88.0.77";
         server.sh(&format!(
             "lxc storage volume create data home user.owner=me {target}; lxc init busybox web -c user.when=007 {target}
@@ -245,7 +254,7 @@ fn nothing_is_overwritten_here_and_no_ephemeral_container_is_stopped_there() {
 fn a_container_that_has_run_since_its_volume_was_copied_waits_for_a_new_copy() {
     with(|server| {
         furnish(server);
-        let target = if server.is_clustered() { "--target node1" } else { "" };
+        let target = on_first(server);
         server.sh(&format!(
             "lxc storage volume create data home {target}; lxc init busybox web {target}
             lxc storage volume attach data home web /srv"

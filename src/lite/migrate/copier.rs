@@ -1,165 +1,149 @@
-//! Copies images, volumes and containers one after the other. Volumes and containers travel as backups, which the source
-//! keeps only while they are sent.
+//! Copies images, volumes and containers one after the other. A container that was stopped for a copy is started again on the
+//! source as soon as that copy cannot be completed.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::collections::BTreeSet;
 
-use hyper::header::CONTENT_TYPE;
-use hyper::{Method, Request};
-use serde_json::{Value, json};
-
+use super::backups::BackupRoute;
 use super::directory::MigrationDirectory;
-use super::draft::is_of;
+use super::holds::CopyHold;
+use super::ids::{ID_COUNT_KEY, IdCounts};
 use super::meter::CopyMeter;
-use super::origin::{SourceServer, call, find, finish};
+use super::origin::{SourceServer, find, is_stopped};
+use super::originals::Originals;
+use super::queue::{CopyQueue, NO_COPY, last_start};
 use super::report::{CopyOutcome, MigrationReport};
-use super::{archive, images};
-use crate::apply::{self, How, Invocation};
-use crate::follow::{Ended, Goal, follow};
+use super::workload::MigratedWorkload;
+use super::{copies, images};
 use crate::session::{Session, failure};
-use seedbed_api::paths::escape;
-use seedbed_client::BodyReader;
-use seedbed_kinds::Resource as _;
-use seedbed_kinds::instance::Instance;
-use seedbed_model::{Declared, Desired, Key, MemberName, Revision};
-use seedbed_remote::{below_object, of_collection};
+use seedbed_host::archive::shown;
+use seedbed_model::{Config, Key, plural};
+use seedbed_remote::below_object;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
-
-/// How long the source keeps a backup that no run has deleted, and how long a member may take to unpack one.
-const BACKUP_LIFETIME: Duration = Duration::from_secs(24 * 3600);
-
-const STOPPED: &str = "Stopped";
-
-/// What may be done about containers that run on the source.
-#[derive(Clone, Copy)]
-pub struct RunningPolicy {
-    /// They are stopped, within this time.
-    pub stop: Option<Duration>,
-    /// Their copies are started.
-    pub start: bool,
-    /// They are copied while they run.
-    pub live: bool,
-}
-
-/// A volume or a container of the manifests.
-#[derive(Clone)]
-struct Workload {
-    key: Key,
-    declared: Declared,
-    /// Its key on the source.
-    original: Key,
-}
 
 /// The copies of one run.
 pub struct Copier<'a> {
     origin: &'a SourceServer,
     session: &'a Session,
     directory: &'a mut MigrationDirectory,
-    policy: RunningPolicy,
-    images: Vec<&'a Key>,
-    /// Each container comes right after its volumes, so that it is off for as short a time as possible.
-    workloads: Vec<Workload>,
+    report: &'a mut MigrationReport,
+    queue: CopyQueue<'a>,
+    originals: Originals<'a>,
+    /// The copies that this run has made.
+    fresh: BTreeSet<Key>,
+    /// The originals that this run has tried to start again.
+    released: BTreeSet<Key>,
 }
 
 impl<'a> Copier<'a> {
-    /// Finds the originals of the declared volumes and containers.
     pub fn new(
-        origin: &'a SourceServer,
-        session: &'a Session,
+        (origin, session): (&'a SourceServer, &'a Session),
+        queue: CopyQueue<'a>,
         directory: &'a mut MigrationDirectory,
-        policy: RunningPolicy,
-        declared: &Desired,
-    ) -> Result<Self, Failure> {
-        let mut workloads = Vec::new();
-        for (key, declared) in declared.objects.iter().filter(|(key, _)| super::draft::is_workload(key)) {
-            let member = declared.members.keys().next();
-            match original(key, member, origin, &directory.progress.places) {
-                Some(original) => workloads.push(Workload { key: key.clone(), declared: declared.clone(), original }),
-                None if directory.progress.done.contains(key) => {}
-                None => {
-                    let text = format!("{key} is in the manifests, and the source has no such object, or several");
-                    return Err(Failure::new(Exit::Failed, text).hint("take it out of the manifests"));
-                }
-            }
-        }
-        workloads.sort_by_cached_key(|it| {
-            (origin.users(&it.original).next().unwrap_or(&it.original).clone(), it.is_instance())
-        });
-        let images = images::all(origin, declared).filter(|(_, refusal)| refusal.is_none()).map(|(key, _)| key);
-        Ok(Self { origin, session, directory, policy, images: images.collect(), workloads })
-    }
-
-    /// All that is copied, each with what is special about it.
-    pub fn ahead(&self) -> Vec<(String, String)> {
-        let of_workload = |it: &Workload| {
-            let runs = |key: &Key| self.origin.answer(key)["status"] != STOPPED;
-            let running: Vec<&Key> = self.writers(it).into_iter().filter(|key| runs(key)).collect();
-            let how = match running.iter().find_map(|key| self.obstacle(key)) {
-                _ if self.directory.progress.done.contains(&it.key) => "done in an earlier run".to_owned(),
-                Some(_) if self.policy.live => "while it is in use".to_owned(),
-                Some(why) => format!("not yet: {why}"),
-                None if running.is_empty() => String::new(),
-                None => {
-                    format!("after stopping {}", Vec::from_iter(running.iter().map(ToString::to_string)).join(", "))
-                }
-            };
-            (it.key.to_string(), how)
-        };
-        let images = self.images.iter().map(|key| (images::label(key), String::new()));
-        images.chain(self.workloads.iter().map(of_workload)).collect()
+        report: &'a mut MigrationReport,
+    ) -> Self {
+        let (originals, fresh, released) = (Originals::new(origin), BTreeSet::new(), BTreeSet::new());
+        Self { origin, session, directory, report, queue, originals, fresh, released }
     }
 
     /// Copies all that can be copied now. One failure does not keep the other objects back.
-    pub async fn copy_all(&mut self, report: &mut MigrationReport) {
-        let (screen, count) = (self.session.screen, self.images.len() + self.workloads.len());
+    pub async fn copy_all(&mut self) {
+        let (screen, count) = (self.session.screen, self.queue.images.len() + self.queue.workloads.len());
         let mut numbers = 1..;
         let mut meter =
             |label: &str| CopyMeter::new(screen, format!("[{}/{count}] {label}", numbers.next().unwrap_or_default()));
-        self.clean_up().await;
-        for key in self.images.clone() {
+        self.clean_up(false).await;
+        for key in self.queue.images.clone() {
             let meter = meter(&images::label(key));
             let result = self.copy_image(key, &meter).await;
-            meter.end(&report.add(images::label(key), result));
+            meter.end(&self.report.add(images::label(key), result));
         }
-        let mut lacking = BTreeSet::new();
-        for workload in self.workloads.clone() {
+        for workload in self.queue.workloads.clone() {
             let meter = meter(&workload.key.to_string());
-            let needed = lacking.iter().find(|volume| self.origin.users(volume).any(|user| *user == workload.original));
-            let result = match needed {
-                Some(volume) => Ok(CopyOutcome::Waiting(format!("it needs {}", volume.unlocated()))),
+            let result = match self.queue.holds.get(&workload.original) {
+                Some(CopyHold::Refused(why)) => Err(Failure::new(Exit::Refused, why)),
+                Some(CopyHold::Waiting(why)) => Ok(CopyOutcome::Waiting(why.clone())),
                 None => self.copy(&workload, &meter).await,
             };
-            self.clean_up().await;
-            if !matches!(result, Ok(CopyOutcome::Copied | CopyOutcome::Present)) {
-                lacking.insert(workload.original.clone());
+            match result {
+                Ok(CopyOutcome::Copied | CopyOutcome::Present) => drop(self.queue.complete.insert(workload.original)),
+                _ => self.queue.hold(&workload.original, "it was not copied"),
             }
-            let is_off = self.directory.progress.stopped.contains(&workload.original);
-            let result = result.map_err(|it| if is_off { it.hint("it was stopped on the source") } else { it });
-            meter.end(&report.add(workload.key.to_string(), result));
+            meter.end(&self.report.add(workload.key.to_string(), result));
+            self.clean_up(false).await;
+        }
+        self.clean_up(true).await;
+    }
+
+    /// Starts the originals again whose copies are held back, or at the end all without a complete copy. Then deletes the
+    /// backups on the source.
+    pub async fn clean_up(&mut self, is_end: bool) {
+        loop {
+            let is_in_vain =
+                |key: &&Key| (is_end || self.queue.holds.contains_key(key)) && !self.origin.answer(key).is_null();
+            let Some(container) = self.directory.progress.down.difference(&self.released).find(is_in_vain) else {
+                break;
+            };
+            let container = container.clone();
+            let meter = CopyMeter::new(self.session.screen, container.to_string());
+            let result = meter.step("starting it again on the source", self.start_original(&container)).await;
+            let runs = result.is_ok();
+            meter.end(&self.report.add_original(container.to_string(), result));
+            self.released.insert(container.clone());
+            if runs {
+                self.delete_outdated(&container).await;
+            }
+        }
+        self.route().clean_up(self.directory).await;
+    }
+
+    async fn start_original(&mut self, container: &Key) -> Result<(), Failure> {
+        let progress = &self.directory.progress;
+        if let Some(copy) = self.queue.container(container).filter(|it| progress.is_incomplete(&it.key)) {
+            let was_started = progress.started.contains(&copy.key);
+            let may_run = match find(&self.session.client, &copy.path("")).await {
+                Ok(found) => found.is_some_and(|it| was_started || it["status"] == "Running"),
+                Err(_) => was_started,
+            };
+            if may_run {
+                return Err(Failure::new(Exit::NotConverged, "its copy was started, and both have the same addresses"));
+            }
+        }
+        let has_started = self.originals.start(container).await.map_err(failure)?;
+        // One that has not stopped in time may yet do so, and its copy is then to be started.
+        self.directory
+            .record(|progress| (progress.down.remove(container), has_started && progress.stopped.remove(container)))
+    }
+
+    /// Deletes the copies that lack what a container writes from now on: incomplete ones, and the volumes that this run has
+    /// copied, unless a copied container uses them.
+    async fn delete_outdated(&mut self, container: &Key) {
+        for workload in self.queue.workloads.clone().iter().rev().filter(|it| it.writers.contains(container)) {
+            let (key, progress) = (&workload.key, &self.directory.progress);
+            let is_ours = self.fresh.contains(key) || progress.is_incomplete(key);
+            if !is_ours || workload.writers.iter().any(|it| self.queue.complete.contains(it)) {
+                continue;
+            }
+            let deleted = match copies::delete(workload, self.session).await.map_err(failure) {
+                Ok(false) => continue,
+                Ok(true) => self.directory.record(|progress| progress.forget_copy(key)),
+                Err(failure) => Err(failure),
+            };
+            let line = match deleted {
+                Ok(()) => {
+                    let why = format!("its copy was deleted, because {container} runs on the source again");
+                    self.queue.hold(&workload.original, &why);
+                    self.report.take_back(key.to_string(), why.clone());
+                    format!("{key}: {why}")
+                }
+                Err(cause) => self.session.screen.talk.warning(&format!("the outdated copy of {key} stays: {cause}")),
+            };
+            self.session.screen.say(&line);
         }
     }
 
-    /// Deletes the backups that this migration has on the source, also those of a run that was killed.
-    pub async fn clean_up(&mut self) {
-        for key in self.directory.progress.packed.clone() {
-            if let Err(failure) = self.delete_backups(&key).await {
-                let text = format!("the backup of {key} stays on the source for a day: {}", failure.message);
-                self.session.screen.say(&self.session.screen.talk.warning(&text));
-            }
-        }
-    }
-
-    async fn delete_backups(&mut self, key: &Key) -> Result<(), Failure> {
-        let origin = self.origin;
-        let urls = find(&origin.client, &origin.path(key, "/backups")).await.map_err(failure)?.unwrap_or_default();
-        let names =
-            urls.as_array().into_iter().flatten().filter_map(|url| url.as_str()?.split('?').next()?.rsplit('/').next());
-        for name in names.filter(|name| name.starts_with(&self.directory.progress.backup_prefix)) {
-            let path = origin.path(key, &format!("/backups/{name}"));
-            call(&origin.client, Method::DELETE, &path, &Value::Null).await.map_err(failure)?;
-        }
-        self.directory.record(|progress| progress.packed.remove(key))
+    fn route(&self) -> BackupRoute<'a> {
+        BackupRoute { origin: self.origin, session: self.session }
     }
 
     async fn copy_image(&mut self, key: &Key, meter: &CopyMeter) -> Result<CopyOutcome, Failure> {
@@ -177,171 +161,100 @@ impl<'a> Copier<'a> {
         Ok(if is_ours { CopyOutcome::Copied } else { CopyOutcome::Present })
     }
 
-    async fn copy(&mut self, workload: &Workload, meter: &CopyMeter) -> Result<CopyOutcome, Failure> {
-        let key = &workload.key;
-        let path = below_object(key, "", workload.member().filter(|_| !workload.is_instance()));
-        if find(&self.session.client, &path).await.map_err(failure)?.is_none() {
-            self.directory.record(|progress| (progress.sent.remove(key), progress.done.remove(key)))?;
-            if let Some(volume) = self.outdated_volume(workload).filter(|_| !self.policy.live) {
-                let why = format!("it has run since {volume} was copied: delete that copy to renew it, or add --live");
-                return Ok(CopyOutcome::Waiting(why));
-            }
+    async fn copy(&mut self, workload: &MigratedWorkload, meter: &CopyMeter) -> Result<CopyOutcome, Failure> {
+        let (key, original) = (&workload.key, &workload.original);
+        if !copies::exists(workload, self.session).await? {
+            self.directory.record(|progress| progress.forget_copy(key))?;
             if let Some(why) = self.quiesce(workload, meter).await? {
                 return Ok(CopyOutcome::Waiting(why));
             }
-            let starts =
-                self.origin.users(&workload.original).map(|it| (it.to_string(), self.last_start(it))).collect();
-            self.directory.record(|progress| progress.last_starts.insert(workload.original.to_string(), starts))?;
             self.send(workload, meter).await?;
         } else if self.directory.progress.done.contains(key) {
+            // It may have been stopped for a new copy of a volume.
+            let queue = &self.queue;
+            if !queue.workloads.iter().any(|it| it.is_volume_of(original) && queue.holds.contains_key(&it.original)) {
+                self.directory.record(|progress| progress.down.remove(original))?;
+            }
             return Ok(CopyOutcome::Present);
         } else if !self.directory.progress.sent.contains(key) {
-            return Err(Failure::new(Exit::Refused, "this cluster has one of that name, which is no copy")
-                .hint("rename or delete it, or take this one out of the manifests"));
+            return Err(Failure::new(Exit::Refused, NO_COPY));
         }
-        meter.step("finishing", self.declare(workload)).await?;
-        if self.policy.start && self.directory.progress.stopped.contains(&workload.original) {
-            meter.step("starting", self.start(key)).await?;
+        let (mut declared, id_count) =
+            (workload.declared.clone(), self.directory.progress.id_counts.get(&key.to_string()).copied());
+        // The key came with the import. One that no manifest declares is left alone by later applies.
+        if let Some(count) = id_count.filter(|_| declared.spec.config().value(ID_COUNT_KEY).is_some()) {
+            let raised = Config::from([(ID_COUNT_KEY, count.to_string().as_str())]);
+            declared.spec.set_config(&declared.spec.config().overlaid(&raised));
         }
-        self.directory.record(|progress| progress.done.insert(key.clone()))?;
+        meter.step("finishing", copies::declare(workload, declared, self.session)).await?;
+        if self.queue.policy.start && self.directory.progress.stopped.contains(original) {
+            meter.step("starting", self.start_copy(workload)).await?;
+        }
+        if let Some(count) = id_count {
+            self.note(format!(
+                "{key}: it has got {ID_COUNT_KEY}={count} for the owners of its files: declare that too"
+            ));
+        }
+        self.directory.record(|it| (it.done.insert(key.clone()), it.down.remove(original), it.started.remove(key)))?;
         Ok(CopyOutcome::Copied)
     }
 
-    fn last_start(&self, container: &Key) -> String {
-        self.origin.answer(container)["last_used_at"].as_str().unwrap_or_default().to_owned()
-    }
-
-    /// A volume whose copy may lack what a container has written to it.
-    fn outdated_volume(&self, container: &Workload) -> Option<&Key> {
-        let (name, now) = (container.original.to_string(), self.last_start(&container.original));
-        let then =
-            |volume: &Workload| self.directory.progress.last_starts.get(&volume.original.to_string())?.get(&name);
-        self.workloads.iter().find(|volume| then(volume).is_some_and(|then| *then != now)).map(|volume| &volume.key)
-    }
-
-    /// The containers of the source that write to the files of a workload.
-    fn writers<'w>(&'w self, workload: &'w Workload) -> Vec<&'w Key> {
-        if workload.is_instance() { vec![&workload.original] } else { self.origin.users(&workload.original).collect() }
-    }
-
-    /// Why a running container of the source is not stopped.
-    fn obstacle(&self, container: &Key) -> Option<String> {
-        let why = if self.origin.answer(container)["ephemeral"] == true {
-            "a stop would delete it, because it is ephemeral; --live copies without a stop"
-        } else if !self.workloads.iter().any(|it| it.original == *container) {
-            "it stays behind: stop it yourself, or add --live"
-        } else if self.policy.stop.is_none() {
-            "add --stop to stop it, or --live to copy without a stop"
-        } else {
-            return None;
-        };
-        Some(format!("{container} is running: {why}"))
-    }
-
     /// Stops the containers that write to a workload, or returns why it has to wait.
-    async fn quiesce(&mut self, workload: &Workload, meter: &CopyMeter) -> Result<Option<String>, Failure> {
-        let (origin, mut running) = (self.origin, Vec::new());
-        for key in self.writers(workload) {
+    async fn quiesce(&mut self, workload: &MigratedWorkload, meter: &CopyMeter) -> Result<Option<String>, Failure> {
+        let (origin, policy, mut running) = (self.origin, self.queue.policy, Vec::new());
+        for key in &workload.writers {
             let now = find(&origin.client, &origin.path(key, "")).await.map_err(failure)?;
-            match (now.filter(|now| now["status"] != STOPPED), self.obstacle(key)) {
-                (Some(_), Some(why)) if !self.policy.live => return Ok(Some(why)),
-                (Some(now), None) if now["ephemeral"] != true => running.push(key.clone()),
+            match (now.filter(|now| !is_stopped(now)), self.queue.obstacle(key)) {
+                (Some(_), Some(why)) if !policy.live => return Ok(Some(why)),
+                (Some(now), None) if now["ephemeral"] != true => running.push(key),
                 _ => {}
             }
         }
         for key in running {
-            self.directory.record(|progress| progress.stopped.insert(key.clone()))?;
-            let request = json!({"action": "stop", "timeout": self.policy.stop.unwrap_or_default().as_secs().max(1)});
-            let path = origin.path(&key, "/state");
-            let stop = call(&origin.client, Method::PUT, &path, &request);
+            self.directory
+                .record(|progress| (progress.stopped.insert(key.clone()), progress.down.insert(key.clone())))?;
+            let stop = self.originals.stop(key, policy.stop.unwrap_or_default());
             if let Err(cause) = meter.step(&format!("stopping {key}"), stop).await {
                 return Err(Failure::because(format!("stop {key} on the source"), &cause)
+                    .detail("it may still shut down")
                     .hint("stop it there, or give it more time with --timeout"));
             }
         }
         Ok(None)
     }
 
-    async fn send(&mut self, workload: &Workload, meter: &CopyMeter) -> Result<(), Failure> {
-        let (origin, client, original) = (self.origin, &self.session.client, &workload.original);
-        let now = jiff::Timestamp::now();
-        let name = format!("{}{}", self.directory.progress.backup_prefix, now.as_millisecond());
-        let backup =
-            json!({"name": name, "expires_at": (now + BACKUP_LIFETIME).to_string(), "compression_algorithm": "none"});
-        self.directory.record(|progress| progress.packed.insert(original.clone()))?;
-        let packed = meter
-            .step("packing", call(&origin.client, Method::POST, &origin.path(original, "/backups"), &backup))
-            .await;
-        packed.map_err(|cause| Failure::because("make a backup on the source", &cause))?;
-        let (bytes, _) = meter
-            .download(&origin.client, &origin.path(original, &format!("/backups/{}/export", escape(&name))))
-            .await?;
-        let request = Request::post(of_collection(&workload.key, workload.member()))
-            .header(CONTENT_TYPE, "application/octet-stream")
-            .body(archive::adapted(BodyReader::new(bytes), &workload.declared.spec).await?)
-            .map_err(|cause| Failure::because("send the backup", &cause))?;
-        self.directory.record(|progress| progress.sent.insert(workload.key.clone()))?;
-        let answer = match meter.step("sending", client.upload(request)).await {
-            // It was refused, so an object of its name is somebody else's.
-            Err(error) if error.status().is_some_and(|status| status < 500) => {
-                return self.directory.record(|progress| progress.sent.remove(&workload.key)).and(Err(failure(error)));
-            }
-            answer => answer.map_err(failure)?,
-        };
-        meter.step("unpacking", finish(client, answer.operation())).await.map_err(failure)
-    }
-
-    /// Waits until the files are unpacked, and applies the declaration: an import leaves out the hardware addresses.
-    async fn declare(&self, workload: &Workload) -> Result<(), Failure> {
-        let mut session = self.session.clone();
-        session.screen.is_quiet = true;
-        let keys = [workload.key.clone()];
-        let unpacked =
-            follow(&Goal { keys: &keys, revision: Revision::default(), limit: BACKUP_LIFETIME }, &session).await?;
-        let unready =
-            || Failure::new(Exit::NotConverged, "it is not ready").hint(format!("seedbed status {}", keys[0]));
-        // An import that fails is taken back, and the apply would create the object empty.
-        let path = below_object(&keys[0], "", workload.member().filter(|_| !workload.is_instance()));
-        if unpacked.ended != Ended::Converged || find(&session.client, &path).await.map_err(failure)?.is_none() {
-            return Err(unready());
+    async fn send(&mut self, workload: &MigratedWorkload, meter: &CopyMeter) -> Result<(), Failure> {
+        let (key, original) = (&workload.key, &workload.original);
+        let starts = workload.writers.iter().map(|it| (it.to_string(), last_start(it, self.origin))).collect();
+        self.directory.record(|progress| progress.last_starts.insert(original.to_string(), starts))?;
+        let containers: Vec<IdCounts> =
+            workload.writers.iter().filter_map(|it| self.queue.ids.get(it)).cloned().collect();
+        let volumes = self.queue.workloads.iter().filter(|it| it.is_volume_of(original));
+        let of_volumes = volumes.filter_map(|it| self.directory.progress.highest_ids.get(&it.key.to_string()));
+        let id_count = of_volumes.filter_map(|id| containers.first()?.count_for(*id)).max();
+        let scan = self.route().transfer(workload, (&containers, id_count), self.directory, meter).await?;
+        self.fresh.insert(key.clone());
+        if let Some((count, first)) = scan.devices {
+            let (nodes, first) = (plural(count, "device node"), shown(first.as_os_str().as_encoded_bytes()));
+            self.note(format!(
+                "{key}: the copy lacks {nodes}, such as {first}: use a device of the type unix-char or unix-block"
+            ));
         }
-        let desired = Desired { objects: [(workload.key.clone(), workload.declared.clone())].into() };
-        let invocation = Invocation::new(desired, Vec::new(), &[], &How { merge: true, ..How::default() });
-        let plan = apply::plan(&invocation, &session).await?;
-        let done = apply::commit(plan, &invocation, BACKUP_LIFETIME, &session).await?;
-        if done.followed.ended == Ended::Converged { Ok(()) } else { Err(unready()) }
+        Ok(())
     }
 
-    async fn start(&self, key: &Key) -> Result<(), Failure> {
-        let (client, path) = (&self.session.client, below_object(key, "/state", None));
-        if client.get::<Value>(&path).await.map_err(failure)?["status"] != STOPPED {
-            return Ok(());
+    async fn start_copy(&mut self, container: &MigratedWorkload) -> Result<(), Failure> {
+        self.directory.record(|progress| progress.started.insert(container.key.clone()))?;
+        let Err(cause) = copies::start(container, self.session).await else { return Ok(()) };
+        if copies::keep_off(container, self.session).await.is_ok() {
+            self.directory.record(|progress| progress.started.remove(&container.key))?;
         }
-        let started = call(client, Method::PUT, &path, &json!({"action": "start"})).await;
-        started.map_err(|cause| Failure::because("start the copy", &cause))
-    }
-}
-
-impl Workload {
-    fn is_instance(&self) -> bool {
-        is_of(&self.key, Instance::KIND)
+        Err(Failure::because("start the copy", &cause))
     }
 
-    fn member(&self) -> Option<&MemberName> {
-        self.key.location.as_ref().or(self.declared.members.keys().next())
+    /// Says what has turned out to be different afterwards.
+    fn note(&mut self, text: String) {
+        self.session.screen.say(&text);
+        self.report.note(text);
     }
-}
-
-/// The object of the source that a declaration stands for. Of several namesakes it is the one whose place `member` takes.
-fn original(
-    key: &Key,
-    member: Option<&MemberName>,
-    origin: &SourceServer,
-    places: &BTreeMap<MemberName, MemberName>,
-) -> Option<Key> {
-    let mut found: Vec<&Key> = origin.keys(key.kind.as_str()).filter(|it| it.unlocated() == key.unlocated()).collect();
-    if found.len() > 1 {
-        found.retain(|it| it.location.as_ref().and_then(|old| places.get(old)) == key.location.as_ref().or(member));
-    }
-    <[&Key; 1]>::try_from(found).ok().map(|[only]| only.clone())
 }

@@ -49,12 +49,36 @@ pub struct MigrationProgress {
     pub packed: BTreeSet<Key>,
     /// The containers that were stopped on the source.
     pub stopped: BTreeSet<Key>,
+    /// Those of them that have no complete copy, and were not started again.
+    pub down: BTreeSet<Key>,
+    /// The incomplete copies that were told to start. Their originals must stay off.
+    pub started: BTreeSet<Key>,
+    /// For each copy, the highest owner of its files that a container would lose.
+    pub highest_ids: BTreeMap<String, u32>,
+    /// The number of ids of each copied container that needs more than the manifests give it.
+    pub id_counts: BTreeMap<String, u32>,
     /// The objects whose files were on their way. An object of such a name in this cluster is the copy.
     pub sent: BTreeSet<Key>,
-    /// For each volume of the source, when its containers had last been started at the time of its copy.
+    /// For each volume and container of the source, when its writers had last been started at the time of its copy.
     pub last_starts: BTreeMap<String, BTreeMap<String, String>>,
     /// The objects that are complete.
     pub done: BTreeSet<Key>,
+}
+
+impl MigrationProgress {
+    /// Whether a copy was begun, and not completed.
+    pub fn is_incomplete(&self, key: &Key) -> bool {
+        self.sent.contains(key) && !self.done.contains(key)
+    }
+
+    /// Forgets a copy that is no longer there.
+    pub fn forget_copy(&mut self, key: &Key) {
+        for keys in [&mut self.sent, &mut self.started, &mut self.done] {
+            keys.remove(key);
+        }
+        self.highest_ids.remove(&key.to_string());
+        self.id_counts.remove(&key.to_string());
+    }
 }
 
 impl MigrationDirectory {

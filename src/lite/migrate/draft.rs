@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::origin::SourceServer;
 use crate::session::{Session, failure};
@@ -11,11 +12,15 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::directives::{self, IMAGE};
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::network::Network;
+use seedbed_kinds::project::Project;
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Export, Resource as _};
-use seedbed_model::{Config, Declared, Desired, Key, MemberName, PlacementPolicy, Spec, plural};
+use seedbed_model::{Config, Declared, Desired, Key, MemberName, PlacementPolicy, ProjectName, Spec, plural};
 use seedbed_terminal::failure::Failure;
+
+/// How the keys for the features of a project begin.
+const FEATURES: &str = "features.";
 
 /// The cluster that is migrated to.
 pub struct Arrival {
@@ -93,6 +98,21 @@ pub fn is_of(key: &Key, kind: &str) -> bool {
     key.kind.as_str() == kind
 }
 
+/// Why an instance or a volume of the source is of no use here, however it is declared.
+pub fn unusable(answer: &Value) -> Option<String> {
+    let config = &answer["config"];
+    let why = if answer["type"] == "virtual-machine" {
+        "it is a virtual machine, and Seedbed runs only system containers"
+    } else if config["volatile.container.oci"] == "true" || config["image.type"] == "oci" {
+        "it is an OCI container, and Seedbed runs only system containers"
+    } else if answer["content_type"].as_str().is_some_and(|content| !["", "filesystem"].contains(&content)) {
+        "it is a disk image, and Seedbed's volumes hold files"
+    } else {
+        return None;
+    };
+    Some(why.to_owned())
+}
+
 /// The first draft.
 pub fn of(origin: &SourceServer, arrival: &Arrival) -> MigrationDraft {
     let mut draft = MigrationDraft::default();
@@ -137,17 +157,33 @@ fn place(draft: &mut MigrationDraft, (key, mut declared): (&Key, Declared), orig
         declared.spec.0.retain(|field, _| field != IMAGE && field != "state");
         declared.spec.0.insert("profiles".to_owned(), origin.answer(key)["profiles"].clone());
     }
+    let (unusable, host_paths) = (unusable(origin.answer(key)), host_paths(key, origin));
     let key = match new.filter(|_| kinds::is_local(key)) {
         Some(member) => key.clone().located(member),
         None => key.unlocated(),
     };
     let is_doubled =
         draft.refused.objects.contains_key(&key) | draft.desired.objects.insert(key.clone(), declared).is_some();
-    if is_doubled {
+    if let Some(why) = unusable {
+        draft.refuse(&key, why);
+    } else if is_doubled {
         draft.refuse(&key, "several members have one of that name: give each its own member with --member".to_owned());
     } else if arrival.held.contains_key(&key) {
         draft.refuse(&key, "this cluster has one of that name already: rename one of them".to_owned());
+    } else if !host_paths.is_empty() {
+        let paths = host_paths.join(", ");
+        draft.note(
+            &key,
+            &format!("paths of the source's machine are not copied, and must exist on its member: {paths}"),
+        );
     }
+}
+
+/// The paths of the source's machine that an instance has as disks.
+fn host_paths(instance: &Key, origin: &SourceServer) -> Vec<String> {
+    let disks =
+        origin.devices(instance).filter(|(_, it)| it.value("type") == Some("disk") && it.value("pool").is_none());
+    disks.filter_map(|(_, disk)| disk.value("source").filter(|path| path.starts_with('/')).map(str::to_owned)).collect()
 }
 
 /// Replaces the keys of the source's members by keys for the members of this cluster.
@@ -163,6 +199,13 @@ fn for_all_members(draft: &mut MigrationDraft, (key, mut declared): (&Key, Decla
         left.extend(config.keys().filter(|name| name.starts_with("cluster.")).cloned());
         config.retain(|name, _| !left.contains(name));
         declared.spec.set_config(&config);
+    }
+    // Features separate other projects from the default one. On that one they mean nothing, and cannot be changed.
+    if let Some(held) = arrival.held.get(key).filter(|_| *key == Project::key(ProjectName::DEFAULT)) {
+        let (mut config, mut features) = (declared.spec.config(), held.config());
+        config.retain(|name, _| !name.starts_with(FEATURES));
+        features.retain(|name, _| name.starts_with(FEATURES));
+        declared.spec.set_config(&config.overlaid(&features));
     }
     left.sort();
     left.dedup();
@@ -186,4 +229,24 @@ fn for_all_members(draft: &mut MigrationDraft, (key, mut declared): (&Key, Decla
 
 fn every() -> MemberName {
     MemberName::EVERY.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_system_containers_and_volumes_with_files_are_usable() {
+        for (answer, expected) in [
+            (json!({"type": "virtual-machine"}), "virtual machine"),
+            (json!({"type": "container", "config": {"volatile.container.oci": "true"}}), "OCI container"),
+            (json!({"type": "custom", "content_type": "iso"}), "disk image"),
+        ] {
+            assert!(unusable(&answer).is_some_and(|why| why.contains(expected)), "{answer}");
+        }
+        assert_eq!(unusable(&json!({"type": "container", "config": {"image.type": "squashfs"}})), None);
+        assert_eq!(unusable(&json!({"type": "custom", "content_type": "filesystem"})), None);
+    }
 }

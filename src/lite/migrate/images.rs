@@ -31,7 +31,8 @@ pub fn all<'a>(origin: &'a SourceServer, declared: &Desired) -> impl Iterator<It
         let project = Project::key(key.project.as_str());
         let has_project = key.project.is_default() || declared.objects.contains_key(&project);
         let lack = (!has_project).then(|| format!("it needs {project}, which is not in the manifests"));
-        (key, row.map(|row| row.message(row.key, kind)).or(lack))
+        let oci = (origin.answer(key)["properties"]["type"] == "oci").then(|| "Seedbed runs no OCI images".to_owned());
+        (key, row.map(|row| row.message(row.key, kind)).or(oci).or(lack))
     })
 }
 

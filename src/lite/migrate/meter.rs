@@ -60,6 +60,7 @@ impl CopyMeter {
         let (mut head, bytes) = client.download(request).await.map_err(failure)?.into_parts();
         let total = head.headers.get(CONTENT_LENGTH).and_then(|it| it.to_str().ok()?.parse().ok());
         self.total.store(total.unwrap_or(0), Ordering::Relaxed);
+        self.passed.store(0, Ordering::Relaxed);
         let passed = Arc::clone(&self.passed);
         let counted = bytes.map_err(std::io::Error::other).map_frame(move |frame| {
             passed.fetch_add(frame.data_ref().map_or(0, |data| data.len() as u64), Ordering::Relaxed);

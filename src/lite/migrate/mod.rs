@@ -6,21 +6,33 @@
 //! | make manifests for this cluster of its export | `draft`, `addresses` |
 //! | take out what this cluster refuses | `sift` |
 //! | write them, and keep track of what is copied | `directory` |
+//! | find what is to be copied, and what keeps it back | `queue`, `workload`, `refusals`, `holds` |
 //! | apply all but instances and volumes | `apply` |
-//! | copy | `images`, `copier`, which passes backups through `archive` |
+//! | copy | `copier`: `images`, and `backups`, which pass through `archive` and `scan` and become `copies` |
+//! | start again what was stopped in vain | `copier`, `originals` |
 //!
 //! The first three steps belong to the first run. Later runs follow the manifests, which the user may have edited.
 
 mod addresses;
 mod archive;
+mod backups;
 mod copier;
+mod copies;
 mod directory;
 mod draft;
+mod holds;
+mod ids;
 mod images;
 mod meter;
 mod origin;
+mod originals;
+mod queue;
+mod refusals;
 mod report;
+mod scan;
 mod sift;
+mod signals;
+mod workload;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -31,15 +43,18 @@ use crate::apply::{self, How, Invocation};
 use crate::command::apply::is_wanted;
 use crate::duration;
 use crate::session::Session;
-use copier::{Copier, RunningPolicy};
+use copier::Copier;
 use directory::MigrationDirectory;
 use draft::{Arrival, is_workload};
 use origin::SourceServer;
+use queue::{CopyQueue, RunningPolicy};
+use refusals::FutureCluster;
 use report::MigrationReport;
 use seedbed_model::Desired;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::{LayerArgs, variable};
+use signals::EndSignals;
 
 /// The arguments of `seedbed migrate`.
 #[derive(Args, Debug)]
@@ -53,7 +68,7 @@ pub struct MigrateArgs {
     /// Only write the manifests, and show what would be copied and what cannot come along
     #[arg(long)]
     dry_run: bool,
-    /// Stop running containers on the source before they are copied; they stay stopped there
+    /// Stop running containers on the source before they are copied; they stay stopped there unless the copy fails
     #[arg(long)]
     stop: bool,
     /// Start here the containers that --stop has stopped
@@ -104,11 +119,18 @@ pub async fn run(args: &MigrateArgs, session: &Session) -> Result<Exit, Failure>
 
     let mut report = MigrationReport::new(&directory.progress, &declared, &origin);
     let policy = RunningPolicy { stop: args.stop.then_some(args.timeout), start: args.start, live: args.live };
-    let mut copier = Copier::new(&origin, session, &mut directory, policy, &declared)?;
-    report.show_ahead(&copier.ahead(), session.screen)?;
+    let cluster = FutureCluster { declared: &declared, held: &arrival.held };
+    let queue = CopyQueue::read((&origin, cluster), &directory.progress, policy, session).await?;
+    queue.announce(&mut report);
+    report.show_ahead(session.screen)?;
     let plan = apply::plan(&site, session).await?;
     if !session.screen.format.is_for_programs() {
         session.screen.write(&apply::text(&plan, &site.title, session.screen))?;
+    }
+    if !queue.errors.is_empty() {
+        let failed = Failure::new(Exit::Failed, "this cluster would refuse the volumes and containers");
+        let failed = queue.errors.iter().fold(failed, |failed, error| failed.detail(error.message.clone()));
+        return Err(failed.untouched("Nothing was changed.").hint(format!("correct the manifests in {}", paths[0])));
     }
     if args.dry_run {
         session.screen.say(&format!("The manifests are in {}. Nothing was applied or copied.", paths[0]));
@@ -125,15 +147,25 @@ pub async fn run(args: &MigrateArgs, session: &Session) -> Result<Exit, Failure>
             .untouched("Nothing was copied.")
             .hint(format!("correct the manifests in {}, and run the same command again", paths[0])));
     }
-    let is_interrupted = tokio::select! {
-        biased;
-        _ = tokio::signal::ctrl_c() => true,
-        () = copier.copy_all(&mut report) => false,
-    };
-    if is_interrupted {
-        copier.clean_up().await;
-        return Err(Failure::new(Exit::NotConverged, "the migration was interrupted")
-            .hint("run the same command again to resume it"));
+    if is_interrupted(Copier::new((&origin, session), queue, &mut directory, &mut report)).await? {
+        let failure = report.with_originals(Failure::new(Exit::NotConverged, "the migration was interrupted"));
+        return Err(failure.hint("run the same command again to resume it"));
     }
     report.finish(session.screen)
+}
+
+/// Copies until a signal comes. The originals are then started again, unless a second signal ends that too.
+async fn is_interrupted(mut copier: Copier<'_>) -> Result<bool, Failure> {
+    let mut signals = EndSignals::catch().map_err(|cause| Failure::because("catch signals", &cause))?;
+    tokio::select! {
+        biased;
+        () = signals.next() => {}
+        () = copier.copy_all() => return Ok(false),
+    }
+    tokio::select! {
+        () = signals.next() => Err(Failure::new(Exit::NotConverged, "the migration was interrupted twice")
+            .detail("containers that it has stopped may still be stopped on the source")
+            .hint("run the same command again to resume it, or start them there")),
+        () = copier.clean_up(true) => Ok(true),
+    }
 }

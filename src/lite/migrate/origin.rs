@@ -109,3 +109,16 @@ pub async fn find(client: &Client, path: &str) -> Result<Option<Value>, ClientEr
         answer => answer.map(Some),
     }
 }
+
+/// The names in a list of either server, such as that of backups.
+pub async fn names_at(client: &Client, path: &str) -> Result<Vec<String>, ClientError> {
+    let (path, query) = path.split_once('?').unwrap_or((path, ""));
+    let list = find(client, &format!("{path}?recursion=1&{query}")).await?.unwrap_or_default();
+    let name = |item: &Value| Some(item["name"].as_str()?.rsplit('/').next()?.to_owned());
+    Ok(list.as_array().into_iter().flatten().filter_map(name).collect())
+}
+
+/// Whether an instance of either server, or its state, says that it is off.
+pub fn is_stopped(answer: &Value) -> bool {
+    answer["status"] == "Stopped"
+}

@@ -15,6 +15,8 @@ use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Screen;
 
+const LEFT_STOPPED: &str = "stays stopped on the source";
+
 /// How the copy of an object has ended.
 #[derive(Debug)]
 pub enum CopyOutcome {
@@ -32,10 +34,16 @@ pub struct MigrationReport {
     remarks: Remarks,
     /// All that the migration copies, each with what is to be done first.
     planned: Vec<(String, String)>,
+    /// What the manifests declare, and one of the servers would refuse.
+    refused: BTreeMap<String, String>,
     copied: Vec<String>,
     present: Vec<String>,
     waiting: BTreeMap<String, String>,
     failed: BTreeMap<String, String>,
+    /// The containers that were stopped in vain, and run on the source again.
+    restarted: Vec<String>,
+    /// Those that do not, with the reasons.
+    left_stopped: BTreeMap<String, String>,
 }
 
 impl MigrationReport {
@@ -56,16 +64,34 @@ impl MigrationReport {
         Self { remarks, ..Self::default() }
     }
 
+    /// Adds an object that is to be copied, with what is special about it.
+    pub fn plan(&mut self, label: String, how: String) {
+        self.planned.push((label, how));
+    }
+
+    /// Adds an object that would be refused.
+    pub fn refuse(&mut self, label: String, why: String) {
+        self.refused.insert(label, why);
+    }
+
+    /// Adds something that is different afterwards.
+    pub fn note(&mut self, text: String) {
+        self.remarks.notes.push(text);
+    }
+
     /// Shows what cannot come along, and then what is copied.
-    pub fn show_ahead(&mut self, planned: &[(String, String)], screen: Screen) -> Result<(), Failure> {
-        self.planned = planned.to_vec();
+    pub fn show_ahead(&self, screen: Screen) -> Result<(), Failure> {
         let left =
             self.remarks.left_behind.iter().flat_map(|(key, all)| all.iter().map(move |it| format!("{key}: {it}")));
         let copied =
-            planned.iter().map(|(key, how)| if how.is_empty() { key.clone() } else { format!("{key}: {how}") });
+            self.planned.iter().map(|(key, how)| if how.is_empty() { key.clone() } else { format!("{key}: {how}") });
         let mut text = String::new();
         for (heading, lines) in [
             ("Cannot come along:", left.collect::<Vec<_>>()),
+            (
+                "Refused until this is corrected:",
+                self.refused.iter().map(|(key, why)| format!("{key}: {why}")).collect(),
+            ),
             ("Different afterwards:", self.remarks.notes.clone()),
             ("To be copied:", copied.collect()),
         ] {
@@ -87,12 +113,37 @@ impl MigrationReport {
                 return "is here already".to_owned();
             }
             Ok(CopyOutcome::Waiting(why)) => return format!("waits: {}", self.waiting.entry(label).or_insert(why)),
-            Err(Failure { message, details, hints, .. }) => {
-                let why = [vec![message], details, hints].concat().join("; ");
-                return format!("failed: {}", self.failed.entry(label).or_insert(why));
-            }
+            Err(failure) => return format!("failed: {}", self.failed.entry(label).or_insert(in_one_line(failure))),
         }
         "copied".to_owned()
+    }
+
+    /// Corrects the result for an object whose copy was deleted again.
+    pub fn take_back(&mut self, label: String, why: String) {
+        self.copied.retain(|it| *it != label);
+        if !self.failed.contains_key(&label) {
+            self.waiting.insert(label, why);
+        }
+    }
+
+    /// Adds whether an original was started again, and returns it in words.
+    pub fn add_original(&mut self, label: String, result: Result<(), Failure>) -> String {
+        match result {
+            Ok(()) => {
+                self.restarted.push(label);
+                "runs on the source".to_owned()
+            }
+            Err(failure) => {
+                format!("{LEFT_STOPPED}: {}", self.left_stopped.entry(label).or_insert(in_one_line(failure)))
+            }
+        }
+    }
+
+    /// Adds to a failure what has become of the originals that were stopped in vain.
+    pub fn with_originals(&self, failure: Failure) -> Failure {
+        let running = self.restarted.iter().map(|key| format!("{key} runs on the source"));
+        let stopped = self.left_stopped.iter().map(|(key, why)| format!("{key} {LEFT_STOPPED}: {why}"));
+        running.chain(stopped).fold(failure, Failure::detail)
     }
 
     /// Ends a run that has copied nothing.
@@ -118,6 +169,10 @@ impl MigrationReport {
             count => Failure::new(exit, format!("the migration lacks {}", plural(count, "object"))),
         };
         let failure = open.fold(failure, |failure, (key, why)| failure.detail(format!("{key}: {why}")));
-        Err(failure.hint("run the command again with the same directory: it continues with these"))
+        Err(self.with_originals(failure).hint("run the command again with the same directory: it continues with these"))
     }
+}
+
+fn in_one_line(Failure { message, details, hints, .. }: Failure) -> String {
+    [vec![message], details, hints].concat().join("; ")
 }

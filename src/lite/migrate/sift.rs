@@ -42,16 +42,19 @@ async fn findings(desired: &Desired, origin: &SourceServer, session: &Session) -
     let mut loaded = load(&sources, &Options { dialect: Dialect::Seedbed, ..Options::default() });
     if loaded.is_usable() {
         let desired = origin.with_secrets(apply::resolved(loaded.desired, session).await?);
-        let invocation = Invocation::new(desired, Vec::new(), &[], &How { merge: true, ..How::default() });
-        match session.target().plan(invocation.request(), invocation.secrets()).await {
-            Ok(plan) => loaded.findings.extend(plan.barred),
-            Err(TargetError { findings, .. }) if findings.iter().any(Finding::is_error) => {
-                loaded.findings.extend(findings);
-            }
-            Err(error) => return Err(failure(error)),
-        }
+        loaded.findings.extend(findings_of_plan(desired, session).await?);
     }
     Ok(loaded.findings)
+}
+
+/// What bars the plan of this cluster.
+pub async fn findings_of_plan(desired: Desired, session: &Session) -> Result<Vec<Finding>, Failure> {
+    let invocation = Invocation::new(desired, Vec::new(), &[], &How { merge: true, ..How::default() });
+    match session.target().plan(invocation.request(), invocation.secrets()).await {
+        Ok(plan) => Ok(plan.barred),
+        Err(TargetError { findings, .. }) if findings.iter().any(Finding::is_error) => Ok(findings),
+        Err(error) => Err(failure(error)),
+    }
 }
 
 /// The object of a finding in the emitted text of `desired`, and for the server's configuration the key.
