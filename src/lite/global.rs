@@ -10,6 +10,7 @@ use crate::session::Session;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::options::OutputArgs;
+use seedbed_terminal::remote_hints;
 use seedbed_terminal::screen::ListOptions;
 
 /// Options of every command.
@@ -46,6 +47,9 @@ impl Global {
     /// Runs a command on a runtime of this kind, shows its failure, and returns its exit code.
     pub fn run(self, mut runtime: Builder, command: impl AsyncFnOnce(&Session) -> Result<Exit, Failure>) -> Exit {
         let screen = self.output.screen(self.list);
+        if let Some(arguments) = self.remote.arguments() {
+            remote_hints::declare(&arguments);
+        }
         let ended = Session::open(&self.state_dir, self.remote.or_environment(), screen).and_then(|session| {
             let runtime =
                 runtime.enable_all().build().map_err(|cause| Failure::because("start the runtime", &cause))?;

@@ -1,14 +1,17 @@
 //! `--remote`: a Seedbed cluster, an LXD or an Incus, instead of the daemon of this machine.
 
+use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 
 use seedbed_client::{Client, ClientError, Identity};
 use seedbed_model::split_address;
+use seedbed_plan::Plan;
 use seedbed_remote::known::Remotes;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::remote_hints::with_remote;
 
 /// The remotes that the environment of this process leads to.
 pub(crate) const REMOTES: Remotes<'static> = Remotes { variable: &named_path };
@@ -52,6 +55,19 @@ impl RemoteArgs {
     #[must_use]
     pub fn or_named(self, name: Option<String>) -> Self {
         Self { remote_url: name.or(self.remote_url), ..self }
+    }
+
+    /// The arguments with which another command reaches the same server; `None` without `--remote`.
+    pub fn arguments(&self) -> Option<Vec<String>> {
+        let files = [
+            ("--cluster-cert", &self.cluster_cert),
+            ("--client-cert", &self.client_cert),
+            ("--client-key", &self.client_key),
+        ];
+        let given = files
+            .into_iter()
+            .filter_map(|(option, file)| Some([option.to_owned(), file.as_ref()?.display().to_string()]));
+        Some(["--remote".to_owned(), self.remote_url.clone()?].into_iter().chain(given.flatten()).collect())
     }
 
     /// Whether a client certificate or its key is given.
@@ -113,6 +129,17 @@ impl RemoteArgs {
         let identity = identity.transpose().map_err(unusable)?;
         Client::https(address, &cluster, identity.as_ref()).map_err(unusable)
     }
+}
+
+/// A plan for people: the commands in its notes get the `--remote` of this process. Its values stay as they are.
+pub fn with_remote_hints(plan: &Plan) -> Cow<'_, Plan> {
+    let mut shown = Cow::Borrowed(plan);
+    for (at, note) in plan.notes.iter().enumerate() {
+        if let Cow::Owned(message) = with_remote(&note.message) {
+            shown.to_mut().notes[at].message = message;
+        }
+    }
+    shown
 }
 
 /// Whether a remote is given by its address. No name has a colon.

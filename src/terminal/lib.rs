@@ -7,5 +7,6 @@ pub mod input;
 pub mod layers;
 pub mod options;
 pub mod process;
+pub mod remote_hints;
 pub mod screen;
 mod vars_file;

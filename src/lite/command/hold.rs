@@ -90,9 +90,8 @@ async fn hold(key: &Key, time: Duration, reason: &str, session: &Session) -> Res
     }
     let body = json!({"name": name_of(key), "key": key.to_string(), "description": reason, "until": until});
     set(key, Some(body), session).await?;
-    let remote = session.remote.remote_url.as_ref().map(|remote| format!(" --remote {remote}")).unwrap_or_default();
     session.screen.say(&format!(
-        "{key} is held until {}: no source changes or deletes it, and its members repair nothing. To end it: seedbed hold release {key}{remote}",
+        "{key} is held until {}: no source changes or deletes it, and its members repair nothing. To end it: seedbed hold release {key}",
         display_time.when(until)
     ));
     Ok(())

@@ -59,7 +59,7 @@ impl ManifestVerb {
     /// Those of the command.
     pub async fn run(&self, session: &Session) -> Result<Exit, Failure> {
         let session = &session.detected().await?;
-        let ended = match self {
+        match self {
             Self::Validate(args) => validate::run(args, session).await,
             Self::Plan(args) => plan::run(args, session).await,
             Self::Apply(args) => apply::run(args, session).await,
@@ -73,11 +73,6 @@ impl ManifestVerb {
             Self::Drift(args) => drift::run(args, session).await,
             Self::Hold(args) => hold::run(args, session).await,
             Self::Export(args) => export::run(args, session).await,
-        };
-        ended.map_err(|mut failure| {
-            let has_advice = !failure.details.is_empty() || !failure.hints.is_empty();
-            failure.hints.extend(session.remote_reminder().filter(|_| has_advice));
-            failure
-        })
+        }
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use seedbed_api::RunningStep;
 use seedbed_model::{MemberName, Phase, some_members};
 use seedbed_status::{Cell, DEGRADED, DisplayTime, Row, State, StatusView};
+use seedbed_terminal::remote_hints::with_remote;
 use seedbed_terminal::screen::{Palette, Table};
 
 /// With more members than this, one column has their number: a row of a hundred words would help nobody.
@@ -110,7 +111,7 @@ fn paint_state(state: State, palette: Palette) -> String {
 }
 
 fn above(table: String, notes: &[String]) -> String {
-    if notes.is_empty() { table } else { format!("{table}\n{}\n", notes.join("\n")) }
+    if notes.is_empty() { table } else { format!("{table}\n{}\n", with_remote(&notes.join("\n"))) }
 }
 
 /// `image/busybox on node2: unpacking the image (45 %)`.
