@@ -1,7 +1,9 @@
 //! The status on a terminal. Its facts are those of [`seedbed_status`].
 
+mod drift;
 mod render;
 
+pub use drift::drift_lines;
 pub use render::{COLUMNS_MAX, RenderStatus, share};
 pub use seedbed_status::{DisplayTime, Row, Skew, State, StatusNotice, StatusView, rfc3339, spoken};
 

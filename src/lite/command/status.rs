@@ -1,16 +1,17 @@
 //! `seedbed status`: shows the status of every object on every member.
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Args;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::session::{Session, failure};
 use crate::status_view::RenderStatus as _;
-use crate::status_view::{DisplayTime, Row, StatusView};
+use crate::status_view::{DisplayTime, Row, StatusView, drift_lines};
 use seedbed_api::maintenance::UnconfirmedAccess;
-use seedbed_api::{ObjectsReply, ProblemsReply, paths};
+use seedbed_api::{DriftItem, DriftRequest, ObjectsReply, ProblemsReply, paths};
 use seedbed_model::Key;
 use seedbed_status::problems;
 use seedbed_terminal::exit::Exit;
@@ -71,7 +72,7 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
         }
     }
     let unconfirmed = if keys.is_empty() { unconfirmed_access(&view, session).await } else { Vec::new() };
-    report(&view, view.rows.len(), &unconfirmed, session).await
+    report(&view, view.rows.len(), (&unconfirmed, &drift(keys, session).await?), session).await
 }
 
 async fn only_problems(session: &Session) -> Result<Exit, Failure> {
@@ -87,25 +88,26 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     let mut view = with_steps(&reply, &[], session).await;
     let total = total.max(view.rows.len());
     view.rows.retain(Row::has_problem);
-    let unconfirmed = unconfirmed_access(&view, session).await;
+    let (unconfirmed, drift) = (unconfirmed_access(&view, session).await, drift(&[], session).await?);
     if view.rows.is_empty() && session.screen.list.is_none() && session.screen.format == Format::Table {
         let lines = view.problems(&session.skew().await.display_time());
-        session.screen.write(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())?;
+        session.screen.write_advice(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())?;
+        show_drift(&drift, session.screen)?;
         print_unconfirmed(&unconfirmed, session.screen);
-        return Ok(conclude(&view, total, session));
+        return Ok(conclude(&view, total, &drift, session));
     }
-    report(&view, total, &unconfirmed, session).await
+    report(&view, total, (&unconfirmed, &drift), session).await
 }
 
 async fn report(
     view: &StatusView,
     total: usize,
-    unconfirmed: &[UnconfirmedAccess],
+    (unconfirmed, drift): (&[UnconfirmedAccess], &[DriftItem]),
     session: &Session,
 ) -> Result<Exit, Failure> {
     let (screen, display_time) = (session.screen, session.skew().await.display_time());
     if matches!(screen.format, Format::Json | Format::Yaml) && screen.list.is_none() {
-        let mut value = view.json(&display_time);
+        let mut value = as_value(view, drift, &display_time, session);
         let notice = |it: &UnconfirmedAccess| json!({"about": it.key.to_string(), "state": "PublicUnconfirmed", "message": it.message, "open": it.open});
         if let Some(notices) = value["notices"].as_array_mut() {
             notices.extend(unconfirmed.iter().map(notice));
@@ -113,9 +115,45 @@ async fn report(
         screen.write_value(&value)?;
     } else {
         show(view, &display_time, session)?;
+        show_drift(drift, screen)?;
         print_unconfirmed(unconfirmed, screen);
     }
-    Ok(conclude(view, total, session))
+    Ok(conclude(view, total, drift, session))
+}
+
+/// The drift of these objects, or of all, on an LXD or Incus.
+async fn drift(keys: &[Key], session: &Session) -> Result<Vec<DriftItem>, Failure> {
+    if session.lxd().is_none() {
+        return Ok(Vec::new());
+    }
+    let mut items = session.target().drift(&DriftRequest::default()).await.map_err(failure)?.drift;
+    items.retain(|item| keys.is_empty() || keys.contains(&item.key) || keys.contains(&item.key.unlocated()));
+    Ok(items)
+}
+
+fn as_value(view: &StatusView, drift: &[DriftItem], display_time: &DisplayTime, session: &Session) -> Value {
+    let mut value = view.json(display_time);
+    if session.lxd().is_some() {
+        value["drift"] = json!(drift);
+    }
+    value
+}
+
+/// The lines are data below a table for people, and messages beside any other.
+fn show_drift(drift: &[DriftItem], screen: Screen) -> Result<(), Failure> {
+    let lines = drift_lines(drift);
+    if screen.format.is_for_programs() || screen.format == Format::Csv || screen.list.is_some() {
+        lines.iter().for_each(|line| screen.say(line));
+        return Ok(());
+    }
+    screen.write_advice(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())
+}
+
+fn summary(view: &StatusView, total: usize, drift: &[DriftItem]) -> String {
+    match drift.iter().map(|item| &item.key).collect::<BTreeSet<_>>().len() {
+        0 => view.summary_of(total),
+        drifted => format!("{} · {drifted} drifted since the last apply", view.summary_of(total)),
+    }
 }
 
 /// When this cannot be read, the rest of the status is still true.
@@ -131,9 +169,9 @@ fn print_unconfirmed(unconfirmed: &[UnconfirmedAccess], screen: Screen) {
 }
 
 /// Prints the summary of `total` objects, and returns the exit code.
-fn conclude(view: &StatusView, total: usize, session: &Session) -> Exit {
+fn conclude(view: &StatusView, total: usize, drift: &[DriftItem], session: &Session) -> Exit {
     if !session.screen.format.is_for_programs() {
-        session.screen.say(&view.summary_of(total));
+        session.screen.say(&summary(view, total, drift));
     }
     let unknown = view.offline.iter().filter(|_| session.lxd().is_some());
     unknown.clone().for_each(|member| {
@@ -155,7 +193,7 @@ pub fn show(view: &StatusView, display_time: &DisplayTime, session: &Session) ->
     match screen.format {
         _ if screen.list.is_some() => {
             let format = if screen.format == Format::Table { Format::Compact } else { screen.format };
-            Screen { format, ..screen }.write_table(&view.table(screen.data), &serde_json::Value::Null)?;
+            Screen { format, ..screen }.write_table(&view.table(screen.data), &Value::Null)?;
             view.problems(display_time).iter().for_each(|line| screen.say(line));
             Ok(())
         }
@@ -191,12 +229,18 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     let mut reply = session.target().read(keys).await.map_err(failure)?;
     let mut view = with_steps(&reply, keys, session).await;
     loop {
+        let (screen, drift) = (session.screen, drift(keys, session).await?);
         if is_terminal {
-            session.screen.clear()?;
+            screen.clear()?;
         }
-        show(&view, &skew.display_time(), session)?;
+        if matches!(screen.format, Format::Json | Format::Yaml) && screen.list.is_none() {
+            screen.write_value(&as_value(&view, &drift, &skew.display_time(), session))?;
+        } else {
+            show(&view, &skew.display_time(), session)?;
+            show_drift(&drift, screen)?;
+        }
         if !is_for_programs {
-            session.screen.say(&format!("{} · Ctrl-C ends this, not the cluster", view.summary()));
+            screen.say(&format!("{} · Ctrl-C ends this, not the cluster", summary(&view, view.rows.len(), &drift)));
         }
         loop {
             let limit = if view.is_in_progress() { PROGRESS_LIMIT } else { POLL_LIMIT };

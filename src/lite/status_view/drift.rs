@@ -1,0 +1,29 @@
+//! Drift in the status of an LXD or Incus. No member reports it there, so the command compares by itself.
+
+use std::collections::BTreeMap;
+
+use seedbed_api::DriftItem;
+use seedbed_model::{Key, plural};
+
+/// How many objects are named, and how many fields of each.
+const OBJECTS_MAX: usize = 20;
+const FIELDS_MAX: usize = 5;
+
+/// The field of an item for an object that is gone.
+const WHOLE_OBJECT: &str = "object";
+
+/// One line for each object that differs from its last apply, and a hint. Values are left to `seedbed drift`.
+pub fn drift_lines(drift: &[DriftItem]) -> Vec<String> {
+    let mut objects: BTreeMap<&Key, Vec<&str>> = BTreeMap::new();
+    drift.iter().for_each(|item| objects.entry(&item.key).or_default().push(&item.field));
+    let line = |(key, fields): (&&Key, &Vec<&str>)| match fields.as_slice() {
+        [WHOLE_OBJECT] => format!("{key} has drifted: it was deleted"),
+        _ if fields.len() > FIELDS_MAX => format!("{key} has drifted: {}, …", fields[..FIELDS_MAX].join(", ")),
+        _ => format!("{key} has drifted: {}", fields.join(", ")),
+    };
+    let mut lines: Vec<String> = objects.iter().take(OBJECTS_MAX).map(line).collect();
+    let more = objects.len().saturating_sub(OBJECTS_MAX);
+    lines.extend((more > 0).then(|| format!("and {}", plural(more, "more object"))));
+    lines.extend((!objects.is_empty()).then(|| "  To see the values: seedbed drift".to_owned()));
+    lines
+}
