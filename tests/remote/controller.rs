@@ -49,13 +49,13 @@ fn a_controller_follows_its_directory_repairs_drift_and_prunes() {
 #[test]
 fn a_controller_reads_secrets_again_and_its_repairs_neither_prune_nor_interrupt() {
     with(|server| {
-        server.sh("mkdir site; printf old-password > password");
+        server.sh("mkdir site; printf old-password > password; echo A=1 > vars");
         let app =
             format!("- {{name: app, config: {{environment.DB: 'file:{}'}}}}\n", server.path("password").display());
         let network = "networks: [{name: br0, config: {ipv4.address: 10.9.0.1/24, ipv6.address: none}}]\n";
         server.write("site/a.yaml", &format!("{}{app}{network}", manifest(1)));
-        let _watch =
-            server.spawn("watch.log", "watch site --source site --prune --interval 1s --listen 127.0.0.1:9100");
+        let _watch = server
+            .spawn("watch.log", "watch site --source site --prune --vars vars --interval 1s --listen 127.0.0.1:9100");
         let logs = |text: &str| eventually(text, || server.read("watch.log").contains(text));
         let password = || server.sh("lxc profile get app environment.DB").trim().to_owned();
         let repairs_web = || {
@@ -85,7 +85,11 @@ fn a_controller_reads_secrets_again_and_its_repairs_neither_prune_nor_interrupt(
 
         // What the apply of a set could not prune is pruned by a later round.
         server.seedbed(0, "hold profile/app --for 1h --reason testing");
+        server.write("vars", "no variable\n");
         server.write("site/a.yaml", &format!("{}{network}", manifest(1)));
+        logs("vars, line 1");
+        repairs_web();
+        server.sh("echo A=1 > next; mv next vars");
         eventually("the second set", || !server.has("/1.0/profiles/extra"));
         assert!(server.has("/1.0/profiles/app"));
         server.seedbed(0, "hold release profile/app");
@@ -127,6 +131,48 @@ fn objects_that_keep_failing_or_ending_are_backed_off_and_the_others_are_repaire
         eventually("its next start", is_running);
         server.sh("lxc stop --force steady; lxc profile set web limits.cpu=9");
         eventually("the repair of the profile", || cpu(server) == "2");
+    });
+}
+
+#[test]
+fn the_status_shows_drift_hints_can_be_typed_and_name_the_right_daemon() {
+    with(|server| {
+        server.apply(
+            &(manifest(1) + "- {name: gone}\n- {name: fine, config: {user.note: 'see: seedbed status'}}\n"),
+            "--source site",
+        );
+        assert!(!server.seedbed(0, "status").contains("drift"));
+        server.sh("lxc profile set web limits.cpu=9; lxc profile delete gone; lxc profile unset fine user.note");
+        let drifted =
+            ["profile/web has drifted: config.limits.cpu", "profile/gone has drifted: it was deleted", "3 drifted"];
+        assert_has(&server.seedbed(0, "status"), &drifted);
+        assert_has(&server.seedbed(0, "status --problems"), &drifted);
+        assert!(!server.seedbed(0, "status profile/default").contains("drift"));
+        let status = server.seedbed(0, "status profile/web --format json");
+        let status: serde_json::Value = serde_json::from_str(&status).expect("JSON");
+        assert_eq!((status["drift"][0]["found"].as_str(), status["drift"].get(1)), (Some("9"), None));
+
+        let typed = |output: &str, lead: &str| {
+            let command = output.lines().find_map(|line| line.split_once(lead)).expect(output).1;
+            assert!(command.ends_with(" --remote local") && command.matches("--remote").count() == 1, "{output}");
+            server.try_on(1, command).0
+        };
+        assert_eq!(typed(&server.seedbed(0, "status"), "To see the values: "), 2);
+        assert_eq!(typed(&server.seedbed(1, "status profile/none"), "list all objects: "), 0);
+        assert_eq!(typed(&server.seedbed(0, "hold profile/web --for 1h --reason testing"), "To end it: "), 0);
+        let plan = server.seedbed(2, "plan site.yaml --source site");
+        assert!(plan.contains("see: seedbed status") && !plan.contains("status --remote"), "{plan}");
+        server.seedbed(0, "protect profile/web");
+        server.write("rest.yaml", "profiles: [{name: fine}, {name: new}]");
+        let plan = server.seedbed(2, "plan rest.yaml --source site --prune");
+        assert_eq!(typed(&plan, "to lift that: "), 0);
+
+        let _watch = server.spawn("watch.log", "watch site.yaml --source site --interval 1s");
+        eventually("the first set", || server.read("watch.log").contains("applied"));
+        server.kill_member(1);
+        let hint = if server.is_incus { "Incus is not running" } else { "LXD is not running" };
+        eventually(hint, || server.read("watch.log").contains(hint));
+        assert!(!server.read("watch.log").contains("seedbed daemon"));
     });
 }
 

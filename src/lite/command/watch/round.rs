@@ -102,8 +102,13 @@ impl<'a> Watcher<'a> {
 
     async fn load(&mut self, tree: &Tree, commit: &str) -> Result<RoundOutcome, Failure> {
         let (screen, session) = (self.session.screen, self.session);
-        let (variables, warnings) = self.args.layers.variables()?;
         self.rounds.superseded();
+        let (variables, warnings) = match self.args.layers.variables() {
+            Ok(read) => read,
+            Err(failure) if self.rounds.in_force().is_none() => return Err(failure),
+            // Nothing watches the files of variables, so only a retry finds that they were corrected.
+            Err(failure) => return Ok(self.failed(Verdict::Later, &failure, (tree, String::new()))),
+        };
         let shown_plan = self.retried.take().filter(|(set, _)| *set == tree.digest).map(|(_, plan)| plan);
         if shown_plan.is_none() {
             self.log.forget();
