@@ -136,12 +136,6 @@ impl Session {
         failure.hint(format!("this command is made for a Seedbed cluster, and this is {server}: use `{client}` for it"))
     }
 
-    /// The reminder that follows advice on an LXD or Incus: without `--remote`, commands address the daemon of this machine.
-    pub fn remote_reminder(&self) -> Option<String> {
-        let remote = self.remote.remote_url.as_deref().filter(|_| self.lxd.is_some())?;
-        Some(format!("add `--remote {remote}` to every seedbed command for this server"))
-    }
-
     /// What manifests are applied to.
     pub fn target(&self) -> &dyn Target {
         match self.lxd() {

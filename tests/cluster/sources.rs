@@ -372,3 +372,13 @@ fn a_repair_reads_secrets_again_and_leaves_out_only_what_would_stop_a_service() 
         lab.sh(0, "seedbed profile get app environment.DB_PASSWORD", &["new-password"]);
     });
 }
+
+#[test]
+fn a_source_that_owns_objects_without_a_whole_set_does_not_claim_that_nothing_is_in_force() {
+    with_simulated(|lab| {
+        lab.write("good.yaml", &profile(1));
+        lab.write("site.yaml", "profiles: [{nam: web}]\n");
+        lab.sh(0, "seedbed source add site --path site.yaml; seedbed source show site", &["in force: nothing yet"]);
+        lab.sh(0, "seedbed apply good.yaml --source site; seedbed source show site", &["in force: no whole set yet"]);
+    });
+}

@@ -119,7 +119,7 @@ fn an_instance_that_does_not_start_has_its_owner_and_is_started_by_the_next_appl
         );
         assert_has(
             &server.seedbed(5, "apply site.yaml"),
-            &["instance/late belongs to the source `site`", "add `--remote local`"],
+            &["instance/late belongs to the source `site`", "--release --remote local"],
         );
         for member in 1..=server.members() {
             server.sh_on(member, "ip link add lan9 up type veth peer name lan9-far");

@@ -51,7 +51,7 @@ fn data_protected_and_held_objects_are_not_pruned() {
         let output = server.apply("profiles: [{name: kept}]", PRUNING);
         assert_has(
             &output,
-            &["it may contain data", "it is protected", "it is held (testing)", "1 to delete", "add `--remote local`"],
+            &["it may contain data", "it is protected", "it is held (testing)", "1 to delete", "--off --remote local"],
         );
         assert!(!output.contains("seedbed storage delete"), "{output}");
         assert!(!server.has("/1.0/profiles/found"));

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use super::invocation::Invocation;
 use super::refusal::refused;
 use crate::duration;
+use crate::remote::with_remote_hints;
 use crate::session::Session;
 use seedbed_model::Code;
 use seedbed_plan::{Plan, RenderOptions, Style};
@@ -51,10 +52,6 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
             Err(error) => return Err(refused(error, &invocation.sources)),
             Ok(mut plan) => {
                 plan.notes.extend_from_slice(&invocation.reference_notes);
-                let has_advice = plan.notes.iter().any(|note| !note.help.is_empty() || note.code == Code::NotPruned);
-                if let Some(reminder) = session.remote_reminder().filter(|_| has_advice) {
-                    session.screen.say(&format!("hint: {reminder}"));
-                }
                 return Ok(plan);
             }
         }
@@ -72,7 +69,7 @@ pub fn barred(plan: &Plan, invocation: &Invocation) -> Option<Failure> {
 /// Renders a plan for people.
 pub fn text(plan: &Plan, title: &str, screen: Screen) -> String {
     let paint = |meaning: Style, text: &str| painted(screen.data, meaning, text);
-    plan.render(&RenderOptions { title, width: screen.width, paint: &paint })
+    with_remote_hints(plan).render(&RenderOptions { title, width: screen.width, paint: &paint })
 }
 
 fn painted(palette: Palette, meaning: Style, text: &str) -> String {

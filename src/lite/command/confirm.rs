@@ -18,6 +18,7 @@ use seedbed_kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN};
 use seedbed_model::{Key, Timestamp};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::remote_hints::with_remote;
 
 /// How long a terminal waits for the end of a rollback. The cluster rolls back without it.
 const ROLLBACK_LIMIT: Duration = Duration::from_secs(30);
@@ -95,7 +96,7 @@ async fn status(session: &Session) -> Result<(), Failure> {
         (None, None) => "No apply waits for its confirmation.\n".to_owned(),
     };
     text.push_str(&state.left.as_ref().map(|rest| left(rest, skew)).unwrap_or_default());
-    screen.write(&text)
+    screen.write_advice(&text)
 }
 
 fn waits(pending: &PendingApply, skew: Skew) -> String {
@@ -225,7 +226,7 @@ async fn rolled_back(session: &Session) -> Exit {
             let at = revision.map_or_else(String::new, |revision| format!(" at revision {revision}"));
             session.screen.say(&format!("Rolled back{at}."));
             if let Some(rest) = rest {
-                session.screen.print_talk(&left(&rest, session.skew().await));
+                session.screen.print_talk(&with_remote(&left(&rest, session.skew().await)));
                 return Exit::NotConverged;
             }
             Exit::Done

@@ -65,7 +65,8 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
         lines.push(format!("  applies only within {} (UTC)", spec.windows.join(" or ")));
     }
     lines.extend(given(&spec));
-    lines.extend(owned(name, session).await?);
+    let owned = owned(name, session).await?;
+    lines.extend(owned.clone());
     if let Some(max) = spec.deletes_max() {
         lines.push(format!("  deletes objects that it no longer declares, up to {max} at once"));
     }
@@ -78,10 +79,12 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
         Some(at) => {
             lines.push(format!("  in force: {} at revision {}, {}", in_force(&status), status.applied, rfc3339(at)))
         }
+        None if owned.is_some() => lines
+            .push("  in force: no whole set yet; the objects that it owns stay as they were last applied".to_owned()),
         None => lines.push("  in force: nothing yet".to_owned()),
     }
     lines.extend(status.findings.iter().flat_map(finding_lines));
-    screen.write(&(lines.join("\n") + "\n"))
+    screen.write_advice(&(lines.join("\n") + "\n"))
 }
 
 /// A finding and what to do about it.
