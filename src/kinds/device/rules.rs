@@ -27,7 +27,8 @@ pub fn disk(name: &str, config: &Config) -> Vec<Problem> {
     let at = |key: &str, text: String| Problem::in_key(Code::InvalidDevice, &["devices", name, key], text);
     let mut problems: Vec<Problem> = source(config).map(|text| at("source", text)).into_iter().collect();
     if !is_root {
-        let of_root = config.keys().filter(|key| matches!(key.as_str(), "size" | "size.state"));
+        let is_in_memory = matches!(config.value("source"), Some("tmpfs:" | "tmpfs-overlay:"));
+        let of_root = config.keys().filter(|key| *key == "size.state" || *key == "size" && !is_in_memory);
         problems.extend(of_root.filter(|key| has(key)).map(|key| {
             at(key, format!("`{key}` limits the root disk alone: the size of a volume is set at the volume"))
         }));
@@ -157,6 +158,7 @@ mod tests {
         assert_eq!(count(&[("source", "vol"), ("pool", "p"), ("path", "/srv")]), 0);
         assert_eq!(count(&[("source", "ceph:a/b"), ("path", "/srv"), ("ceph.user_name", "x")]), 0);
         assert_eq!(count(&[("path", "/"), ("pool", "p"), ("size", "10GiB")]), 0);
+        assert_eq!(count(&[("source", "tmpfs:"), ("path", "/tmp"), ("size", "8MiB")]), 0);
         for bad in [
             &[("source", "relative/path"), ("path", "/srv")][..],
             &[("source", "/srv"), ("pool", "p"), ("path", "/srv")],

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use super::image_spec::{DeclaredImageSpec, alias_fault};
 use super::registry::actuator::BuiltIn;
 use super::registry::{AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Resource, Scope};
+use super::unsupported::refused_field;
 use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
 
 /// The kind.
@@ -44,6 +45,8 @@ impl Resource for DeclaredImage {
         if let Err(cause) = spec.declaration() {
             problems.push(Problem::in_value(Code::InvalidName, &["source"], cause.to_string()));
         }
+        let image_type = spec.unknown.get("type").and_then(|it| it.as_str());
+        problems.extend(image_type.and_then(|it| refused_field("image-field", "type", it)));
         if !spec.certificate.is_empty() && !pem::parse(&spec.certificate).is_ok_and(|it| it.tag() == "CERTIFICATE") {
             problems.push(Problem::in_value(
                 Code::WrongValueType,

@@ -173,8 +173,10 @@ pub fn is_secret_key(key: &str) -> bool {
     // Environment variables are upper case.
     let key = key.to_ascii_lowercase();
     let peer_key = key.contains("peers.") && key.ends_with(".key");
+    let is_credential = ["systemd.credential.", "systemd.credential-binary."].iter().any(|it| key.starts_with(it));
     // The whole value is secret, because it contains the credentials of a DNS provider.
-    peer_key || key.ends_with("acme.provider.environment") || ENDINGS.iter().any(|ending| key.ends_with(ending))
+    let is_of_provider = key.ends_with("acme.provider.environment");
+    peer_key || is_credential || is_of_provider || ENDINGS.iter().any(|ending| key.ends_with(ending))
 }
 
 impl Table {
@@ -322,6 +324,8 @@ mod tests {
             "environment.DB_PASSWORD",
             "environment.AWS_SECRET_ACCESS_KEY",
             "environment.Api_Key",
+            "systemd.credential.db",
+            "systemd.credential-binary.tls",
         ] {
             assert!(is_secret_key(key), "{key}");
         }

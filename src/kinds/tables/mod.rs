@@ -12,4 +12,5 @@ pub mod key_table;
 pub mod level;
 pub mod meaning;
 pub mod restricted;
+pub mod shared;
 pub mod value;

@@ -222,7 +222,8 @@ impl Restrictions<'_> {
             "managed" if device.value("pool").is_none() => {
                 Some("Attaching disks not backed by a pool is forbidden".to_owned())
             }
-            "allow" => {
+            // LXD 5.0 compares the name of a volume with the paths too. Later versions and Incus do not.
+            "allow" if device.value("pool").is_none() => {
                 let paths = self.0.value(DISK_PATHS)?;
                 let is_below =
                     |path: &str| source == path || source.starts_with(&format!("{}/", path.trim_end_matches('/')));
@@ -344,7 +345,7 @@ mod tests {
             (&[(disk, "block")], volume, false),
             (&[(disk, "allow")], etc, true),
             (paths, root, true),
-            (paths, volume, false),
+            (paths, volume, true),
             (paths, of_host, true),
             (paths, etc, false),
             (&[], managed, true),

@@ -6,9 +6,11 @@ use crate::dialect::Dialect;
 use crate::schema::section;
 use crate::set::object_set::{DeclaringNode, ObjectSet};
 use crate::yaml::dom::{Document, Entry, YamlNode};
-use seedbed_kinds::Kind;
+use seedbed_kinds::network::Network;
 use seedbed_kinds::tables::dialect::{Gap, Product, gap_of_field, gap_of_key, gap_of_section, gap_of_value};
-use seedbed_model::{Code, Finding, Place, Severity, pointer};
+use seedbed_kinds::tables::key_table;
+use seedbed_kinds::{Kind, Resource as _, device};
+use seedbed_model::{Code, Config, Finding, Place, Severity, pointer};
 
 /// The maximum number of recorded uses. The first ones are enough to report a problem.
 const USES_MAX: usize = 10_000;
@@ -38,7 +40,7 @@ pub fn uses(document: &Document<'_>, into: &mut Vec<DialectUse>) {
             walk.add(Class::Section, gap, section, &[]);
         }
         match &*section.key {
-            "config" => walk.keys("server", section, &top),
+            "config" => walk.keys(&["server"], section, &top),
             "cluster" => walk.fields("cluster", &section.value, &top),
             name => {
                 for (index, object) in section.value.items().iter().enumerate() {
@@ -64,11 +66,12 @@ impl Walk<'_, '_> {
     fn object(&mut self, section: &str, object: &YamlNode<'_>, path: &[&str]) {
         self.fields(section, object, path);
         let Some(section) = section::applied().find(|known| known.name == section) else { return };
-        if let (Some(entity), Some(config)) = (entity(section.kind, object), object.entry("config")) {
-            self.keys(entity, config, &[path, &["config"]].concat());
+        if let Some(config) = object.entry("config") {
+            self.keys(&entities(section.kind, object), config, &[path, &["config"]].concat());
         }
         for device in object.get("devices").map(YamlNode::entries).unwrap_or_default() {
-            self.keys(&device_entity(&device.value), device, &[path, &["devices", &*device.key]].concat());
+            let entities = device_entities(&device.value, &self.document.root);
+            self.keys(&entities, device, &[path, &["devices", &*device.key]].concat());
         }
     }
 
@@ -80,11 +83,13 @@ impl Walk<'_, '_> {
         }
     }
 
-    fn keys(&mut self, entity: &str, of: &Entry<'_>, path: &[&str]) {
+    fn keys(&mut self, entities: &[&str], of: &Entry<'_>, path: &[&str]) {
         for entry in of.value.entries().iter().filter(|entry| !is_empty(&entry.value)) {
-            if let Some(gap) = gap_of_key(entity, &entry.key) {
+            let having = entities.iter().filter(|entity| key_table::lookup(entity, &entry.key).is_some());
+            let of_value = |text| common(having.clone().map(|entity| gap_of_value(entity, &entry.key, text)));
+            if let Some(gap) = common(having.clone().map(|entity| gap_of_key(entity, &entry.key))) {
                 self.add(Class::Key, gap, entry, path);
-            } else if let Some(gap) = entry.value.text().and_then(|text| gap_of_value(entity, &entry.key, text)) {
+            } else if let Some(gap) = entry.value.text().and_then(of_value) {
                 self.add(Class::Value, gap, entry, path);
             }
         }
@@ -100,22 +105,38 @@ impl Walk<'_, '_> {
     }
 }
 
-/// The entity of the key table with the keys of this object.
-fn entity(kind: &dyn Kind, object: &YamlNode<'_>) -> Option<&'static str> {
+/// The gap that holds whichever of several entities is the right one.
+fn common(gaps: impl Iterator<Item = Option<Gap>>) -> Option<Gap> {
+    let gaps: Vec<Gap> = gaps.collect::<Option<_>>()?;
+    let is_in_all = |product: Product| gaps.iter().all(|gap| gap.is_in(product));
+    gaps.iter().copied().find(|gap| Product::ALL.into_iter().all(|product| gap.is_in(product) == is_in_all(product)))
+}
+
+/// The entities of the key table with the keys of this object. A volume may be in a pool of any driver.
+fn entities(kind: &dyn Kind, object: &YamlNode<'_>) -> Vec<&'static str> {
     let spec = kind.variants().map(|variants| {
         let text = object.get(variants.field).and_then(YamlNode::text).filter(|text| !text.is_empty());
         section::spec_of(variants.field, text.or(variants.default).unwrap_or_default())
     });
-    kind.entities(&spec.unwrap_or_default()).first().copied()
+    kind.entities(&spec.unwrap_or_default())
 }
 
-fn device_entity(device: &YamlNode<'_>) -> String {
-    let text = |field: &str| device.get(field).and_then(YamlNode::text).filter(|text| !text.is_empty());
-    match text("type").unwrap_or_default() {
-        "nic" => format!("device-nic-{}", text("nictype").unwrap_or("bridged")),
-        "gpu" => format!("device-gpu-{}", text("gputype").unwrap_or("physical")),
-        kind => format!("device-{kind}"),
+/// An interface that names a network has the keys of its type, and those of any type if the document does not declare it.
+fn device_entities(device: &YamlNode<'_>, root: &YamlNode<'_>) -> Vec<&'static str> {
+    fn text<'a>(node: &'a YamlNode<'_>, field: &str) -> Option<&'a str> {
+        node.get(field).and_then(YamlNode::text).filter(|text| !text.is_empty())
     }
+    let of_network = || {
+        let name = device.get("network")?.text()?;
+        let network = root.get(Network::WORDS.section)?.items().iter().find(|it| text(it, "name") == Some(name))?;
+        text(network, "type").map(|variant| if variant == "bridge" { "bridged" } else { variant })
+    };
+    let fields = [
+        ("type", text(device, "type")),
+        ("nictype", text(device, "nictype").or_else(of_network)),
+        ("gputype", text(device, "gputype")),
+    ];
+    device::entities_of(&fields.into_iter().filter_map(|(field, value)| Some((field, value?))).collect::<Config>())
 }
 
 /// The findings for a dialect.
