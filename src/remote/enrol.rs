@@ -4,7 +4,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hyper::Method;
 use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, KeyPair, PKCS_ECDSA_P384_SHA384};
-use serde_json::json;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 
 use crate::info::Info;
 use crate::product;
@@ -19,7 +20,7 @@ const CLIENT_NAME: &str = "seedbed";
 
 /// What a server accepts from a client that it does not trust yet.
 pub enum TrustProof {
-    /// The output of `config trust add`.
+    /// The output of `config trust add`, or of `lxc auth identity create`.
     Token(Secret),
     /// `core.trust_password`.
     Password(Secret),
@@ -27,8 +28,16 @@ pub enum TrustProof {
 
 /// The fingerprint of the server that has issued a token; `None` for a text that is no token.
 pub fn fingerprint_in(token: &Secret) -> Option<String> {
-    let token: CertificateToken = serde_json::from_slice(&STANDARD.decode(token.reveal()).ok()?).ok()?;
-    Some(token.fingerprint)
+    Some(content::<CertificateToken>(token)?.fingerprint)
+}
+
+fn content<T: DeserializeOwned>(token: &Secret) -> Option<T> {
+    serde_json::from_slice(&STANDARD.decode(token.reveal()).ok()?).ok()
+}
+
+/// Whether a token stands for an identity that LXD has created in advance. Only those have a type.
+fn is_of_identity(token: &Secret) -> bool {
+    content::<Value>(token).is_some_and(|token| token["type"].as_str().is_some_and(|it| !it.is_empty()))
 }
 
 /// A new client certificate and its key, in PEM.
@@ -50,6 +59,10 @@ pub async fn enrol(client: &Client, info: &Info, proof: &TrustProof) -> Result<(
     // LXD 5.0 and Seedbed take a token in place of the password.
     let has_field = info.extensions.contains("explicit_trust_token") || product::of(info) == Some(Product::Incus);
     let body = match proof {
+        TrustProof::Token(token) if is_of_identity(token) => {
+            let path = format!("{}/auth/identities/tls", paths::SERVER);
+            return write(client, Method::POST, &path, &json!({ "trust_token": token.reveal() })).await;
+        }
         TrustProof::Token(token) if has_field => json!({ "type": "client", "trust_token": token.reveal() }),
         TrustProof::Token(token) => json!({ "type": "client", "password": token.reveal() }),
         TrustProof::Password(password) => {

@@ -7,6 +7,10 @@ use serde_json::Value;
 use seedbed_api::paths;
 use seedbed_client::{Client, ClientError};
 
+/// The releases whose keys the key table has: for each product the last of its two long-term series, and its last of all.
+const KNOWN_RELEASES: [(&str, [[u32; 3]; 3]); 2] =
+    [("lxd", [[5, 0, 9], [5, 21, 7], [6, 9, 0]]), ("incus", [[6, 0, 6], [7, 0, 2], [7, 3, 0]])];
+
 /// The answer of `GET /1.0`, also of LXD and Incus.
 #[derive(Clone, Debug, Default)]
 pub struct Info {
@@ -63,6 +67,22 @@ impl Info {
     pub fn release(&self) -> Option<(u32, u32)> {
         let mut numbers = self.version.split('.').map(|part| part.parse().ok());
         Some((numbers.next()??, numbers.next()??))
+    }
+
+    /// Whether it is newer than the key table, and so may have other keys.
+    pub fn is_newer(&self) -> bool {
+        let Some((major, minor)) = self.release() else { return false };
+        let patch = self.version.split(['.', '-', '+']).nth(2).and_then(|it| it.parse().ok()).unwrap_or(0);
+        let known = KNOWN_RELEASES.iter().find(|(product, _)| *product == self.product);
+        known.is_some_and(|(_, releases)| {
+            let of_series = releases.iter().find(|release| release[..2] == [major, minor]);
+            [major, minor, patch] > *of_series.unwrap_or(&releases[2])
+        })
+    }
+
+    /// Whether its extensions are unknown. Incus 7 shows them only to clients that it trusts.
+    pub fn hides_extensions(&self) -> bool {
+        !self.is_trusted && self.extensions.is_empty()
     }
 
     /// Whether it needs quadratic time to list profiles.

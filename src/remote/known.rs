@@ -10,12 +10,15 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
-use seedbed_client::{Client, Identity};
+use seedbed_client::{Client, ClientError, Identity};
 use seedbed_model::split_address;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
 const NAME_BYTES_MAX: usize = 64;
+
+/// Stands in `server.crt` in place of a certificate, for a server that the authorities of the machine vouch for.
+pub const BY_AUTHORITY: &str = "system-ca\n";
 
 /// The client of LXD or Incus.
 struct ProductClient {
@@ -26,6 +29,8 @@ struct ProductClient {
     prefix: &'static str,
     /// Where its configuration may be, below the home directory.
     homes: &'static [&'static str],
+    /// Its directory below `XDG_CONFIG_HOME`, if it honours that.
+    below_xdg: Option<&'static str>,
     /// Where the socket of its server may be.
     directories: &'static [&'static str],
 }
@@ -36,6 +41,7 @@ const CLIENTS: [ProductClient; 2] = [
         product: "lxd",
         prefix: "LXD",
         homes: &["snap/lxd/common/config", ".config/lxc"],
+        below_xdg: None,
         directories: &["/var/snap/lxd/common/lxd", "/var/lib/lxd"],
     },
     ProductClient {
@@ -43,6 +49,7 @@ const CLIENTS: [ProductClient; 2] = [
         product: "incus",
         prefix: "INCUS",
         homes: &[".config/incus"],
+        below_xdg: Some("incus"),
         directories: &["/run/incus", "/var/lib/incus"],
     },
 ];
@@ -87,16 +94,26 @@ impl Remotes<'_> {
     /// When the configuration of `lxc` or `incus` is there, and cannot be read.
     pub fn all(&self) -> Result<Vec<KnownRemote>, Failure> {
         let mut all = self.own();
-        for ProductClient { program, product, prefix, homes, directories } in CLIENTS {
+        for ProductClient { program, product, prefix, homes, below_xdg, directories } in CLIENTS {
             let socket = self.socket(prefix, directories).map(|socket| socket.display().to_string());
             let local = |name: &str| Some(KnownRemote::of_socket(name, program, socket.clone()?));
             let in_home = homes.iter().filter_map(|dir| Some((self.variable)("HOME")?.join(dir)));
-            let dirs: Vec<PathBuf> =
-                (self.variable)(&format!("{prefix}_CONF")).map_or_else(|| in_home.collect(), |dir| vec![dir]);
-            let mut found = match dirs.iter().find(|dir| dir.join("config.yml").exists()) {
-                Some(dir) => of_client(program, dir, &local)?,
-                None => Vec::new(),
-            };
+            let in_xdg = below_xdg.and_then(|dir| Some((self.variable)("XDG_CONFIG_HOME")?.join(dir)));
+            let usual = || in_xdg.into_iter().chain(in_home).collect();
+            let dirs: Vec<PathBuf> = (self.variable)(&format!("{prefix}_CONF")).map_or_else(usual, |dir| vec![dir]);
+            let system = (self.variable)(&format!("{prefix}_GLOBAL_CONF")).unwrap_or(Path::new("/etc").join(product));
+            let own = ["config.yml", "client.crt"].iter().find_map(|it| dirs.iter().find(|dir| dir.join(it).exists()));
+            let own = own.or(dirs.last()).unwrap_or(&system);
+            let mut found: Vec<KnownRemote> = Vec::new();
+            // The remotes of a user hide those of the system, whose file may be for administrators only.
+            let is_readable = fs::File::open(system.join("config.yml")).is_ok();
+            for dir in
+                [own.join("config.yml").exists().then_some(own), is_readable.then_some(&system)].into_iter().flatten()
+            {
+                let mut more = of_client(program, (dir, own), &local)?;
+                more.retain(|remote| found.iter().all(|known| known.name != remote.name));
+                found.extend(more);
+            }
             for name in [product, "local"] {
                 found.extend(local(name).filter(|_| !found.iter().any(|remote| remote.name == name)));
             }
@@ -216,10 +233,10 @@ fn own_files(dir: &Path) -> [PathBuf; 3] {
     ["server.crt", "client.crt", "client.key"].map(|file| dir.join(file))
 }
 
-/// The servers in the `config.yml` of `lxc` or `incus`, without the servers of images.
+/// The servers in the `config.yml` of `lxc` or `incus`, without the servers of images. `of_user` has the certificate of the client.
 fn of_client(
     program: &'static str,
-    dir: &Path,
+    (dir, of_user): (&Path, &Path),
     local: &dyn Fn(&str) -> Option<KnownRemote>,
 ) -> Result<Vec<KnownRemote>, Failure> {
     let path = dir.join("config.yml");
@@ -240,7 +257,7 @@ fn of_client(
                 let own =
                     |ending: &str| Some(dir.join(format!("clientcerts/{name}.{ending}"))).filter(|file| file.exists());
                 let [certificate, key] =
-                    ["crt", "key"].map(|it| own(it).unwrap_or_else(|| dir.join(format!("client.{it}"))));
+                    ["crt", "key"].map(|it| own(it).unwrap_or_else(|| of_user.join(format!("client.{it}"))));
                 let files = [dir.join(format!("servercerts/{name}.crt")), certificate, key];
                 Some(KnownRemote { name, program, address: address.to_owned(), files })
             }
@@ -254,7 +271,8 @@ impl KnownRemote {
         Self { name: name.to_owned(), program, address, files: Default::default() }
     }
 
-    /// A client that accepts only the stored certificate of the server. Nothing is sent yet.
+    /// A client that accepts only the stored certificate of the server. `lxc` and `incus` store none that an authority has issued,
+    /// and then the authorities of the machine decide. Nothing is sent yet.
     ///
     /// # Errors
     /// When a certificate or the key is missing or unusable.
@@ -272,7 +290,20 @@ impl KnownRemote {
         });
         let unusable = |error| Failure::because(format!("use the remote `{}`", self.name), &error);
         let identity = Identity::from_pem(&certificate?, &key?).map_err(unusable)?;
-        Client::https(&address, &server?, Some(&identity)).map_err(unusable)
+        let is_absent = self.program != "seedbed" && self.files[0].try_exists().is_ok_and(|exists| !exists);
+        let server = if is_absent { BY_AUTHORITY.to_owned() } else { server? };
+        https(&address, &server, &identity).map_err(unusable)
+    }
+}
+
+/// A client for `HOST:PORT`. `server` is the certificate to pin, or [`BY_AUTHORITY`].
+///
+/// # Errors
+/// When a certificate or the key is unusable.
+pub fn https(address: &str, server: &str, identity: &Identity) -> Result<Client, ClientError> {
+    match server {
+        BY_AUTHORITY => Client::https_by_authority(address, identity),
+        pinned => Client::https(address, pinned, Some(identity)),
     }
 }
 
@@ -282,7 +313,10 @@ mod tests {
 
     fn found(home: &Path, config: &str) -> Result<Vec<String>, String> {
         fs::write(home.join("config.yml"), config).expect("a file");
-        let variable = |name: &str| ["INCUS_CONF", "INCUS_DIR", "LXD_DIR"].contains(&name).then(|| home.to_owned());
+        let variable = |name: &str| match name {
+            "INCUS_CONF" | "INCUS_DIR" | "LXD_DIR" => Some(home.to_owned()),
+            _ => name.ends_with("_GLOBAL_CONF").then(|| home.join("none")),
+        };
         let all = Remotes { variable: &variable }.all().map_err(|failure| failure.message)?;
         let of_incus = all.iter().filter(|remote| remote.program == "incus");
         Ok(of_incus
@@ -302,5 +336,25 @@ mod tests {
         }
         assert_eq!(found(home.path(), "").expect("remotes").len(), 2);
         assert!(found(home.path(), "remotes: [").expect_err("an error").contains("config.yml"));
+    }
+
+    #[test]
+    fn the_remotes_of_a_user_hide_those_of_the_system() {
+        let home = tempfile::tempdir().expect("a directory");
+        let [user, system] = ["incus", "system"].map(|name| home.path().join(name));
+        for (dir, remotes) in
+            [(&user, "a: {addr: 'https://own'}"), (&system, "a: {addr: 'https://a'}, b: {addr: 'https://b'}")]
+        {
+            fs::create_dir(dir).expect("a directory");
+            fs::write(dir.join("config.yml"), format!("remotes: {{{remotes}}}")).expect("a file");
+        }
+        let variable = |name: &str| match name {
+            "XDG_CONFIG_HOME" | "INCUS_DIR" | "LXD_DIR" | "LXD_GLOBAL_CONF" => Some(home.path().to_owned()),
+            _ => (name == "INCUS_GLOBAL_CONF").then(|| system.clone()),
+        };
+        let remotes = Remotes { variable: &variable };
+        assert_eq!(remotes.find("a").expect("a remote").address, "https://own");
+        let files = [system.join("servercerts/b.crt"), user.join("client.crt"), user.join("client.key")];
+        assert_eq!(remotes.find("b").expect("a remote").files, files);
     }
 }

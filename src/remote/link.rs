@@ -75,7 +75,10 @@ impl ServerLink {
             ServerSnapshot::read_with(&self.client.with_timeout(READ_LIMIT), ReadExtent::Everything, known).await;
         let snapshot = read.map_err(|error| unknown(error.to_string()))?;
         // A server that answers over HTTPS has at least `core.https_address`, and every server has the default project.
-        let is_configured = |it: &ObjectAnswers| it.shared["config"].as_object().is_some_and(|it| !it.is_empty());
+        // Everybody sees some keys, such as `user.ui.title`.
+        let is_private = |name: &String| !name.starts_with("user.") && !name.starts_with("volatile.");
+        let is_configured =
+            |it: &ObjectAnswers| it.shared["config"].as_object().is_some_and(|it| it.keys().any(is_private));
         let hides_keys =
             self.client.socket().is_none() && !snapshot.objects.get(&Key::server()).is_some_and(is_configured);
         if hides_keys || !snapshot.objects.contains_key(&Project::key(ProjectName::DEFAULT)) {

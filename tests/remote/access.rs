@@ -9,6 +9,10 @@ fn token(server: &Server, options: &str) -> String {
     server.sh(&format!("lxc config set core.https_address=10.86.0.1:8443; lxc config trust add {name} {options} --quiet | tail -n 1")).trim().to_owned()
 }
 
+fn certificate(server: &Server) -> &'static str {
+    if server.is_clustered() { "node1/cluster.crt" } else { "node1/server.crt" }
+}
+
 #[track_caller]
 fn fails(server: &Server, script: &str, code: i32, parts: &[&str]) {
     let (found, output) = server.try_on(1, script);
@@ -27,6 +31,8 @@ fn a_token_enrols_a_remote_whose_certificate_is_pinned() {
             5,
             &["another server"],
         );
+        server.write("site.yaml", "profiles: [{name: web, config: {boot.stop.priority: 1}}]");
+        server.sh(&format!("seedbed validate site.yaml --against {URL} --cluster-cert {}", certificate(server)));
         server.sh(&format!("seedbed remote add prod 10.86.0.1 --token {token}"));
         assert_has(&server.sh("seedbed remote list"), &["prod", URL, "local"]);
         server.write("site.yaml", "profiles: [{name: web}]");
@@ -66,9 +72,35 @@ fn the_remotes_of_the_servers_own_client_work_by_name() {
 }
 
 #[test]
+fn a_certificate_of_an_authority_is_not_pinned() {
+    with(|server| {
+        let token = token(server, "");
+        server.sh(&format!("lxc remote add theirs {token}; rm client/servercerts/theirs.crt"));
+        // The certificate of a server names this address, and vouches for itself where it is the only authority.
+        server.sh("lxc config set core.https_address=:8443; sed -i s/10.86.0.1/127.0.0.1/ client/config.yml");
+        let own = certificate(server);
+        let trusting = |authority: &str, arguments: &str| {
+            format!(
+                "unshare --mount sh -ec 'mount --bind {authority} /etc/ssl/certs/ca-certificates.crt; seedbed {arguments}'"
+            )
+        };
+        let add = "--system-ca --client-cert client/client.crt --client-key client/client.key";
+        server.sh(&trusting(own, &format!("remote add ours 127.0.0.1 {add}")));
+        for remote in ["theirs", "ours"] {
+            let export = format!("export --remote {remote}");
+            assert_has(&server.sh(&trusting(own, &export)), &["name: default"]);
+            fails(server, &trusting("client/client.crt", &export), 4, &["no authority of this machine vouches"]);
+        }
+        let other_name = trusting(own, &format!("remote add other 10.86.0.1 {add}"));
+        assert_has(&server.try_on(1, &other_name).1, &["no authority of this machine vouches", "10.86.0.1"]);
+    });
+}
+
+#[test]
 fn a_restricted_certificate_sees_an_unknown_server_not_an_empty_one() {
     with(|server| {
-        server.sh("lxc project create shop");
+        // Incus shows this key to everybody.
+        server.sh("lxc project create shop; lxc config set user.ui.title=Ours");
         server.sh(&format!(
             "seedbed remote add tenant {URL} --token {}",
             token(server, "--restricted --projects shop,default")

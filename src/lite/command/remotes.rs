@@ -13,7 +13,7 @@ use seedbed_client::{Client, Identity, fetch_certificate, fingerprint};
 use seedbed_model::{Secret, split_address};
 use seedbed_remote::enrol::{self, TrustProof};
 use seedbed_remote::info::Info;
-use seedbed_remote::known::KnownRemote;
+use seedbed_remote::known::{self, KnownRemote};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -58,7 +58,7 @@ struct AddRemoteArgs {
     name: String,
     /// https://HOST[:PORT], or the path of a socket
     address: String,
-    /// A token of `lxc config trust add`, `incus config trust add` or `seedbed config trust add`
+    /// A token of `lxc config trust add`, `lxc auth identity create`, `incus config trust add` or `seedbed config trust add`
     #[arg(long, value_parser = |text: &str| Ok::<_, String>(Secret::new(text.trim().to_owned())))]
     token: Option<Secret>,
     /// A file with the trust password, or `-` for standard input
@@ -67,6 +67,9 @@ struct AddRemoteArgs {
     /// The fingerprint that the server's certificate must have; a token and --cluster-cert tell it too
     #[arg(long, value_name = "SHA256")]
     fingerprint: Option<String>,
+    /// Pin no certificate: accept any that an authority of this machine has issued for the host, as with ACME
+    #[arg(long, conflicts_with = "fingerprint")]
+    system_ca: bool,
 }
 
 /// Runs it.
@@ -129,6 +132,7 @@ async fn add_https(args: &AddRemoteArgs, session: &Session) -> Result<Info, Fail
     let address = host_and_port(&args.address)?;
     let (url, credential) = (format!("https://{address}"), args.credential()?);
     let server = match session.remote.server_pem(&url)? {
+        _ if args.system_ca => known::BY_AUTHORITY.to_owned(),
         Some(given) => given,
         None => accepted_certificate(args, &address).await?,
     };
@@ -137,7 +141,7 @@ async fn add_https(args: &AddRemoteArgs, session: &Session) -> Result<Info, Fail
         None => enrol::new_identity().map_err(|cause| Failure::because("make a certificate", &cause))?,
     };
     let identity = Identity::from_pem(&certificate, key.reveal()).map_err(failure)?;
-    let client = Client::https(&address, &server, Some(&identity)).map_err(failure)?.with_timeout(ANSWER_LIMIT);
+    let client = known::https(&address, &server, &identity).map_err(failure)?.with_timeout(ANSWER_LIMIT);
     let stranger = query(&client).await?;
     if let Some(credential) = credential.filter(|_| !stranger.is_trusted) {
         enrol::enrol(&client, &stranger, &credential).await.map_err(|error| untrusted(&url, &format!(": {error}")))?;
