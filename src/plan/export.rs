@@ -79,7 +79,9 @@ pub(super) fn declare(object: &Object) -> Declared {
             || fields.contains(&field)
             || object.applied.as_ref().is_some_and(|it| it.0.contains_key(field))
     };
-    let declared_values = object.spec.0.iter().filter(|(field, value)| is_chosen(field) && !is_unset(value));
+    // An instance without the field would get the default profile.
+    let is_set = |field: &str, value: &serde_json::Value| !is_unset(value) || field == "profiles" && value.is_array();
+    let declared_values = object.spec.0.iter().filter(|(field, value)| is_chosen(field) && is_set(field, value));
     let mut spec = Spec(declared_values.map(|(field, value)| (field.clone(), value.clone())).collect());
     let mut config = spec.config();
     // The same alias may stand for another image where the declaration is applied.
@@ -98,8 +100,9 @@ pub(super) fn declare(object: &Object) -> Declared {
     let before = DeclaredConfigs::read(object.applied.as_ref());
     let own = object.placements.iter().map(|(member, placement)| (member.clone(), own(&object.key, placement)));
     let mut members = with_shared(own.collect(), before.members.get(MemberName::EVERY));
-    // Its data is on this member.
-    if matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed) {
+    // Its data is on this member. A volume in Ceph has none in its key, and belongs to none.
+    if matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed) && !kinds::is_local(&object.key)
+    {
         for member in object.assigned().map(|(member, _)| member).chain(&object.key.location) {
             members.entry(member.clone()).or_default();
         }

@@ -4,10 +4,14 @@
 //! sections with their places. For LXD 5.0, it finds the fields and sections that newer releases have added. The server
 //! corrects both results: by its extensions, or by its version where no extension decides.
 
+pub mod changes;
+pub mod keys;
+
 use std::collections::BTreeSet;
 
 use crate::extensions::absent;
 use crate::info::Info;
+use crate::mapping::SOURCE;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::Dialect;
 use seedbed_model::{Code, Finding, Place, Severity};
@@ -38,7 +42,7 @@ const PARTS: [(&str, &str, &str); 6] = [
 ];
 
 /// Keys that today's releases have removed, and that older ones in use still accept.
-const REMOVED: [(Product, &str, Until); 14] = [
+const REMOVED: [(Product, &str, Until); 19] = [
     (Product::Lxd, "core.trust_password", Until::Version(6, 1)),
     (Product::Lxd, "cluster_password", Until::Version(6, 3)),
     (Product::Lxd, "limits.network.priority", Until::Version(5, 21)),
@@ -52,6 +56,11 @@ const REMOVED: [(Product, &str, Until); 14] = [
     (Product::Lxd, "candid.api.key", Until::NotNamed("candid_config_key")),
     (Product::Lxd, "candid.", Until::NotNamed("candid_config")),
     (Product::Lxd, "rbac.", Until::NotNamed("rbac")),
+    (Product::Lxd, SOURCE, Until::Named("storage_remote_drop_source")),
+    (Product::Lxd, "ceph.osd.force_reuse", Until::Version(6, 7)),
+    (Product::Lxd, "powerflex.clone_copy", Until::Version(6, 6)),
+    (Product::Lxd, "instances.placement.scriptlet", Until::Version(6, 6)),
+    (Product::Lxd, "core.storage_buckets_address", Until::Version(6, 8)),
     (Product::Incus, "openfga.", Until::Named("authorization_config")),
 ];
 
@@ -75,7 +84,7 @@ pub fn of(info: &Info) -> Option<Product> {
         "incus" => Some(Product::Incus),
         "" if has("devlxd_events") => Some(Product::Lxd),
         // Incus has it since its first long-term release.
-        "" if has("metadata_configuration") => Some(Product::Incus),
+        "" if has("metadata_configuration") || info.hides_extensions() => Some(Product::Incus),
         _ => None,
     }
 }
@@ -114,6 +123,7 @@ pub fn apply_api_rules(input: &mut Input, info: &Info, product: Product) {
     let findings = input.read_as(Dialect::Of(product));
     replace_rules(input, findings, info, product);
     input.loaded.findings.retain(|finding| !is_about_preseed_files(finding));
+    keys::leave_to_plan(&mut input.loaded.findings, info);
 }
 
 fn is_about_preseed_files(finding: &Finding) -> bool {
@@ -184,6 +194,6 @@ fn part(finding: &Finding, info: &Info) -> Option<Finding> {
     let above = place.pointer.trim_start_matches('/').split('/').next().filter(|top| *top != name).unwrap_or_default();
     let (_, _, extension) = PARTS.iter().find(|(section, part, _)| *section == above && *part == name)?;
     let is_part = Code::is_any(&finding.code, &[Code::ProductLacksSection, Code::ProductLacksField]);
-    (is_part && !info.extensions.contains(*extension))
+    (is_part && !info.hides_extensions() && !info.extensions.contains(*extension))
         .then(|| absent(&format!("`{name}`"), extension, &[info.display_name()], Severity::Error).at(place.clone()))
 }

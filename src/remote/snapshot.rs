@@ -1,12 +1,14 @@
 //! Reads a server. What could not be read is recorded as unknown, because the API shows much of it as empty.
 
+mod unread;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::Value;
 
 use crate::info::Info;
-use crate::mapping::{self, ApiKind, certificate, image};
+use crate::mapping::{self, ApiKind, certificate, image, items};
 use crate::{paths, records};
 use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError};
@@ -16,9 +18,12 @@ use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::remote_image::DeclaredImage;
+use seedbed_kinds::tables::shared;
 use seedbed_kinds::zone_record::ZoneRecord;
 use seedbed_kinds::{self as kinds, Resource as _, Routes, Scope};
 use seedbed_model::{Key, MemberName, PlacementPolicy, ProjectName, Timestamp, read_bool};
+
+pub use unread::UnreadList;
 
 /// Each member has one connection to its database, so more requests at once only wait there.
 const PARALLEL_READS: usize = 4;
@@ -51,6 +56,8 @@ pub struct ServerSnapshot {
     pub members: Vec<MemberName>,
     /// The members whose own keys and instances could not be read, each with the reason.
     pub unknown: BTreeMap<MemberName, String>,
+    /// The lists that the server has refused.
+    pub unread: Vec<UnreadList>,
     /// The objects, without Seedbed's records.
     pub objects: BTreeMap<Key, ObjectAnswers>,
     /// The objects whose names no manifest can have.
@@ -76,7 +83,7 @@ impl ServerSnapshot {
     /// Reads a server. It writes nothing.
     ///
     /// # Errors
-    /// When a list cannot be read.
+    /// When it does not answer, or refuses a list without which nothing can be planned.
     pub async fn read(client: &Client, extent: ReadExtent) -> Result<Self, ClientError> {
         Self::read_with(client, extent, KnownProfiles::default()).await
     }
@@ -95,11 +102,14 @@ impl ServerSnapshot {
         for api in mapping::ALL.iter().filter(|api| is_listed(api, extent)) {
             for (project, parent) in snapshot.lists_of(api) {
                 let items = match api.is(Profile::KIND) && snapshot.info.lists_profiles_slowly() {
-                    true => snapshot.slow_profiles(client, (api, &project), &mut known).await?,
-                    false => snapshot.list(client, api, &project, &parent).await?,
+                    true => snapshot.slow_profiles(client, (api, &project), &mut known).await,
+                    false => snapshot.list(client, api, &project, &parent).await,
                 };
-                for item in items {
-                    snapshot.add_item(api, &project, &parent, item);
+                match items {
+                    Err(error) if error.status().is_some() && !api.is_essential => {
+                        snapshot.unread.push(UnreadList::new(api, &project, &parent, error.to_string()));
+                    }
+                    items => items?.into_iter().for_each(|item| snapshot.add_item(api, &project, &parent, item)),
                 }
             }
         }
@@ -113,7 +123,28 @@ impl ServerSnapshot {
         MemberName(self.info.name.clone())
     }
 
-    /// The member that has an object. What belongs to all members, such as a volume in Ceph, counts as the first one's.
+    /// The refused list that an object would be in.
+    pub fn unread_list(&self, key: &Key) -> Option<&UnreadList> {
+        self.unread.iter().find(|list| list.covers(key))
+    }
+
+    /// The fields in the rules, ports or entries of an object that only a newer server knows.
+    pub fn unknown_fields(&self, key: &Key) -> BTreeSet<String> {
+        let found = mapping::of(key).zip(self.objects.get(key));
+        found.map(|(api, answers)| items::unknown(api.kind, api.fields, &answers.shared)).unwrap_or_default()
+    }
+
+    /// Whether a volume, bucket or forward belongs to all members, as in Ceph or OVN. Its key names none.
+    pub fn is_of_no_member(&self, key: &Key) -> bool {
+        let variant = |parent: &Key| {
+            let answer = &self.objects.get(parent)?.shared;
+            answer["driver"].as_str().or(answer["type"].as_str()).map(str::to_owned)
+        };
+        let key = key.unlocated();
+        kinds::is_local(&key) && self.objects.contains_key(&key) || shared::is_of_no_member(&key, variant)
+    }
+
+    /// The member that has an object. For what belongs to all members, it is the first one.
     pub fn location(&self, item: &Value) -> MemberName {
         let named = self.members.iter().find(|member| item["location"] == member.as_str());
         named.or_else(|| self.members.iter().min()).cloned().unwrap_or_else(|| self.here())
@@ -135,8 +166,9 @@ impl ServerSnapshot {
         };
         let Some((parent, _)) = api.below else { return projects.into_iter().map(|it| (it, String::new())).collect() };
         let is_created = |it: &Value| it.get("status").is_none_or(|status| status != "Pending" && status != "Errored");
-        let parents =
-            self.of_kind(parent.words().kind).filter(|(_, it)| is_created(&it.shared) && (api.is_in)(&it.shared));
+        let parents = self
+            .of_kind(parent.words().kind)
+            .filter(|(_, it)| is_created(&it.shared) && (api.is_in)(&it.shared, &self.info));
         let lists = |(key, _): (&Key, &ObjectAnswers)| {
             let sees = |project: &&ProjectName| parent.scope() == Scope::Cluster || **project == key.project;
             projects.iter().filter(sees).map(|project| (project.clone(), key.name.clone())).collect::<Vec<_>>()
@@ -207,7 +239,9 @@ impl ServerSnapshot {
             self.unknown.extend((item["status"] == "Offline").then(|| (name.into(), "it is offline".to_owned())));
             self.members.push(name.into());
         }
-        if kinds::is_local(&key) {
+        // The answer also tells it for a driver that is newer than this program.
+        let is_shared = || self.info.is_clustered && item["location"] == "" || self.is_of_no_member(&key);
+        if kinds::is_local(&key) && !is_shared() {
             key = key.located(&self.location(&item));
         }
         // The list of volumes has their snapshots too.

@@ -1,5 +1,8 @@
 //! Converts the answers of a server to the state that the planner reads.
 
+pub mod declared;
+pub mod unknown;
+
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
@@ -8,6 +11,7 @@ use sha2::{Digest as _, Sha256};
 use crate::mapping::{self, ApiKind, instance};
 use crate::snapshot::{ObjectAnswers, ServerSnapshot, is_on_all_members};
 use seedbed_kinds::instance::Instance;
+use seedbed_kinds::tables::key_table::{self, KeyScope};
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
     Assignment, ClusterState, Condition, ConditionState, Config, Generation, Key, LastSeen, Liveness, MemberName,
@@ -46,10 +50,13 @@ pub(crate) fn record(key: Key, spec: Spec) -> Object {
 }
 
 fn object(api: &ApiKind, key: &Key, answers: &ObjectAnswers, snapshot: &ServerSnapshot) -> Object {
-    let (spec, _) = split(api, key, &answers.shared);
+    let (spec, _) = split(api, key, &answers.shared, &answers.shared);
     let placement_policy = api.kind.placement_policy();
-    let mut own: BTreeMap<MemberName, (Config, &Value)> =
-        answers.own.iter().map(|(member, own)| (member.clone(), (split(api, key, own).1, &own["status"]))).collect();
+    let mut own: BTreeMap<MemberName, (Config, &Value)> = answers
+        .own
+        .iter()
+        .map(|(member, own)| (member.clone(), (split(api, key, own, &answers.shared).1, &own["status"])))
+        .collect();
     if is_on_all_members(key) {
         own.extend(snapshot.unknown.keys().map(|member| (member.clone(), (Config::default(), &Value::Null))));
     } else if placement_policy != PlacementPolicy::Record {
@@ -93,19 +100,26 @@ fn placement(config: Config, status: &Value, generation: Generation) -> Placemen
     Placement { config, assignment, phase, observed: generation, applied_generation, inputs, condition }
 }
 
-/// The part of an answer that all members share, and its member-specific keys.
-fn split(api: &ApiKind, key: &Key, answer: &Value) -> (Spec, Config) {
+/// The part of an answer that all members share, and its member-specific keys. `common` is the answer for no member.
+fn split(api: &ApiKind, key: &Key, answer: &Value, common: &Value) -> (Spec, Config) {
     let stored = api.fields.iter().filter(|field| **field != "config" && !answer[field].is_null());
     let mut spec = Spec(stored.map(|field| ((*field).to_owned(), answer[field].clone())).collect());
     (api.read)(answer, &mut spec);
     let entities = if is_on_all_members(key) { api.kind.entities(&spec) } else { Vec::new() };
     let (mut shared, mut own) = (Config::default(), Config::default());
+    // Where the key table leaves it open, the server shows a key of one member only in the answer for that member.
+    let is_own = |name: &str| match key_table::lookup_any(&entities, name).map(|info| info.scope) {
+        Some(KeyScope::Member) => true,
+        Some(KeyScope::Global) => false,
+        _ if *key == Key::server() => mapping::is_own_server_key(name),
+        Some(KeyScope::Either) | None => common["config"].get(name).is_none(),
+    };
     for (name, value) in answer["config"].as_object().into_iter().flatten() {
         let is_volatile = name.starts_with("volatile.");
         let part = match name.as_str() {
             INITIAL_SOURCE => &mut own,
             _ if is_volatile && !(api.is(Instance::KIND) && instance::is_declarable(name)) => continue,
-            _ if kinds::is_member_specific(key.kind.as_str(), &entities, name) => &mut own,
+            _ if is_own(name) => &mut own,
             _ => &mut shared,
         };
         part.insert(name.clone(), value.as_str().unwrap_or(HIDDEN).to_owned());

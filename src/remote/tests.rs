@@ -1,5 +1,7 @@
 //! What the servers of the tests in `tests/remote` cannot show: the stored format, and the answers of newer servers.
 
+mod versions;
+
 use std::sync::Arc;
 
 use hyper::Method;
@@ -79,10 +81,11 @@ async fn a_token_is_sent_in_the_field_that_the_server_reads() {
         ("devlxd_events", "password"),
         ("explicit_trust_token", "trust_token"),
         ("metadata_configuration", "trust_token"),
+        ("", "trust_token"),
     ] {
         let dir = tempfile::tempdir().expect("a directory");
         let (client, requests) = mock(&dir, vec![answer(json!({}))]);
-        let info = Info { extensions: [extension.to_owned()].into(), ..Info::default() };
+        let info = Info { extensions: extension.split_whitespace().map(str::to_owned).collect(), ..Info::default() };
         enrol(&client, &info, &TrustProof::Token(Secret::new("abc".to_owned()))).await.expect("enrolled");
         let body: Value =
             serde_json::from_str(requests.lock()[0].splitn(3, ' ').last().expect("a body")).expect("JSON");

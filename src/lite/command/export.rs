@@ -7,13 +7,16 @@ use serde_json::json;
 
 use crate::session::{Session, failure};
 use seedbed_api::ObjectsReply;
-use seedbed_kinds::certificate::is_declared_only_for_lxd;
+use seedbed_kinds::certificate::{Certificate, is_declared_only_for_lxd};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::tables::key_table;
-use seedbed_kinds::{self as kinds, Kind};
+use seedbed_kinds::{self as kinds, Kind, Resource as _};
 use seedbed_kinds::{directives, secrets};
 use seedbed_manifest::{self as manifest, EmitOptions, Options, Source, emit};
-use seedbed_model::{ClusterState, Declared, Key, Object, Phase, PlacementPolicy, printable};
+use seedbed_model::{ApplyMode, ClusterState, Code, Declared, Key, Object, Phase, PlacementPolicy, printable};
 use seedbed_plan::{ExportedManifest, export};
+use seedbed_remote::snapshot::ServerSnapshot;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
@@ -45,14 +48,26 @@ struct Choice {
 pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> {
     let choices = args.only.iter().map(|word| choice(word, session)).collect::<Result<Vec<_>, _>>()?;
     let reply = session.target().read(&[]).await.map_err(failure)?;
-    let partly = partly_defined(&reply);
+    let mut remarks = partly_defined(&reply);
+    let unfinished = if session.lxd().is_some() { unfinished(&reply) } else { Vec::new() };
     let owners = owners(&reply);
     let trusted = certificates(&reply, &choices);
     let mut export = exported(reply);
     export.desired.objects.extend(trusted);
     let is_chosen = |key: &Key| choices.is_empty() || choices.iter().any(|choice| choice.names(key));
     export.desired.objects.retain(|key, _| is_chosen(key) && args.is_in_project(key));
-    for choice in &choices {
+    let mut unread = session.lxd().and_then(|lxd| lxd.with_last_read(|it| it.unread.clone())).unwrap_or_default();
+    unread.retain(|list| {
+        let is_in_project = args.project.as_ref().is_none_or(|project| list.project().as_str() == project);
+        // The trust store is exported only on request.
+        let is_meant = if choices.is_empty() {
+            !list.hides(Certificate::KIND)
+        } else {
+            choices.iter().any(|it| list.hides(it.kind.words().kind))
+        };
+        is_in_project && is_meant
+    });
+    for choice in choices.iter().filter(|choice| !unread.iter().any(|list| list.hides(choice.kind.words().kind))) {
         if !export.desired.objects.keys().any(|key| choice.names(key)) {
             return Err(choice.nothing());
         }
@@ -63,21 +78,58 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
         let line =
             |key: &Key| format!("the {} `{}` is left out: names in manifests have no `:` or `@`", key.kind, key.name);
         left_out.extend(unnamed.iter().filter(|key| is_chosen(key)).map(line));
+        remarks.extend(later_defaults(&export));
+        left_out.extend(unread.iter().map(|list| format!("{list}, and are missing here")));
+        left_out.extend(lxd.with_last_read(|server| unknown_fields(&export, server)).unwrap_or_default());
     }
+    for key in unfinished {
+        export.desired.objects.entry(key.clone()).and_modify(|it| it.policy.apply = Some(ApplyMode::Ignore));
+        remarks.push((key, "its creation was not finished: remove `apply: ignore` to finish it".to_owned()));
+    }
+    let exit = if unread.is_empty() { Exit::Done } else { Exit::NotConverged };
     let mut frame = frame(&export, choices.is_empty() && args.project.is_none());
-    for (key, remark) in partly.into_iter().filter(|(key, _)| export.desired.objects.contains_key(key)) {
+    for (key, remark) in remarks.into_iter().filter(|(key, _)| export.desired.objects.contains_key(key)) {
         frame.comments.entry(key).or_default().push(remark);
     }
     left_out.iter().for_each(|line| session.screen.say(line));
     if session.screen.format.is_for_programs() {
         session.screen.write_value(&json!(export.desired))?;
-        return Ok(Exit::Done);
+        return Ok(exit);
     }
     let heading: String = left_out.iter().map(|line| format!("# {}\n", printable(line))).collect();
     let text = heading + &emit(&export.desired, &frame);
     session.screen.write_exactly(&text)?;
     warn_if_invalid(&text, session);
-    Ok(Exit::Done)
+    Ok(exit)
+}
+
+/// The pools and networks that are Pending or Errored. A plan of their declarations would create them.
+fn unfinished(reply: &ObjectsReply) -> Vec<Key> {
+    let is_unfinished = |object: &&Object| matches!(object.phase, Phase::Pending | Phase::Errored);
+    reply.objects.iter().filter(is_unfinished).map(|object| object.key.clone()).collect()
+}
+
+/// The volumes that are older than a default of their pool, each with a remark. No request creates a volume without it.
+fn later_defaults(export: &ExportedManifest) -> Vec<(Key, String)> {
+    let remark = |(key, declared): (&Key, &Declared)| {
+        let pool = export.desired.objects.get(&StoragePool::key(VolumeName::of(key)?.pool))?.spec.config();
+        let (own, defaults) = (declared.spec.config(), pool.keys().filter_map(|name| name.strip_prefix("volume.")));
+        let absent: Vec<&str> = defaults.filter(|name| !own.contains_key(*name)).collect();
+        let text = format!("where it is created anew, it may get these defaults of its pool: {}", absent.join(", "));
+        (!absent.is_empty()).then(|| (key.clone(), text))
+    };
+    export.desired.objects.iter().filter_map(remark).collect()
+}
+
+/// A message for each field of an exported object that only a newer server knows.
+fn unknown_fields(export: &ExportedManifest, server: &ServerSnapshot) -> Vec<String> {
+    let is_exported = |key: &&Key| [*key, &key.unlocated()].iter().any(|it| export.desired.objects.contains_key(it));
+    let lines = |key: &Key| {
+        let line =
+            |field| format!("the field `{field}` of {key} is left out: this version of Seedbed does not know it");
+        server.unknown_fields(key).into_iter().map(line).collect::<Vec<_>>()
+    };
+    server.objects.keys().filter(is_exported).flat_map(lines).collect()
 }
 
 /// The trust store is exported only on request: wherever the manifest is applied, its clients get access.
@@ -162,8 +214,9 @@ fn frame(export: &ExportedManifest, is_whole: bool) -> EmitOptions {
 fn warn_if_invalid(text: &str, session: &Session) {
     let sources = [Source::new("export", text)];
     let (loaded, dialect) = (manifest::load(&sources, &Options::default()), session.target().capabilities().dialect);
-    let errors =
-        loaded.findings.iter().filter(|finding| finding.is_error() && !dialect.leaves_out(&finding.code)).count();
+    // An LXD or Incus takes the keys that it has stored.
+    let is_taken = |code: &str| dialect.leaves_out(code) || session.lxd().is_some() && code == Code::UnknownKey;
+    let errors = loaded.findings.iter().filter(|finding| finding.is_error() && !is_taken(&finding.code)).count();
     if errors > 0 {
         session
             .screen

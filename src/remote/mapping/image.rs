@@ -9,6 +9,9 @@ use seedbed_model::Spec;
 const SIMPLESTREAMS: &str = "simplestreams";
 const OCI: &str = "oci";
 
+/// How a name of the remote `images` begins, and what that stands for to the client of LXD.
+const IMAGES: [&str; 2] = ["images:", "https://images.lxd.canonical.com#"];
+
 pub fn read_aliases(image: &Value, spec: &mut Spec) {
     let entry = |alias: &Value| Some((alias["name"].as_str()?.to_owned(), alias["description"].clone()));
     spec.0.insert("aliases".to_owned(), Value::Object(aliases(image).filter_map(entry).collect::<Map<_, _>>()));
@@ -20,6 +23,7 @@ pub fn declarations(image: &Value) -> Vec<Value> {
     let entry = |alias: &Value| {
         json!({
             "name": alias["name"], "description": alias["description"], "source": source.to_string(),
+            "type": image["type"],
             "certificate": image["update_source"]["certificate"], "auto_update": image["auto_update"],
         })
     };
@@ -42,6 +46,22 @@ pub fn respell(spec: &mut Spec) {
     if let Some(Value::String(certificate)) = spec.0.get_mut("certificate").filter(|it| *it != "") {
         *certificate = format!("{}\n", certificate.trim());
     }
+}
+
+/// The address that LXD's client means by a name with `images:`.
+pub fn for_lxd(name: &str) -> Option<String> {
+    let image: RemoteImage = name.starts_with(IMAGES[0]).then(|| name.parse().ok())??;
+    Some(format!("{}{}", IMAGES[1], image.alias))
+}
+
+/// The reverse of [`for_lxd`].
+pub fn for_others(name: &str) -> Option<String> {
+    Some(format!("{}{}", IMAGES[0], name.strip_prefix(IMAGES[1])?))
+}
+
+/// Whether a name means an image of Ubuntu's own servers.
+pub fn is_of_ubuntu(name: &str) -> bool {
+    name.parse::<RemoteImage>().is_ok_and(|image| image.authority() == "cloud-images.ubuntu.com")
 }
 
 /// The `source` of a request that makes a root or an image from the image of this name.

@@ -32,7 +32,7 @@ pub fn own_keys(answer: &Value) -> Config {
 
 /// Whether users declare this `volatile.*` key. The others change by themselves.
 pub fn is_declarable(key: &str) -> bool {
-    key == CLUSTER_GROUP || key.ends_with(".hwaddr")
+    key == CLUSTER_GROUP || key == "volatile.cloud-init.instance-id" || key.ends_with(".hwaddr")
 }
 
 /// The actions that lead from one power to another.

@@ -4,6 +4,7 @@ pub mod certificate;
 pub mod cluster;
 pub mod image;
 pub mod instance;
+pub mod items;
 mod network;
 
 pub use network::OVN;
@@ -27,12 +28,16 @@ use seedbed_kinds::server::ServerKind;
 use seedbed_kinds::storage_bucket::StorageBucket;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_kinds::tables::key_table::{self, KeyScope};
 use seedbed_kinds::zone_record::ZoneRecord;
 use seedbed_kinds::{Kind, directives, image::Image};
 use seedbed_model::{Desired, Key, Spec};
 
 /// The field of the address that names a forward or a load balancer.
 pub const LISTEN_ADDRESS: &str = "listen_address";
+
+/// The field of an entry of `images`, and the key of a pool, that names where its content is.
+pub const SOURCE: &str = "source";
 
 pub const CONTENT_TYPE: &str = "content_type";
 pub const FILESYSTEM: &str = "filesystem";
@@ -53,8 +58,10 @@ pub struct ApiKind {
     pub needs_cluster: bool,
     /// The kind whose objects contain these, and the path of the collection below such an object.
     pub below: Option<(&'static dyn Kind, &'static str)>,
-    /// Whether an object of that kind, given as its answer, can contain any.
-    pub is_in: fn(&Value) -> bool,
+    /// Whether an object of that kind, given as its answer, can contain any on this server.
+    pub is_in: fn(&Value, &Info) -> bool,
+    /// Whether nothing can be planned without its list. Any other kind that a server refuses to list is unknown by itself.
+    pub is_essential: bool,
     /// The field of an answer that names the object.
     pub named_by: &'static str,
     /// Adds to a spec what an answer has under other names.
@@ -76,7 +83,8 @@ const USUAL: ApiKind = ApiKind {
     newer_fields: &[],
     needs_cluster: false,
     below: None,
-    is_in: |_| true,
+    is_in: |_, _| true,
+    is_essential: false,
     named_by: "name",
     read: |_, _| {},
     respell: |_| {},
@@ -91,6 +99,7 @@ pub static ALL: [ApiKind; 18] = [
         kind: &Members,
         fields: &["description", "failure_domain", "roles", "groups", "config", "architecture"],
         needs_cluster: true,
+        is_essential: true,
         named_by: "server_name",
         read: cluster::read_member,
         respell: cluster::respell,
@@ -106,8 +115,17 @@ pub static ALL: [ApiKind; 18] = [
         early: cluster::only_add_members,
         ..USUAL
     },
-    ApiKind { fields: &["config"], late_keys: &["storage.backups_volume", "storage.images_volume"], ..USUAL },
-    ApiKind { kind: &Project, late_keys: &["limits.disk.pool.", "restricted.networks.subnets"], ..USUAL },
+    ApiKind {
+        fields: &["config"],
+        late_keys: &["storage.backups_volume", "storage.images_volume", "storage.logs_volume", "storage.project."],
+        ..USUAL
+    },
+    ApiKind {
+        kind: &Project,
+        is_essential: true,
+        late_keys: &["limits.disk.pool.", "restricted.networks.subnets"],
+        ..USUAL
+    },
     ApiKind {
         kind: &Certificate,
         fields: &["name", "description", "type", "restricted", "projects", "certificate"],
@@ -117,20 +135,24 @@ pub static ALL: [ApiKind; 18] = [
         for_create: certificate::for_create,
         ..USUAL
     },
-    ApiKind { kind: &StoragePool, fields: &["description", "driver", "config"], ..USUAL },
+    ApiKind { kind: &StoragePool, is_essential: true, fields: &["description", "driver", "config"], ..USUAL },
     ApiKind {
         kind: &StorageVolume,
         fields: &["description", "content_type", "config"],
         below: Some((&StoragePool, "volumes/custom")),
-        is_in: |pool| pool["driver"] != "cephobject",
-        respell: |spec| spec.0.retain(|field, value| !is_usual(field, value)),
+        is_in: |pool, _| pool["driver"] != "cephobject",
+        respell: |spec| {
+            spec.0.retain(|field, value| !is_usual(field, value));
+            // Incus copies this key from the disk that attaches the volume, and refuses it in a request.
+            seedbed_kinds::secrets::take(spec, "dependent");
+        },
         ..USUAL
     },
     ApiKind {
         kind: &StorageBucket,
         extension: Some("storage_buckets"),
         below: Some((&StoragePool, "buckets")),
-        is_in: |pool| pool["driver"] != "ceph" && pool["driver"] != "cephfs",
+        is_in: has_buckets,
         ..USUAL
     },
     ApiKind {
@@ -150,15 +172,15 @@ pub static ALL: [ApiKind; 18] = [
         respell: network::respell,
         ..USUAL
     },
-    ApiKind { kind: &Network, fields: &["description", "type", "config"], ..USUAL },
+    ApiKind { kind: &Network, is_essential: true, fields: &["description", "type", "config"], ..USUAL },
     ApiKind {
         kind: &NetworkForward,
         fields: &["description", "ports", "config"],
         extension: Some("network_forward"),
         below: Some((&Network, "forwards")),
-        is_in: |network| network["type"] == "bridge" || network["type"] == OVN,
+        is_in: |network, _| network["type"] == "bridge" || network["type"] == OVN,
         named_by: LISTEN_ADDRESS,
-        respell: network::respell,
+        respell: network::respell_listener,
         ..USUAL
     },
     ApiKind {
@@ -166,27 +188,42 @@ pub static ALL: [ApiKind; 18] = [
         fields: &["description", "backends", "ports", "config"],
         extension: Some("network_load_balancer"),
         below: Some((&Network, "load-balancers")),
-        is_in: |network| network["type"] == OVN,
+        is_in: |network, _| network["type"] == OVN,
         named_by: LISTEN_ADDRESS,
-        respell: network::respell,
+        respell: network::respell_listener,
         ..USUAL
     },
-    ApiKind { kind: &Profile, fields: &["description", "config", "devices"], ..USUAL },
+    ApiKind { kind: &Profile, is_essential: true, fields: &["description", "config", "devices"], ..USUAL },
     ApiKind { kind: &Image, fields: &["architecture"], named_by: "fingerprint", read: image::read_aliases, ..USUAL },
     ApiKind {
         kind: &DeclaredImage,
-        fields: &["description", "source", "certificate", "auto_update"],
-        respell: image::respell,
+        fields: &["description", SOURCE, "type", "certificate", "auto_update"],
+        respell: |spec| {
+            spec.0.retain(|field, value| !is_usual(field, value));
+            image::respell(spec);
+        },
         ..USUAL
     },
     ApiKind {
         kind: &Instance,
         fields: &["description", "type", "architecture", "profiles", "config", "devices", "ephemeral", "state"],
+        is_essential: true,
         read: instance::read,
         respell: |spec| spec.0.retain(|field, value| field != "stop" && !is_usual(field, value)),
         ..USUAL
     },
 ];
+
+/// A server refuses to list the buckets of any other pool. LXD 6.8 has taken them from the local drivers.
+fn has_buckets(pool: &Value, info: &Info) -> bool {
+    let is_local = ["btrfs", "dir", "lvm", "zfs"].iter().any(|driver| pool["driver"] == *driver);
+    pool["driver"] == "cephobject" || is_local && info.extensions.contains("storage_buckets_local")
+}
+
+/// Whether each member has its own value of a key of the server, although a manifest may declare it as shared.
+pub fn is_own_server_key(name: &str) -> bool {
+    key_table::lookup("server", name).is_some_and(|info| info.scope == KeyScope::Either)
+}
 
 /// Whether a field has the value that it has when it is left out.
 fn is_usual(field: &str, value: &Value) -> bool {

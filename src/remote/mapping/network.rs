@@ -15,7 +15,7 @@ const LISTS: [&str; 6] = ["source", "destination", "source_port", "destination_p
 /// The time to live of a DNS record that names none.
 const USUAL_TTL: u64 = 300;
 
-/// Removes the blanks of lists, shortens addresses, and leaves the usual time to live out.
+/// Removes the blanks of lists and around descriptions, shortens addresses, and leaves the usual time to live out.
 pub fn respell(spec: &mut Spec) {
     for value in spec.0.values_mut() {
         match value {
@@ -26,16 +26,27 @@ pub fn respell(spec: &mut Spec) {
     }
 }
 
+/// A server trims the description of a forward or load balancer too, and not that of an ACL.
+pub fn respell_listener(spec: &mut Spec) {
+    respell(spec);
+    if let Some(Value::String(text)) = spec.0.get_mut("description") {
+        *text = text.trim().to_owned();
+    }
+}
+
 fn respell_item(item: &mut Map<String, Value>) {
     item.retain(|field, value| field != "ttl" || (*value != 0 && *value != USUAL_TTL));
-    for (field, value) in item {
+    for (field, value) in item.iter_mut() {
         let Value::String(text) = value else { continue };
         if LISTS.contains(&field.as_str()) {
             *text = text.split(',').map(str::trim).collect::<Vec<_>>().join(",");
-        } else if let (Ok(address), "target_address") = (text.parse::<IpAddr>(), field.as_str()) {
+        } else if field == "description" {
+            *text = text.trim().to_owned();
+        } else if let (Ok(address), "target_address") = (text.trim().parse::<IpAddr>(), field.as_str()) {
             *text = address.to_string();
         }
     }
+    item.retain(|field, value| field != "description" || *value != "");
 }
 
 /// ACLs may name each other, so one with such rules gets its rules when all ACLs exist.

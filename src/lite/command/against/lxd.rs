@@ -41,6 +41,11 @@ fn named(product: Product) -> String {
 async fn compare(client: &Client, info: &Info, input: &mut Input) -> Result<Comparison, ClientError> {
     let mut findings = Vec::new();
     let is_whole = is_readable(input);
+    if info.hides_extensions() {
+        let server =
+            format!("{}, which shows an untrusted client nothing: only the rules of its product", info.display_name());
+        return Ok(Comparison { server, is_whole, findings });
+    }
     if !info.is_trusted {
         if is_whole {
             findings = missing(input, &[of_server(info)]);
@@ -49,6 +54,9 @@ async fn compare(client: &Client, info: &Info, input: &mut Input) -> Result<Comp
         return Ok(Comparison { server, is_whole, findings });
     }
     let answers = ServerSnapshot::read(client, ReadExtent::Preseed).await?;
+    let unknown =
+        |list| Finding { severity: Severity::Note, ..Code::OtherVersion.warning(format!("{list}: they are unknown")) };
+    findings.extend(answers.unread.iter().map(unknown));
     let state = state::of(&answers);
     if has_root(&state) {
         input.loaded.findings.retain(|finding| finding.code != Code::DefaultWithoutRoot);

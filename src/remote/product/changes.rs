@@ -1,0 +1,98 @@
+//! Changes that one product or version refuses, and that no manifest shows by itself.
+
+use serde_json::Value;
+
+use crate::info::Info;
+use crate::mapping::{SOURCE, image};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::network::Network;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::tables::dialect::{Product, gap_of_key};
+use seedbed_kinds::tables::restricted::{DISK_PATHS, allowed_names};
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, Spec};
+use seedbed_plan::{Action, Plan, PlannedChange};
+
+/// The errors of a plan for this server.
+pub fn refused(plan: &Plan, desired: &Desired, state: &ClusterState, info: &Info) -> Vec<Finding> {
+    let server = PlannedServer { desired, state, info };
+    let of_change = |change: &PlannedChange| {
+        let Some(declared) = desired.objects.get(&change.key) else { return Vec::new() };
+        let devices = declared.spec.0.get("devices").and_then(Value::as_object).into_iter().flatten();
+        let is_changed = |(name, _): &(&String, &Value)| {
+            change.action == Action::Create
+                || change.fields.iter().any(|it| it.path.starts_with(&format!("devices.{name}")))
+        };
+        let of_device = |(name, device): (&String, &Value)| {
+            let (key, error) =
+                server.of_interface(&change.key, device).or_else(|| server.of_disk(&change.key, device))?;
+            let message = format!("{}: device `{name}`: {}", change.key, error.message);
+            Some(Finding { message, ..error }.at(declared.place(&["devices", name, key])))
+        };
+        devices.filter(is_changed).filter_map(of_device).chain(server.of_image(change, declared)).collect()
+    };
+    plan.changes.iter().filter(|it| matches!(it.action, Action::Create | Action::Update)).flat_map(of_change).collect()
+}
+
+struct PlannedServer<'a> {
+    desired: &'a Desired,
+    state: &'a ClusterState,
+    info: &'a Info,
+}
+
+impl PlannedServer<'_> {
+    fn stored(&self, key: &Key) -> Option<&Spec> {
+        self.state.get(key).map(|object| &object.spec)
+    }
+
+    fn declared(&self, key: &Key) -> Option<&Spec> {
+        self.desired.objects.get(key).map(|declared| &declared.spec)
+    }
+
+    /// Incus reads only its own items of a simplestreams server, and Ubuntu's servers have those of LXD.
+    fn of_image(&self, change: &PlannedChange, declared: &Declared) -> Option<Finding> {
+        let field = [IMAGE, SOURCE].into_iter().find(|field| image::is_of_ubuntu(declared.spec.text(field)))?;
+        let is_pulled =
+            change.action == Action::Create || change.is_rebuild() || change.fields.iter().any(|it| it.path == SOURCE);
+        (is_pulled && self.info.product == "incus").then(|| {
+            let (name, server) = (declared.spec.text(field), self.info.display_name());
+            let text = format!("{}: {server} cannot pull `{name}`: that server has images for LXD only", change.key);
+            Code::ServerCannotCreate.error(text).at(declared.place(&[field])).helping("use `images:ubuntu/RELEASE`")
+        })
+    }
+
+    /// The keys of an interface depend on the type of its network.
+    fn of_interface<'d>(&self, user: &Key, device: &'d Value) -> Option<(&'d str, Finding)> {
+        let features = |project: &seedbed_model::ProjectName| {
+            let key = Project::key(project.as_str());
+            self.stored(&key).or_else(|| self.declared(&key)).map(Spec::config)
+        };
+        let key = Key::in_project(Network::KIND, &user.project, device["network"].as_str()?);
+        let key = kinds::effective_key(&key, features);
+        let variant = match self.stored(&key).or_else(|| self.declared(&key))?.text("type") {
+            "" | "bridge" => "bridged",
+            other => other,
+        };
+        let product = if self.info.product == "incus" { Product::Incus } else { Product::Lxd };
+        let is_lacking =
+            |name: &&String| gap_of_key(&format!("device-nic-{variant}"), name).is_some_and(|gap| gap.is_in(product));
+        let (name, _) = device.as_object()?.iter().find(|(name, value)| *value != "" && is_lacking(name))?;
+        let text = format!("{} does not know the key `{name}` of {variant} interfaces", self.info.display_name());
+        (!self.info.is_newer()).then(|| (name.as_str(), Code::ProductLacksKey.error(text)))
+    }
+
+    /// LXD 5.0 compares the name of a volume with the paths that a project allows.
+    fn of_disk(&self, user: &Key, device: &Value) -> Option<(&'static str, Finding)> {
+        VolumeName::attached(|key| device[key].as_str())?;
+        let key = Project::key(user.project.as_str());
+        let [stored, declared] =
+            [self.stored(&key), self.declared(&key)].map(|it| it.map(Spec::config).unwrap_or_default());
+        let project = stored.overlaid(&declared);
+        let has_paths =
+            project.value("restricted.devices.disk") == Some("allow") && allowed_names(&project, DISK_PATHS).is_some();
+        let text = format!("{} attaches no volume in a project with `{DISK_PATHS}`", self.info.display_name());
+        let is_old = self.info.product == "lxd" && self.info.release() == Some((5, 0));
+        (has_paths && is_old).then(|| ("pool", Code::ProjectRestriction.error(text)))
+    }
+}
