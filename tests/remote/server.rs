@@ -22,6 +22,8 @@ mount --bind subids /etc/subuid; mount --bind subids /etc/subgid; exec \"$0\" --
 
 pub struct Server {
     pub is_incus: bool,
+    /// `lxd`, `incus` or `incus7`: the directory below `target` with its programs.
+    pub product: String,
     /// For each member, a process that only keeps its network.
     networks: Vec<Process>,
     daemons: Vec<Option<Process>>,
@@ -65,9 +67,20 @@ pub fn assert_has(text: &str, parts: &[&str]) {
 impl Server {
     pub fn start() -> Option<Self> {
         let chosen = std::env::var_os("SEEDBED_REMOTE").unwrap_or_else(|| "lxd-1".into());
-        let (product, members) = chosen.to_str().and_then(|text| text.split_once('-')).expect("PRODUCT-MEMBERS");
+        Self::start_as(chosen.to_str().expect("PRODUCT-MEMBERS"))
+    }
+
+    /// Starts the server that this value of `SEEDBED_REMOTE` stands for.
+    pub fn start_as(chosen: &str) -> Option<Self> {
+        let (product, members) = chosen.split_once('-').expect("PRODUCT-MEMBERS");
         let dir = tempfile::Builder::new().prefix("seedbed-remote").tempdir().expect("a directory");
-        let mut server = Self { is_incus: product == "incus", networks: Vec::new(), daemons: Vec::new(), dir };
+        let mut server = Self {
+            is_incus: product.starts_with("incus"),
+            product: product.to_owned(),
+            networks: Vec::new(),
+            daemons: Vec::new(),
+            dir,
+        };
         if !rustix::process::geteuid().is_root() || !server.daemon().exists() {
             return None;
         }
@@ -77,8 +90,11 @@ impl Server {
             fs::create_dir(server.path(name)).expect("a directory");
         }
         symlink(env!("CARGO_BIN_EXE_seedbed"), server.path("bin/seedbed")).expect("a link");
-        let client =
-            if server.is_incus { repository_file("target/incus/usr/bin/incus") } else { "/usr/bin/lxc".into() };
+        let client = if server.is_incus {
+            repository_file(format!("target/{product}/usr/bin/incus"))
+        } else {
+            "/usr/bin/lxc".into()
+        };
         symlink(client, server.path("bin/lxc")).expect("a link");
         symlink(server.daemon(), server.path("bin/daemon")).expect("a link");
         server.write("subids", "root:1000000:1000000000\n");
@@ -91,7 +107,11 @@ impl Server {
     }
 
     fn daemon(&self) -> PathBuf {
-        if self.is_incus { repository_file("target/incus/usr/libexec/incus/incusd") } else { lxd_program() }
+        if self.is_incus {
+            repository_file(format!("target/{}/usr/libexec/incus/incusd", self.product))
+        } else {
+            lxd_program()
+        }
     }
 
     pub fn members(&self) -> usize {
@@ -170,6 +190,7 @@ impl Server {
         command.env("HOME", self.dir.path()).env("MEMBER", member.to_string());
         command.env(format!("{product}_DIR"), self.path(&format!("node{member}")));
         command.env(format!("{product}_CONF"), self.path("client"));
+        command.env("LXD_GLOBAL_CONF", self.path("system")).env("INCUS_GLOBAL_CONF", self.path("system"));
         command
     }
 
