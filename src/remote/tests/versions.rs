@@ -101,7 +101,7 @@ fn the_remote_images_is_that_of_the_products_own_client() {
     let objects = [("storage-pool/data", json!({"driver": "dir", "config": {}})), ("instance/old", old)];
     let manifest = format!(
         "images: [{{name: base, source: 'images:debian/13'}}]
-instances: [{{name: old, image: 'images:debian/12', rebuild: allow}}, {{name: new, image: 'images:debian/13', profiles: [], devices: {root}}}]"
+instances: [{{name: old, image: 'images:debian/12', rebuild: allow, profiles: []}}, {{name: new, image: 'images:debian/13', profiles: [], devices: {root}}}]"
     );
     for (product, version, address) in [
         ("lxd", "5.21.7", "https://images.lxd.canonical.com"),

@@ -27,6 +27,8 @@ lxc config device add isolated own disk pool=bulk source=own path=/own dependent
 lxc storage bucket create data files user.note=yes "$last"
 [ "$2" -gt 1 ] || exit 0
 
+# A tunnel without its far end is stored, and not set up.
+lxc network set br1 tunnel.far.protocol=gre
 for n in $(seq "$2"); do
     lxc config set "storage.linstor.satellite.name=satellite$n" --target "node$n"
     lxc network set br1 "tunnel.far.local=10.86.0.$n" --target "node$n"
