@@ -140,12 +140,13 @@ fn no_daemon(path: &Path, hint: Option<&'static str>, cause: io::Error) -> Clien
 }
 
 fn tls_failed(address: &str, cause: &io::Error) -> ClientError {
-    let is_certificate = cause
-        .get_ref()
-        .and_then(|inner| inner.downcast_ref::<rustls::Error>())
-        .is_some_and(|inner| matches!(inner, rustls::Error::InvalidCertificate(_)));
-    if is_certificate {
-        let cause = "compare it with `cluster.crt` on a member of the cluster".to_owned();
+    if let Some(rustls::Error::InvalidCertificate(fault)) = cause.get_ref().and_then(|inner| inner.downcast_ref()) {
+        let cause = match fault {
+            rustls::CertificateError::ApplicationVerificationFailure => {
+                "compare it with `cluster.crt` on a member of the cluster".to_owned()
+            }
+            fault => format!("no authority of this machine vouches for it ({fault})"),
+        };
         return ClientError::WrongCertificate { address: address.to_owned(), cause };
     }
     ClientError::Unreachable { address: address.to_owned(), cause: cause.to_string() }

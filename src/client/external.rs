@@ -183,7 +183,8 @@ fn retry_after(text: &str, now: jiff::Timestamp) -> Option<Duration> {
     text.trim().parse().ok().map(Duration::from_secs).or_else(until)
 }
 
-pub(super) fn trusting(authorities: &str) -> Result<Arc<ClientConfig>, ExternalServerError> {
+/// The authorities in a PEM text, or those of the machine for an empty one.
+pub(super) fn roots(authorities: &str) -> Result<RootCertStore, ExternalServerError> {
     let text = match authorities {
         "" => AUTHORITIES.iter().find_map(|path| fs::read(path).ok()).ok_or(ExternalServerError::Unusable(
             "this machine has no list of authorities (Debian package ca-certificates): give the webhook its own",
@@ -196,6 +197,11 @@ pub(super) fn trusting(authorities: &str) -> Result<Arc<ClientConfig>, ExternalS
     if taken == 0 {
         return Err(ExternalServerError::Unusable("there is no readable certificate among the authorities"));
     }
+    Ok(roots)
+}
+
+pub(super) fn trusting(authorities: &str) -> Result<Arc<ClientConfig>, ExternalServerError> {
+    let roots = roots(authorities)?;
     let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
         .map_err(|_| ExternalServerError::Unusable("TLS cannot be spoken"))?;

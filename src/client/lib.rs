@@ -91,6 +91,21 @@ impl Client {
         Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None, fingerprint })
     }
 
+    /// A client for `host:port` with any certificate that an authority of this machine has issued for that host.
+    ///
+    /// # Errors
+    /// When the machine has no authorities, or the key is not usable.
+    #[doc(hidden)]
+    pub fn https_by_authority(address: &str, identity: &Identity) -> Result<Self, ClientError> {
+        let cause = "there are none (Debian package ca-certificates)".to_owned();
+        let roots =
+            external::roots("").or(Err(ClientError::Certificate { what: "the authorities of this machine", cause }))?;
+        let config = tls::vouched_config(roots, identity)?;
+        let target = DaemonAddress::Https { address: address.to_owned(), name: tls::server_name(address), config };
+        let fingerprint = Some(identity.fingerprint().into());
+        Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None, fingerprint })
+    }
+
     /// A client for the member at `host:port`, which must present exactly its own certificate (PEM), not the shared
     /// one.
     ///

@@ -1,14 +1,15 @@
-//! TLS for clients. The certificate of the server is pinned; names and authorities are not checked.
+//! TLS for clients. The certificate of the server is pinned, unless the caller chooses the authorities of the machine.
 
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
 use pem::{EncodeConfig, LineEnding, Pem};
+use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
+use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 use sha2::{Digest, Sha256};
 use tokio_rustls::TlsConnector;
 
@@ -81,13 +82,28 @@ pub(super) fn client_config(pinned: &str, identity: Option<&Identity>) -> Result
     config_with(Verifier { pinned: Some(certificate_der(pinned)?) }, identity)
 }
 
+/// The configuration for a server whose name and certificate these authorities vouch for.
+pub(super) fn vouched_config(roots: RootCertStore, identity: &Identity) -> Result<Arc<ClientConfig>, ClientError> {
+    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(provider()))
+        .build()
+        .map_err(|cause| ClientError::Certificate { what: "the authorities", cause: cause.to_string() })?;
+    config_verifying(verifier, Some(identity))
+}
+
 fn config_with(verifier: Verifier, identity: Option<&Identity>) -> Result<Arc<ClientConfig>, ClientError> {
+    config_verifying(Arc::new(verifier), identity)
+}
+
+fn config_verifying(
+    verifier: Arc<dyn ServerCertVerifier>,
+    identity: Option<&Identity>,
+) -> Result<Arc<ClientConfig>, ClientError> {
     let unusable = |cause: Error| ClientError::Certificate { what: "the client certificate", cause: cause.to_string() };
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
         .map_err(unusable)?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verifier));
+        .with_custom_certificate_verifier(verifier);
     let config = match identity {
         None => builder.with_no_client_auth(),
         Some(Identity { certificate, key }) => {

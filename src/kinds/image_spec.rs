@@ -114,7 +114,7 @@ impl ImageSpec {
 
 /// An image of another server. Its name is its alias in the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(deny_unknown_fields, rename = "remote-image")]
+#[schemars(deny_unknown_fields, rename = "remote-image", transform = with_type)]
 pub struct DeclaredImageSpec {
     /// Free text.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
@@ -133,6 +133,14 @@ pub struct DeclaredImageSpec {
     #[serde(flatten)]
     #[schemars(skip)]
     pub unknown: UnknownFields,
+}
+
+/// Declares the field `type`. Only LXD and Incus use it, so its value stays among the unknown fields.
+fn with_type(schema: &mut schemars::Schema) {
+    let described = "The instances that it is for. Only LXD and Incus run virtual machines.";
+    let types = ["container", "virtual-machine"];
+    let field = serde_json::json!({ "type": "string", "enum": types, "default": types[0], "description": described });
+    schema.get_mut("properties").into_iter().for_each(|properties| properties["type"] = field.clone());
 }
 
 impl DeclaredImageSpec {

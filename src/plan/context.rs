@@ -64,7 +64,9 @@ impl HostedBy {
     /// Whether a finding with this code counts.
     pub fn minds(self, code: &str) -> bool {
         // SB080 repeats the rules of the table for the instances that a change reaches.
+        // SB014 depends on the version of the server, and is found by whoever knows that.
         self == Self::Seedbed
-            || !(code == Code::CannotStart || seedbed_kinds::tables::capability::is_about_seedbed(code))
+            || !(Code::is_any(code, &[Code::CannotStart, Code::UnknownKey])
+                || seedbed_kinds::tables::capability::is_about_seedbed(code))
     }
 }

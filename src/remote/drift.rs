@@ -18,7 +18,8 @@ use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{ApplyMode, ClusterState, Config, Declared, Key, MemberName, Object, Phase, Spec, own_of};
 
 pub fn report(request: &DriftRequest, snapshot: &ServerSnapshot, inventory: &Inventory) -> DriftReport {
-    let (state, desired) = (state::of(snapshot), request.desired.clone().map(mapping::respelled));
+    let (state, desired) =
+        (state::of(snapshot), request.desired.clone().map(|it| state::declared::fitted(it, snapshot)));
     let unknown =
         snapshot.unknown.iter().map(|(member, why)| UnknownMember { member: member.clone(), why: why.clone() });
     let (format_version, revision) = (DRIFT_FORMAT.to_owned(), inventory.revision);
@@ -36,6 +37,11 @@ pub fn report(request: &DriftRequest, snapshot: &ServerSnapshot, inventory: &Inv
             entry.map(|entry| entry.management.apply).or_else(|| declared.as_ref()?.policy.apply).unwrap_or_default();
         let is_left_alone = matches!(mode, ApplyMode::IfNotPresent | ApplyMode::Ignore);
         if is_left_alone || request.source.as_ref().is_some_and(|source| owner != Some(source)) {
+            continue;
+        }
+        if let Some(list) = snapshot.unread_list(key) {
+            let unknown = UnknownMember { member: snapshot.here(), why: list.to_string() };
+            report.unknown.extend((!report.unknown.contains(&unknown)).then_some(unknown));
             continue;
         }
         let mut pending =

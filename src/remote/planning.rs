@@ -8,7 +8,7 @@ use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
 use crate::records::inventory::{Inventory, add_source};
 use crate::snapshot::{ServerSnapshot, users};
-use crate::{mapping, refusals, restarts, state};
+use crate::{mapping, product, refusals, restarts, state};
 use seedbed_api::PlanRequest;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
@@ -25,9 +25,10 @@ pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, C
     let server = snapshot.info.display_name();
     refuse_options(request, &server)?;
     let mode = if request.merge { Mode::Merge } else { Mode::Declarative };
-    let (desired, inventory) = (mapping::respelled(request.desired.clone()), Inventory::of(snapshot)?);
+    let (desired, inventory) = (state::declared::fitted(request.desired.clone(), snapshot), Inventory::of(snapshot)?);
     let mut state = inventory.state(snapshot, &desired);
     add_virtual_features(&mut state, &snapshot.info);
+    state::declared::match_image_names(&mut state, &desired);
     request.sync_policy.source.iter().for_each(|source| add_source(&mut state, source));
     let mut selected = select(&desired, &request.selection, mode, &state).map_err(|findings| {
         TargetError::invalid("these objects cannot be picked out: nothing was changed").with_findings(findings)
@@ -36,6 +37,8 @@ pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, C
     selected.desired.objects.retain(|key, declared| {
         refusals::not_applied(key, declared, &snapshot.info).map(|finding| findings.push(finding)).is_none()
     });
+    let declared = selected.desired.objects.len();
+    findings.extend(state::unknown::set_aside(&mut selected.desired, &mut state, snapshot));
     let desired = &selected.desired;
     refusals::unknown_members(desired, &state, snapshot)?;
     let extensions = ServerExtensions { name: server, extensions: snapshot.info.extensions.clone(), is_seedbed: false };
@@ -43,7 +46,8 @@ pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, C
     findings.extend(refusals::impossible(desired, snapshot));
 
     // What is left out is declared nevertheless, so nothing is pruned.
-    let prune = request.sync_policy.prune.filter(|_| request.selection.is_everything());
+    let prune =
+        request.sync_policy.prune.filter(|_| request.selection.is_everything() && desired.objects.len() == declared);
     let sync_policy = SyncPolicy { prune, ..request.sync_policy.clone() };
     let (here, liveness) = (snapshot.here(), state::liveness(snapshot));
     let context = Context { here: &here, liveness: &liveness, mode, sync_policy: Some(&sync_policy) };
@@ -57,6 +61,9 @@ pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, C
     }
     findings.extend(refusals::of_changes(&plan, desired, &state, snapshot));
     findings.extend(obstacles::of_instances(&plan, &writes(&plan), &state));
+    findings.extend(product::changes::refused(&plan, desired, &state, &snapshot.info));
+    findings.extend(product::keys::unknown(&plan, desired, &state, &snapshot.info));
+    plan.notes.extend(findings.extract_if(.., |finding| !finding.is_error()));
     let is_new = |it: &Finding| findings.iter().all(|known| known.message != it.message);
     let retyped: Vec<Finding> = refusals::retyped(&request.desired, &state).into_iter().filter(is_new).collect();
     plan.barred.extend(findings.into_iter().chain(retyped));

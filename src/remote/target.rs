@@ -108,12 +108,20 @@ impl LxdTarget {
         last.as_ref().map_or(Ok(Vec::new()), |last| view::finish_export(desired, &last.snapshot))
     }
 
+    /// Reads from the answers that the last call has got.
+    pub fn with_last_read<T>(&self, read: impl FnOnce(&ServerSnapshot) -> T) -> Option<T> {
+        self.last.lock().as_ref().map(|last| read(&last.snapshot))
+    }
+
     /// All objects as [`Target::read`] gives them, but without failures, and the answers of the server that they are made of.
     ///
     /// # Errors
     /// When the server cannot be read.
     pub async fn read_whole(&self) -> Result<(ObjectsReply, ServerSnapshot), TargetError> {
         let snapshot = self.link.snapshot().await?;
+        if let Some(list) = snapshot.unread.first() {
+            return Err(TargetError::not_ready(format!("the state of {} is unknown: {list}", self.link.server)));
+        }
         let reply = view::reply(&snapshot, &Inventory::of(&snapshot)?, &[]);
         *self.last.lock() = Some(LastRead { snapshot: snapshot.clone(), at: None, planned: Vec::new() });
         Ok((reply, snapshot))

@@ -92,10 +92,16 @@ fn take_secrets(object: &mut Object) -> Vec<String> {
     names.into_iter().filter(|name| secrets::take(&mut object.spec, name).is_some()).collect()
 }
 
-/// What an export takes from the last declaration: the directives, and the name of the image.
+/// What an export takes from the last declaration: the directives, the name of the image, and which keys it has.
 fn remembered(object: &Object, snapshot: &ServerSnapshot) -> Spec {
     let mut spec = object.applied.clone().unwrap_or_default();
+    // An export has `volatile.*` and `image.*` keys only if they were declared.
+    let (last, mut declared) = (spec.config(), object.spec.config());
+    declared.retain(|name, _| last.contains_key(name));
     spec.0.retain(|field, _| field == IMAGE || directives::has(&object.key, field));
+    if !declared.is_empty() {
+        spec.set_config(&declared);
+    }
     let in_project =
         |project: &ProjectName| snapshot.objects.get(&Key::in_project(Image::KIND, project, object.spec.text(IMAGE)));
     let image = in_project(&object.key.project).or_else(|| in_project(&ProjectName::default()));

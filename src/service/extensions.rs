@@ -9,12 +9,12 @@ use seedbed_kinds::tables::extension;
 
 /// Extensions with features besides configuration keys that this server does not have.
 const UNSERVED: [&str; 7] = [
-    "cluster_links_public",
     "clustering_groups_vm_cpu_definition",
     "instance_placement_groups",
     "migration_stateful",
     "network_dns",
     "network_integrations",
+    "replicators",
     "storage_buckets",
 ];
 

@@ -101,6 +101,11 @@ instances: [{{name: saved, image: tiny, state: running}}]"
         };
         server.apply(&manifest(""), "");
         server.write("site.yaml", &manifest("gone: {type: disk, path: /mnt, source: /srv/missing}"));
+        // Incus 7 checks the instances first, and saves nothing.
+        if server.product == "incus7" {
+            assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot update profile/default", "done: nothing"]);
+            return assert_has(&server.seedbed(2, "plan site.yaml"), &["devices.gone"]);
+        }
         assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot update profile/default", "still saved"]);
         assert_has(&server.seedbed(0, "history"), &["failed: 1 "]);
         assert_has(&server.seedbed(0, "plan site.yaml"), &["nothing to change"]);

@@ -122,7 +122,7 @@ fn containers_come_over_with_their_files_snapshots_volumes_and_addresses() {
         let lease = "ip link set eth0 up; udhcpc -i eth0 -n -q -s /bin/true -r 10.88.0.77";
         server.sh(&format!(
             "lxc storage volume create data home user.owner=me {target}; lxc init busybox web -c user.when=007 {target}
-            lxc storage volume attach data home web /srv; lxc start web; lxc exec web -- sh -ec '{lease}'
+            lxc storage volume attach data home web home /srv; lxc start web; lxc exec web -- sh -ec '{lease}'
             lxc exec web -- sh -ec 'cd /root; {FILL}; cd /srv; {FILL}'; lxc init busybox vault -p default -p secure"
         ));
         let early = server.sh(&format!("lxc exec web -- sh -c '{DESCRIBE}'"));
@@ -257,7 +257,7 @@ fn a_container_that_has_run_since_its_volume_was_copied_waits_for_a_new_copy() {
         let target = on_first(server);
         server.sh(&format!(
             "lxc storage volume create data home {target}; lxc init busybox web {target}
-            lxc storage volume attach data home web /srv"
+            lxc storage volume attach data home web home /srv"
         ));
         let new = Destination::start(server);
         new.migrate(0, "");

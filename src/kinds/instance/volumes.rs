@@ -68,7 +68,9 @@ pub fn used(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<UsedVolume> 
         let is_meant = |object: &&Object| {
             object.phase != Phase::Deleting && (&object.key.project, &object.key.name) == (&named.project, &named.name)
         };
-        let members = state.of_kind(KIND).filter(is_meant).filter_map(|object| object.key.location.clone()).collect();
+        // On LXD and Incus, all members have a volume without a location.
+        let having = |object: &Object| object.key.location.clone().map_or_else(|| state.members(), |it| vec![it]);
+        let members = state.of_kind(KIND).filter(is_meant).flat_map(having).collect();
         Some(UsedVolume { device: device.clone(), pool: pool.to_owned(), name: name.to_owned(), members })
     };
     required.filter_map(volume).collect()

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::listen_address;
 use super::registry::{Handling, KindNames, Need, Parent, Problem, Resource, Scope, UnknownFields, lenient};
 use super::unsupported::{ONLY_ON_LXD, only_on_lxd};
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy};
 
 const PARENT: Parent = Parent { field: "network", separator: "/load-balancers/" };
 
@@ -63,7 +63,11 @@ pub struct BalancedPort {
     /// Ports and ranges of ports, separated by commas.
     pub listen_port: String,
     /// The names of its backends.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
     pub target_backend: Vec<String>,
+    /// A pool of instances in place of backends. Only LXD 6.9 and later have it.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    pub target_pool: String,
 }
 
 /// The kind.
@@ -88,8 +92,13 @@ impl Resource for LoadBalancer {
         vec!["network-load-balancer"]
     }
 
-    fn check(&self, key: &Key, _: &LoadBalancerSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
-        only_on_lxd(key).into_iter().chain(listen_address::problem(&PARENT, key)).collect()
+    fn check(&self, key: &Key, spec: &LoadBalancerSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
+        let aimless = spec.ports.iter().position(|port| port.target_backend.is_empty() == port.target_pool.is_empty());
+        let aimless = aimless.map(|at| {
+            let text = "a port needs either `target_backend` or `target_pool`";
+            Problem::in_value(Code::MissingField, &["ports", &at.to_string()], text)
+        });
+        only_on_lxd(key).into_iter().chain(listen_address::problem(&PARENT, key)).chain(aimless).collect()
     }
 
     fn needs(&self, key: &Key, _: &LoadBalancerSpec) -> Vec<Need> {

@@ -46,7 +46,8 @@ impl Resource for StorageBucket {
     const HANDLING: Handling = Handling { parent: Some(PARENT), prune: Prune::UntilMade, moves: false, ..ONLY_ON_LXD };
 
     fn entities(&self, _: &StorageBucketSpec) -> Vec<&'static str> {
-        vec!["storage-bucket"]
+        // In a local pool a bucket is a volume, and gets the pool's defaults for those.
+        vec!["storage-bucket", "storage-volume-btrfs", "storage-volume-dir", "storage-volume-lvm", "storage-volume-zfs"]
     }
 
     fn check(&self, key: &Key, _: &StorageBucketSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {

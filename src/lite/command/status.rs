@@ -64,6 +64,8 @@ pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> 
 /// An error of the daemon, or an object that does not exist.
 pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     let view = with_steps(&session.target().read(keys).await.map_err(failure)?, keys, session).await;
+    let unread = session.lxd().and_then(|lxd| lxd.with_last_read(|server| server.unread.clone())).unwrap_or_default();
+    unread.iter().for_each(|list| session.screen.say(&format!("note: {list}: they are unknown")));
     for key in keys {
         if !view.rows.iter().any(|row| row.key == *key) {
             return Err(

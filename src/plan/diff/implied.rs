@@ -20,7 +20,7 @@ pub fn expand(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeMap<K
     for (key, declared) in &desired.objects {
         // Two projects without profiles of their own may both declare the same profile of the default project. Equal
         // declarations are no conflict; different ones were reported when the files were read.
-        for effective in locations::keys(effective_key(key, features), declared, state) {
+        for effective in locations::keys(effective_key(key, features), declared, desired, state) {
             let mut declared = locations::declaration(&effective, declared);
             if let Some(earlier) = wanted.remove(&effective) {
                 declared = merged_declarations(earlier, declared);
@@ -47,7 +47,11 @@ pub fn expand(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeMap<K
 /// The effective keys of the objects that are declared themselves.
 pub fn explicit(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeSet<Key> {
     let effective = |key: &Key| effective_key(key, |project| features(project, &desired.objects, state, mode));
-    desired.objects.iter().flat_map(|(key, declared)| locations::keys(effective(key), declared, state)).collect()
+    desired
+        .objects
+        .iter()
+        .flat_map(|(key, declared)| locations::keys(effective(key), declared, desired, state))
+        .collect()
 }
 
 /// The configuration of a project after the plan; `None` when it neither exists nor is declared.

@@ -4,15 +4,19 @@ use std::collections::BTreeSet;
 
 use crate::context::PlanInput;
 use crate::succession::namesakes::namesakes;
+use seedbed_kinds::tables::shared::is_of_no_member;
 use seedbed_kinds::{self as kinds, Kind};
-use seedbed_model::{ClusterState, Code, Declared, Finding, Key, MemberName, Severity};
+use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Severity};
 
 /// The keys of the objects that a declaration stands for. `key` is its effective key.
 ///
 /// Without `members` it stands for those that exist, or that it takes the place of. A new one goes to the first member by name, so that all members make
 /// the same plan of it.
-pub fn keys(key: Key, declared: &Declared, state: &ClusterState) -> Vec<Key> {
-    if !kinds::is_local(&key) {
+pub fn keys(key: Key, declared: &Declared, desired: &Desired, state: &ClusterState) -> Vec<Key> {
+    let variant = |key: &Key| {
+        state.get(key).map(|it| &it.spec).or_else(|| Some(&desired.objects.get(key)?.spec)).map(kinds::variant)
+    };
+    if !kinds::is_local(&key) || state.get(&key).is_some() || is_of_no_member(&key, variant) {
         return vec![key];
     }
     let is_named = declared.spec.0.contains_key(kinds::directives::RENAMED_FROM);

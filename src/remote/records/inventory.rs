@@ -93,6 +93,14 @@ impl Inventory {
             )
         })?;
         let mut inventory = Self { format: FORMAT, salt: snapshot.info.fingerprint.clone(), ..read };
+        for (key, mut entry) in std::mem::take(&mut inventory.objects) {
+            inventory.objects.insert(state::declared::current_key(key, entry.digests.as_mut(), snapshot), entry);
+        }
+        for (key, mut hold) in std::mem::take(&mut inventory.holds) {
+            let key = state::declared::current_key(key, None, snapshot);
+            hold.0.insert("key".to_owned(), key.as_str().into());
+            inventory.holds.insert(key, hold);
+        }
         inventory.open = inventory.settle(snapshot);
         inventory.paused.clear();
         inventory.objects.retain(|key, entry| {

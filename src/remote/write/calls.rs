@@ -76,6 +76,16 @@ impl CallSubject<'_> {
             _ if self.is_clustered && is_on_all_members(self.key) && !mapping::is_ovn(&after.spec) => {
                 self.put_on_all(before, after)
             }
+            // An OVN network is created once, and its members get their own keys afterwards.
+            _ if self.is_clustered && is_on_all_members(self.key) => {
+                let own = |config: Option<&Config>| {
+                    self.stored_fields(&Spec::default(), &config.cloned().unwrap_or_default())
+                };
+                let of_member = |(member, config)| {
+                    self.edit(Some(member), own(before.and_then(|it| it.own.get(member))), own(Some(config)))
+                };
+                self.put_once(before, after).into_iter().chain(after.own.iter().filter_map(of_member)).collect()
+            }
             _ => self.put_once(before, after),
         }
     }
@@ -184,11 +194,21 @@ impl CallSubject<'_> {
     }
 
     fn put_image(self, before: Option<&ObjectContent>, after: &ObjectContent) -> Vec<ApiCall> {
-        if before.is_some_and(|before| before.spec == after.spec) {
-            return Vec::new();
+        let apart = |it: &ObjectContent| {
+            let mut spec = it.spec.clone();
+            spec.0.remove("description");
+            (spec, Spec([("description".to_owned(), it.spec.text("description").into())].into_iter().collect()))
+        };
+        // A pull would move the alias to a newer image.
+        if let Some(((_, before), (_, after))) =
+            before.map(|it| (apart(it), apart(after))).filter(|(old, new)| old.0 == new.0)
+        {
+            let edit = (before != after).then_some(WriteRequest::Edit { before, after });
+            return edit.map(|edit| self.call("update", self.alias_path(), edit)).into_iter().collect();
         }
         let mut source = image::request_source(after.spec.text("source"));
         source["certificate"] = after.spec.text("certificate").into();
+        source["image_type"] = after.spec.text("type").into();
         let image =
             json!({ "source": source, "auto_update": after.spec.0.get("auto_update").is_some_and(|it| it == true) });
         let alias = json!({ "name": self.key.name, "description": after.spec.text("description") });
@@ -244,6 +264,7 @@ impl CallSubject<'_> {
 pub fn edited(now: &Value, before: &Spec, after: &Spec) -> Value {
     let (mut body, nothing) = (now.as_object().cloned().unwrap_or_default(), Map::new());
     change(&mut body, &before.0, &after.0);
+    mapping::items::keep_unknown(&mut body, now, before);
     for field in ["config", "devices"] {
         let Some(held) = now.get(field) else { continue };
         let [before, after] =
