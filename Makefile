@@ -144,14 +144,15 @@ ui: packages toolchain
 	npm install --prefix target/axe --ignore-scripts --no-audit --no-fund axe-core@$(AXE_VERSION)
 	cargo test --test cluster ui:: -- --ignored --nocapture --test-threads 1
 
-# Seedbed against real servers. `make test` has LXD and Incus alone; this adds OVN and clusters of both. Needs root.
-.PHONY: test-remote bench-remote lxd incus
+# Seedbed against real servers. `make test` has LXD and Incus alone; this adds OVN, clusters of both, and Incus 7. Needs root.
+.PHONY: test-remote bench-remote lxd incus incus7
 test-remote: PACKAGES += python3 ovn-central openvswitch-switch
 test-remote: export SEEDBED_REQUIRE_ROOT = 1
-test-remote: packages toolchain lxd incus
+test-remote: packages toolchain lxd incus incus7
 	tests/remote/install-incus
 	for server in lxd-1 incus-1; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored --skip members:: || exit 1; done
-	for server in lxd-3 incus-2; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored || exit 1; done
+	for server in lxd-3 incus-2; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored --skip stand_in:: || exit 1; done
+	SEEDBED_REMOTE=incus7-1 cargo test --test remote -- --skip members:: --skip ovn:: --skip stand_in::
 	cargo test --test cluster the_client_of_incus -- --ignored
 
 # Profiles on a real LXD, beside the bare API calls, a loop of `lxc` and Ansible. Needs root and some minutes.
@@ -162,6 +163,10 @@ bench-remote: packages toolchain lxd
 
 lxd incus: packages
 	tests/remote/unpack $@
+
+# It refuses the Open vSwitch of Debian 12, so its tests leave OVN out.
+incus7: packages
+	tests/remote/unpack-incus7
 
 # The tests of the web page drive a browser.
 test ui: PACKAGES += chromium curl openssl python3

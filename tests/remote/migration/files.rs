@@ -72,7 +72,7 @@ fn access_lists_high_ids_and_holes_are_kept_and_both_formats_are_imported() {
         server.sh(&format!(
             "lxc project set default limits.containers=7; lxc storage volume create data home user.owner=me {target}
             lxc launch busybox web {target}; lxc init busybox db {target}; lxc init busybox plain {target}
-            lxc storage volume attach data home db /srv; lxc start db
+            lxc storage volume attach data home db home /srv; lxc start db
             lxc exec db -- sh -ec 'echo ours > /srv/own; chmod 600 /srv/own; chown 0:3000000 /srv/own'
             lxc exec web -- sh -ec 'cd /root; mkdir shared; echo mine > own; chmod 600 own; chown 200000:200000 own
                 echo begin > sparse; echo middle | dd of=sparse bs=1000 seek=9000; truncate -s 20000001 sparse'

@@ -44,7 +44,7 @@ fn the_dry_run_finds_what_would_be_refused_and_nothing_is_stopped_for_it() {
             lxc launch busybox web --project team; lxc launch busybox old --project lab; snap old early lab
             lxc project unset lab restricted.snapshots; lxc init busybox odd; snap odd timed default
             lxc storage volume create data a {target}; lxc storage volume create data b size=50MiB {target}
-            lxc init busybox db {target}; for it in a b; do lxc storage volume attach data $it db /srv/$it; done; lxc start db
+            lxc init busybox db {target}; for it in a b; do lxc storage volume attach data $it db $it /srv/$it; done; lxc start db
             lxc launch busybox app -c image.type=oci"
         ));
         // The API refuses such a name, and a schedule whose pattern has a time zone makes it.
@@ -89,7 +89,7 @@ fn a_copy_that_fails_starts_its_original_again() {
         server.sh(&format!(
             "lxc launch busybox app --project team; lxc exec app --project team -- chown 200000 /root
             lxc storage volume create data home {target}; lxc init busybox web {target}
-            lxc storage volume attach data home web /srv; lxc config device add web bulk disk source=/srv/bulk1 path=/mnt
+            lxc storage volume attach data home web home /srv; lxc config device add web bulk disk source=/srv/bulk1 path=/mnt
             lxc start web"
         ));
         let new = Destination::start(server);

@@ -98,7 +98,7 @@ pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
     };
     let ended = tokio::select! {
         ended = work => ended,
-        () = stop_signal(), if !args.once => Ok(None),
+        () = stop(session), if !args.once => Ok(None),
     };
     if let Some(lease) = lease {
         lease.release().await;
@@ -109,6 +109,17 @@ pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
             .say(&format!("\nYou have stopped watching; the cluster keeps what was applied.{}", feed.counts()));
         Exit::Done
     }))
+}
+
+/// Waits for a signal, and then for the step that an apply to an LXD or Incus has begun. A second signal ends that wait.
+async fn stop(session: &Session) {
+    stop_signal().await;
+    if let Some(lxd) = session.lxd() {
+        tokio::select! {
+            () = lxd.interrupt() => {}
+            () = stop_signal() => {}
+        }
+    }
 }
 
 async fn stop_signal() {
