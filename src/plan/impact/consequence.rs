@@ -6,13 +6,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::change::{Action, FieldChange, PlannedChange};
-use crate::rules::effective::is_instance;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
-use seedbed_kinds::instance::expanded;
 use seedbed_kinds::instance::power::is_up;
+use seedbed_kinds::instance::{Instance, expanded};
 use seedbed_kinds::tables::value::read_size;
-use seedbed_kinds::{self as kinds, Prune};
+use seedbed_kinds::{self as kinds, Prune, Resource as _};
 use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy};
 
 /// A consequence of a planned change.
@@ -193,7 +192,7 @@ fn replaced_interfaces(
 
 /// The devices of a profile, or those of an instance together with its profiles.
 fn devices(object: &Object, state: &ClusterState) -> BTreeMap<String, Config> {
-    if is_instance(&object.key) {
+    if object.key.kind.as_str() == Instance::KIND {
         return object.spec.read().map(|spec| expanded(&object.key, &spec, state).devices).unwrap_or_default();
     }
     object.spec.0.get("devices").and_then(|own| BTreeMap::deserialize(own).ok()).unwrap_or_default()
