@@ -61,6 +61,16 @@ instances: [{instances} {{name: onward, image: tiny, state: running}}]\n"
         assert!(!export.contains("name: app") && !export.contains("name: bad"), "{export}");
         server.apply(&manifest("{name: old}", ""), "--source site --prune");
         server.seedbed(0, "status");
+
+        // Without a source, only a manifest with the object says anything about it.
+        let mine = |more: &str| format!("instances: [{{name: mine, image: tiny{more}}}]");
+        server.apply(&mine(""), "");
+        server.write("site.yaml", &mine(", devices: {d: {type: disk, source: /no/such, path: /mnt}}"));
+        server.seedbed(1, "apply site.yaml");
+        server.apply("profiles: [{name: unrelated}]", "");
+        assert_has(&server.seedbed(4, "status"), &["instance/mine"]);
+        server.apply(&mine(""), "");
+        server.seedbed(0, "status");
     });
 }
 

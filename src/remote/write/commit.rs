@@ -44,7 +44,7 @@ pub async fn commit(
 
 /// Whether the inventory has something that an apply of this request would close, even without a change.
 pub fn is_untidy(inventory: &Inventory, request: &PlanRequest) -> bool {
-    !inventory.open.is_empty() || inventory.failures.values().any(|failure| is_superseded(failure, request))
+    !inventory.open.is_empty() || inventory.failures.iter().any(|(key, failure)| is_superseded(key, failure, request))
 }
 
 /// Closes that, unless another apply is at work: that one closes the journal itself.
@@ -71,8 +71,13 @@ pub async fn at_rest(
     if inquiry::wait_for_operations(link, &open.keys, control).await? { link.snapshot().await } else { Ok(snapshot) }
 }
 
-fn is_superseded(failure: &ApplyFailure, request: &PlanRequest) -> bool {
-    failure.source == request.sync_policy.source && request.selection.is_everything()
+/// A source declares all its objects. The files of a person may be some of many, so they say nothing about an existing
+/// object that they leave out.
+fn is_superseded(key: &str, failure: &ApplyFailure, request: &PlanRequest) -> bool {
+    let is_declared = || key.parse().is_ok_and(|key| request.desired.declares(&key));
+    failure.source == request.sync_policy.source
+        && request.selection.is_everything()
+        && (failure.source.is_some() || failure.generation.is_none() || is_declared())
 }
 
 async fn store_tidied(
@@ -82,7 +87,7 @@ async fn store_tidied(
 ) -> Result<ServerSnapshot, TargetError> {
     let mut inventory = Inventory::of(&snapshot)?;
     if is_untidy(&inventory, request) {
-        inventory.failures.retain(|_, failure| !is_superseded(failure, request));
+        inventory.failures.retain(|key, failure| !is_superseded(key, failure, request));
         inventory.bind(&snapshot);
         store(&link.client, snapshot.inventory.insert(inventory.text())).await?;
     }
@@ -141,7 +146,7 @@ async fn write_steps(
     if ended.is_ok() {
         let ending = if progress.failed.is_empty() { ApplyEnding::Complete } else { ApplyEnding::Failed };
         inventory.journal.iter_mut().for_each(|journal| journal.apply.end(ending));
-        inventory.failures.retain(|_, failure| !is_superseded(failure, request));
+        inventory.failures.retain(|key, failure| !is_superseded(key, failure, request));
     }
     let after = link.snapshot_after(ServerSnapshot { inventory: stored, ..before }, &planning::keys(plan)).await;
     // Without an answer the journal stays open, and the next reader settles it.

@@ -103,6 +103,7 @@ impl Replacement {
                 old.key
             )));
         }
+        refuse_second(server, &old)?;
         let is_in_place = (&project, &name) == (&old.key.project, &old.key.name);
         let first =
             if is_in_place { format!("{name:.48}-copy-{:.8}", uuid::Uuid::new_v4().to_string()) } else { name.clone() };
@@ -159,6 +160,20 @@ impl Replacement {
         let _is_committed = change::wait_until_gone(server, &(copy.key, Some(copy.uid))).await;
         Ok(())
     }
+}
+
+/// Refuses to replace an instance that a copy is about to replace, as when a client repeats a move after a crash.
+fn refuse_second(server: &ServerCore, old: &Object) -> Result<(), ApiError> {
+    let is_due = |it: ReplacedInstance| it.original == predecessor(old) && it.generation == old.generation;
+    let instances = server.replica.store().list(old.key.kind.as_str()).map_err(store_failed)?;
+    let mut copies = instances.iter().filter(|it| it.phase != Phase::Deleting);
+    let Some(Object { key, .. }) = copies.find(|it| InstanceIdentity::replaced_by(&it.spec).is_some_and(is_due)) else {
+        return Ok(());
+    };
+    Err(ApiError::conflict(format!(
+        "{} is already being replaced by its copy {key}, and the members finish that; to see it: seedbed status {key}",
+        old.key
+    )))
 }
 
 /// Deletes an instance that is still as it was `read`, now that its copy is whole.

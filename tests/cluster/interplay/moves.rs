@@ -92,3 +92,14 @@ fn a_volume_moves_although_its_instance_is_renamed_in_the_same_apply() {
         apply(lab, &site("fast", "b, renamed_from: a"), &["moves from storage-volume/data/custom/v"]);
     });
 }
+
+#[test]
+fn a_move_to_another_pool_is_refused_while_an_earlier_one_is_unfinished() {
+    crate::lab::with_simulated(|lab| {
+        apply(lab, "storage_pools: [{name: fast, driver: dir}]\ninstances: [{name: a}]", &[]);
+        lab.write("node1/fake-slow.json", r#"{"volumes.make b": 3000000}"#);
+        let post = serde_json::json!({"name": "b", "migration": true, "pool": "fast"});
+        assert_eq!(lab.nodes[0].request("POST", "/1.0/instances/a", Some(&post)).0, 202);
+        lab.sh(0, "! seedbed move a --storage fast", &["is already being replaced by its copy instance/b"]);
+    });
+}
