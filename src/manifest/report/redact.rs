@@ -1,35 +1,75 @@
 //! Masks the values of secret keys in excerpts of a file.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
+use seedbed_kinds::directives::SECRETS;
 use seedbed_kinds::tables::key_table;
+
+const QUOTES: [char; 2] = ['"', '\''];
 
 /// Replaces every byte of a secret by `*`, so that spans stay valid.
 ///
 /// Secrets are recognised by the key before a colon, so this works for text with syntax errors, too.
 pub fn redact(text: &str) -> Cow<'_, str> {
-    if !text.split_inclusive('\n').any(|line| secret_at(line).is_some()) {
-        return Cow::Borrowed(text);
-    }
-    Cow::Owned(text.split_inclusive('\n').map(redact_line).collect())
+    redact_with(text, &BTreeSet::new())
 }
 
-fn redact_line(line: &str) -> String {
-    let (shown, covered) = line.split_at(secret_at(line).unwrap_or(line.len()));
+/// The same, also for the keys that are [`listed`].
+pub(super) fn redact_with<'a>(text: &'a str, listed: &BTreeSet<&str>) -> Cow<'a, str> {
+    if !text.split_inclusive('\n').any(|line| secret_at(line, listed).is_some()) {
+        return Cow::Borrowed(text);
+    }
+    Cow::Owned(text.split_inclusive('\n').map(|line| redact_line(line, listed)).collect())
+}
+
+/// The keys that any object of a file lists under `secrets`.
+pub(super) fn listed(mut file: &str) -> BTreeSet<&str> {
+    let mut keys = BTreeSet::new();
+    while let Some((_, after)) = file.split_once(SECRETS) {
+        let value = after.trim_start_matches(QUOTES).strip_prefix(':');
+        let list;
+        (list, file) = value.map_or(("", after), |value| value.split_at(list_length(value)));
+        keys.extend(list.split(|c| !is_in_key(c)).filter(|key| !matches!(*key, "" | "-")));
+    }
+    keys
+}
+
+// A list ends with its bracket, or before the first line that is no plain item.
+fn list_length(value: &str) -> usize {
+    if value.trim_start().starts_with('[') {
+        return value.find(']').unwrap_or(value.len());
+    }
+    let is_item = |line: &&str| {
+        let text = line.split('#').next().unwrap_or_default().trim();
+        text.is_empty() || text.starts_with('-') && !text.contains(':')
+    };
+    value.split_inclusive('\n').take_while(is_item).map(str::len).sum()
+}
+
+fn redact_line(line: &str, listed: &BTreeSet<&str>) -> String {
+    let (shown, covered) = line.split_at(secret_at(line, listed).unwrap_or(line.len()));
     let cover = |c: char| if matches!(c, '\n' | '\r') { c.to_string() } else { "*".repeat(c.len_utf8()) };
     shown.chars().map(String::from).chain(covered.chars().map(cover)).collect()
 }
 
-// The start of the value of the first secret key in a line.
-fn secret_at(line: &str) -> Option<usize> {
-    line.match_indices(": ").find(|(at, _)| is_secret(&line[..*at])).map(|(at, colon)| at + colon.len())
+// The start of the value of the first secret key in a line. In JSON no space need follow the colon.
+fn secret_at(line: &str, listed: &BTreeSet<&str>) -> Option<usize> {
+    line.match_indices(':').find_map(|(at, _)| {
+        let (before, has_space) = (&line[..at], line[at + 1..].starts_with(' '));
+        let is_key = has_space || before.ends_with(QUOTES);
+        (is_key && is_secret(before, listed)).then(|| at + 1 + usize::from(has_space))
+    })
 }
 
-fn is_secret(before_colon: &str) -> bool {
-    let is_part = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-    let key = before_colon.trim_end_matches(['"', '\'']);
-    let start = key.rfind(|c| !is_part(c)).map_or(0, |at| at + 1);
-    key.is_char_boundary(start) && key_table::is_secret_key(&key[start..])
+fn is_secret(before_colon: &str, listed: &BTreeSet<&str>) -> bool {
+    let key = before_colon.trim_end_matches(QUOTES);
+    let key = &key[key.trim_end_matches(is_in_key).len()..];
+    key_table::is_secret_key(key) || listed.contains(key)
+}
+
+fn is_in_key(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-')
 }
 
 #[cfg(test)]
@@ -43,6 +83,16 @@ mod tests {
         assert_eq!(shown.len(), text.len());
         assert!(!shown.contains("kret") && !shown.contains("abc"), "{shown}");
         assert!(shown.contains("a: 1\n") && shown.ends_with("b: 2"), "{shown}");
+    }
+
+    #[test]
+    fn listed_keys_are_covered_in_every_style_of_list() {
+        for list in ["secrets: [user.a, 'user.b']", "\"secrets\":[\"user.b\"]", "secrets: # c\n  - user.a\n  - user.b"]
+        {
+            let file = format!("{list}\n- user.c: 1\n");
+            let shown = redact_with("user.c: 1\nuser.b: pin\n{\"user.b\":\"pin\"}", &listed(&file));
+            assert_eq!(shown, "user.c: 1\nuser.b: ***\n{\"user.b\":******", "{list}");
+        }
     }
 
     #[test]

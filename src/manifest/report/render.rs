@@ -1,11 +1,12 @@
 //! Renders findings for people in the style of rustc, with annotate-snippets.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 use memchr::{memchr2, memrchr2};
 
-use super::redact::redact;
+use super::redact::{listed, redact_with};
 use crate::source::Source;
 use crate::yaml::lines::Lines;
 use seedbed_model::{Finding, Place, Severity, is_printable, printable};
@@ -30,16 +31,19 @@ pub fn render(findings: &[Finding], sources: &[Source], colour: Colour) -> Strin
         Colour::Always => Renderer::styled(),
         Colour::Never => Renderer::plain(),
     };
-    let mut text = String::new();
+    let (mut text, mut secrets) = (String::new(), SecretKeys::new());
     for finding in findings {
-        let report = [group(finding, sources)];
+        let report = [group(finding, sources, &mut secrets)];
         text.push_str(&renderer.render(&report));
         text.push_str("\n\n");
     }
     text
 }
 
-fn group<'a>(finding: &'a Finding, sources: &'a [Source]) -> Group<'a> {
+/// The keys that each quoted file lists as secrets, by its path.
+type SecretKeys<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
+
+fn group<'a>(finding: &'a Finding, sources: &'a [Source], secrets: &mut SecretKeys<'a>) -> Group<'a> {
     let level = match finding.severity {
         Severity::Error => Level::ERROR,
         Severity::Warning => Level::WARNING,
@@ -49,7 +53,10 @@ fn group<'a>(finding: &'a Finding, sources: &'a [Source]) -> Group<'a> {
     let mut group = Group::with_title(title);
     for marks in by_file(finding) {
         group = match sources.iter().find(|source| source.path == marks[0].place.file) {
-            Some(source) if !source.text.is_empty() && fits(source, &marks) => group.element(snippet(source, &marks)),
+            Some(source) if !source.text.is_empty() && fits(source, &marks) => {
+                let secrets = secrets.entry(&source.path).or_insert_with(|| listed(&source.text));
+                group.element(snippet(source, &marks, secrets))
+            }
             Some(_) | None => group.elements(marks.iter().map(|mark| origin(mark.place))),
         };
     }
@@ -99,12 +106,16 @@ fn origin(place: &Place) -> Origin<'_> {
     }
 }
 
-fn snippet<'a>(source: &'a Source, marks: &[Mark<'a>]) -> Snippet<'a, annotate_snippets::Annotation<'a>> {
+fn snippet<'a>(
+    source: &'a Source,
+    marks: &[Mark<'a>],
+    secrets: &BTreeSet<&str>,
+) -> Snippet<'a, annotate_snippets::Annotation<'a>> {
     let lines = lines_around(&source.text, marks);
     let first_line = 1 + Lines::of(&source.text[..lines.start]).count();
     // Carriage returns would disturb the output. They are replaced by characters of the same length, because spans
     // count bytes.
-    let shown = redact(&source.text[lines.clone()]).replace("\r\n", " \n").replace('\r', "\n");
+    let shown = redact_with(&source.text[lines.clone()], secrets).replace("\r\n", " \n").replace('\r', "\n");
     let mut snippet = Snippet::source(blanked(&shown)).path(printable(&source.path)).line_start(first_line);
     for mark in marks {
         let span = clamp(&source.text, mark.place);
@@ -199,6 +210,14 @@ mod tests {
         3 |   core.trust_password: ***
           |   ^^^^^^^^^^^^^^^^^^^
         ");
+    }
+
+    #[test]
+    fn a_key_that_another_line_lists_as_a_secret_is_covered() {
+        let source = Source::new("a.yaml", "secrets: [user.pin]\nconfig: {sorce: 1, user.pin: hunter2}\n");
+        let finding = Finding::error("SB014", "unknown key `sorce`").at(place("a.yaml", 29, 34));
+        let shown = render(&[finding], &[source], Colour::Never);
+        assert!(shown.contains("user.pin: ***") && !shown.contains("hunter2"), "{shown}");
     }
 
     #[test]
