@@ -1,7 +1,7 @@
 # The laws, checked on drawn histories: tests/laws/README.md. With PROGRAM=FILE, nothing is built.
 
-.PHONY: laws laws-quick laws-program
-laws laws-quick: laws-program
+.PHONY: laws laws-remote laws-quick laws-program
+laws laws-remote laws-quick: laws-program
 laws-program: packages toolchain
 	[ -n "$(LAWS_GIVEN)" ] || cargo build
 
@@ -14,6 +14,12 @@ LAWS = tests/laws/run --program $(LAWS_PROGRAM) --jobs 2
 # New seeds, half of the time on simulated hosts and half on real containers. Needs root.
 laws:
 	@failed=0; for host in fake linux; do \
+	    $(LAWS) --host $$host --seconds $$(($(LAWS_SECONDS) / 2)) || failed=1; \
+	done; exit $$failed
+
+# The same, half of the time on a real LXD and half on a real Incus.
+laws-remote: lxd incus
+	failed=0; for host in lxd incus; do \
 	    $(LAWS) --host $$host --seconds $$(($(LAWS_SECONDS) / 2)) || failed=1; \
 	done; exit $$failed
 
