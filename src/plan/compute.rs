@@ -78,7 +78,7 @@ fn compute(
     (context, hosts): (&Context<'_>, HostedBy),
     rng: &mut dyn Rng,
 ) -> (Plan, PlanFindings) {
-    let (mut wanted, mut findings) = (expand(desired, state, context.mode), PlanFindings::default());
+    let (mut wanted, mut findings) = (expand(desired, state, context.mode, hosts), PlanFindings::default());
     let successions = Successions::find(&input(desired, &wanted, state, context, hosts), state, &mut findings.all);
     successions.take_users_along(&mut wanted);
     let assumed = successions.assumed(&wanted);
@@ -169,7 +169,7 @@ fn input<'a>(
     PlanInput {
         state,
         wanted,
-        explicit: explicit(desired, state, context.mode),
+        explicit: explicit(desired, state, context.mode, hosts),
         context,
         offline: offline(&members, context.here, context.liveness),
         members,

@@ -4,7 +4,7 @@
 //! too much, but never too little: the tests of plans and the simulation compare each decision on the partial state
 //! with the one on the whole state.
 
-use super::context::Mode;
+use super::context::{HostedBy, Mode};
 use super::diff::implied::{expand, features};
 use super::diff::merge::{merge, merge_stored};
 use super::drift::last_desired;
@@ -46,7 +46,7 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
         return reads;
     }
     let mut reaches_instances = false;
-    for (key, declared) in expand(desired, &known.state, mode) {
+    for (key, declared) in expand(desired, &known.state, mode, HostedBy::Seedbed) {
         add_object(&mut reads, &key);
         let stored = known.state.get(&key);
         let merged = stored.map(|object| merge_as(object, &declared.spec, ownership::mode(&declared, mode)));

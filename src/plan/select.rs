@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::context::Mode;
+use super::context::{HostedBy, Mode};
 use super::diff::implied::{expand, features, implied};
 use super::read_set;
 use super::report::Plan;
@@ -249,7 +249,8 @@ impl<'a> DeclaredSet<'a> {
         }
         let text = format!("{option} {pattern} matches no object in these files");
         let finding = Code::UnknownTarget.error(text);
-        let names: Vec<String> = expand(self.desired, self.state, self.mode).keys().map(Key::to_string).collect();
+        let names: Vec<String> =
+            expand(self.desired, self.state, self.mode, HostedBy::Seedbed).keys().map(Key::to_string).collect();
         Some(match key_table::nearest(pattern, names.iter().map(String::as_str)) {
             Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
             None => finding.helping("write KIND/NAME as plans show it, or a pattern such as 'network/*'"),

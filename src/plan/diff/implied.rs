@@ -7,20 +7,20 @@ use serde_json::{Map, Value};
 
 use super::locations;
 use super::merge::merge_stored;
-use crate::context::Mode;
+use crate::context::{HostedBy, Mode};
 use crate::rules::ownership;
 use seedbed_kinds::project::{Project, with_default_features};
 use seedbed_kinds::{self as kinds, Resource as _, effective_key};
 use seedbed_model::{ApplyMode, ClusterState, Config, Declared, Desired, Key, Object, Place, ProjectName, Spec};
 
 /// All desired objects, declared and implied, under their effective keys.
-pub fn expand(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeMap<Key, Declared> {
+pub fn expand(desired: &Desired, state: &ClusterState, mode: Mode, hosts: HostedBy) -> BTreeMap<Key, Declared> {
     let features = |project: &ProjectName| features(project, &desired.objects, state, mode);
     let mut wanted = BTreeMap::new();
     for (key, declared) in &desired.objects {
         // Two projects without profiles of their own may both declare the same profile of the default project. Equal
         // declarations are no conflict; different ones were reported when the files were read.
-        for effective in locations::keys(effective_key(key, features), declared, desired, state) {
+        for effective in locations::keys(effective_key(key, features), declared, (desired, hosts), state) {
             let mut declared = locations::declaration(&effective, declared);
             if let Some(earlier) = wanted.remove(&effective) {
                 declared = merged_declarations(earlier, declared);
@@ -45,12 +45,12 @@ pub fn expand(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeMap<K
 }
 
 /// The effective keys of the objects that are declared themselves.
-pub fn explicit(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeSet<Key> {
+pub fn explicit(desired: &Desired, state: &ClusterState, mode: Mode, hosts: HostedBy) -> BTreeSet<Key> {
     let effective = |key: &Key| effective_key(key, |project| features(project, &desired.objects, state, mode));
     desired
         .objects
         .iter()
-        .flat_map(|(key, declared)| locations::keys(effective(key), declared, desired, state))
+        .flat_map(|(key, declared)| locations::keys(effective(key), declared, (desired, hosts), state))
         .collect()
 }
 

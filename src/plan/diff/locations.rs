@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::context::PlanInput;
+use crate::context::{HostedBy, PlanInput};
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::tables::shared::is_of_no_member;
 use seedbed_kinds::{self as kinds, Kind};
@@ -12,11 +12,13 @@ use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberN
 ///
 /// Without `members` it stands for those that exist, or that it takes the place of. A new one goes to the first member by name, so that all members make
 /// the same plan of it.
-pub fn keys(key: Key, declared: &Declared, desired: &Desired, state: &ClusterState) -> Vec<Key> {
+pub fn keys(key: Key, declared: &Declared, (desired, hosts): (&Desired, HostedBy), state: &ClusterState) -> Vec<Key> {
     let variant = |key: &Key| {
         state.get(key).map(|it| &it.spec).or_else(|| Some(&desired.objects.get(key)?.spec)).map(kinds::variant)
     };
-    if !kinds::is_local(&key) || state.get(&key).is_some() || is_of_no_member(&key, variant) {
+    // Seedbed's own members have no shared pools or networks, and store such objects with a member like any other.
+    let is_shared = || hosts == HostedBy::Lxd && (state.get(&key).is_some() || is_of_no_member(&key, variant));
+    if !kinds::is_local(&key) || is_shared() {
         return vec![key];
     }
     let is_named = declared.spec.0.contains_key(kinds::directives::RENAMED_FROM);
