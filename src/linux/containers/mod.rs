@@ -117,6 +117,11 @@ impl LinuxContainers {
         }
         match (step, running) {
             (ContainerStep::Configure, _) => self.configure(&folder, desired, &doing),
+            // Its init has just ended, and the engine still cleans up.
+            (ContainerStep::Start, Some(ending)) if !ending.init.runs() => {
+                self.expecting_the_end(ending, power::kill(ending, &doing)).await?;
+                self.start(&folder, desired, &doing).await
+            }
             (ContainerStep::Start | ContainerStep::Plug, Some(running)) => self.plug(&folder, desired, running).await,
             (ContainerStep::Start, None) => self.start(&folder, desired, &doing).await,
             (ContainerStep::Remove, None) => self.unplug(&folder).await.and_then(|()| self.remove(&folder)),
