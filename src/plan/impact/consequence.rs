@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use crate::change::{Action, FieldChange, PlannedChange};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
+use seedbed_kinds::instance::expanded;
 use seedbed_kinds::instance::power::is_up;
-use seedbed_kinds::instance::{Instance, expanded};
 use seedbed_kinds::tables::value::read_size;
-use seedbed_kinds::{self as kinds, Prune, Resource as _};
+use seedbed_kinds::{self as kinds, Prune};
 use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy};
 
 /// A consequence of a planned change.
@@ -173,8 +173,8 @@ fn replaced_interfaces(
     if !change.fields.iter().any(|field| field.path == "profiles" || field.path.starts_with("devices.")) {
         return Vec::new();
     }
-    let planned = after.get(&change.key).map(|it| devices(it, after)).unwrap_or_default();
-    let mut interfaces = devices(stored, state);
+    let planned = after.get(&change.key).map(|it| devices(it, stored.placement_policy, after)).unwrap_or_default();
+    let mut interfaces = devices(stored, stored.placement_policy, state);
     interfaces.retain(|name, old| {
         let differs = |key: &&str| old.value(key) != planned.get(name).and_then(|new| new.value(key));
         old.value("type") == Some("nic") && is_reached(name) && FIXED_OF_INTERFACES.iter().any(differs)
@@ -191,8 +191,8 @@ fn replaced_interfaces(
 }
 
 /// The devices of a profile, or those of an instance together with its profiles.
-fn devices(object: &Object, state: &ClusterState) -> BTreeMap<String, Config> {
-    if object.key.kind.as_str() == Instance::KIND {
+fn devices(object: &Object, policy: PlacementPolicy, state: &ClusterState) -> BTreeMap<String, Config> {
+    if policy == PlacementPolicy::One {
         return object.spec.read().map(|spec| expanded(&object.key, &spec, state).devices).unwrap_or_default();
     }
     object.spec.0.get("devices").and_then(|own| BTreeMap::deserialize(own).ok()).unwrap_or_default()
