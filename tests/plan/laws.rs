@@ -156,6 +156,13 @@ pub fn comparable(world: &World, key: &Key, declared: &Declared) -> Option<(Valu
     Some((json!(spec), own.collect()))
 }
 
+/// Whether the address of a bridge leaves its declaration. That must not turn NAT on, although a new bridge has it.
+fn stays_routed(earlier: &Declared, declared: &Declared) -> bool {
+    let (earlier, config) = (earlier.spec.config(), declared.spec.config());
+    earlier.value("ipv4.address").is_some_and(|address| address != "auto")
+        && ["ipv4.address", "ipv4.nat"].iter().all(|name| config.value(name).is_none())
+}
+
 /// The stored objects that their projects have no place for.
 fn lost(world: &World) -> Vec<String> {
     let project = |project: &ProjectName| {
@@ -240,7 +247,13 @@ proptest! {
         let implied = Some(implied).filter(|(key, _)| !first.objects.contains_key(key));
         let keys: Vec<_> = second.objects.clone().into_iter().chain(implied).collect();
         for (key, declared) in keys.iter().filter(|(key, _)| is_home(key) || used.state().get(key).is_some()) {
-            prop_assert_eq!(comparable(&used, key, declared), comparable(&fresh, key, declared), "{}", key);
+            let mut both = [&used, &fresh].map(|world| comparable(world, key, declared));
+            if first.objects.get(key).is_some_and(|earlier| stays_routed(earlier, declared)) {
+                for (spec, _) in both.iter_mut().flatten() {
+                    spec["config"].as_object_mut().map(|config| config.remove("ipv4.nat"));
+                }
+            }
+            prop_assert_eq!(&both[0], &both[1], "{}", key);
         }
     }
 
