@@ -26,6 +26,7 @@ EXEMPT = {
     "cluster": "lab.sh forms the cluster, and each export declares it",
     "instances.stop": "clients set it, as `stop --force` does in a history",
     "images.members": "an image has no keys of single members",
+    "images.type": "it chooses an image for virtual machines, which the lab cannot run",
     "sources.verify": "the lab does not sign its commits",
 }
 # The entries of these maps are keys, devices and names, and not fields.
