@@ -55,6 +55,8 @@ pub const DRIFT: &str = "/internal/drift";
 pub const AUDIT: &str = "/internal/audit";
 /// The containers that exist on a member.
 pub const INSTANCES: &str = "/internal/instances";
+/// Which instances of a member others may not start after yet.
+pub const UNREADY: &str = "/internal/unready";
 /// How much the instances and volumes of a member hold.
 pub const SIZES: &str = "/internal/sizes";
 /// The files of images on a member. A fingerprint follows, and one of its files.

@@ -125,6 +125,12 @@ pub fn escape(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
+/// The path of an apply, which is rolled back unless it is healthy within `rollback_ms`.
+#[doc(hidden)]
+pub fn apply(rollback_ms: Option<u64>) -> String {
+    rollback_ms.map_or_else(|| APPLY.to_owned(), |ms| format!("{APPLY}?rollback_ms={ms}"))
+}
+
 /// The path that applies the saved plan of this name, with the time to confirm it and the reason for the history.
 pub fn apply_saved(name: &str, confirm_ms: Option<u64>, reason: &str) -> String {
     let confirm = confirm_ms.map(|ms| format!("&confirm_ms={ms}")).unwrap_or_default();

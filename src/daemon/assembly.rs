@@ -16,6 +16,7 @@ use seedbed_membership::error::DaemonError;
 use seedbed_membership::state::Membership;
 use seedbed_membership::state_dir::StateDir;
 use seedbed_membership::{HttpsTransport, PeerRuntime, StoreOpener, machine, startup};
+use seedbed_service::peers::prerequisites::MemberInstances;
 use seedbed_service::peers::volumes::MemberVolumes;
 use seedbed_service::{Events, Operations, Peers, Replica, ServerCore, Trust};
 use seedbed_sources::{Loader, UserError};
@@ -44,8 +45,8 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
     let image_queue = Arc::new(ImageQueue::new(Arc::clone(&replica)));
     let (events, ports) = (Arc::new(Events::default()), Arc::new(Ports::default()));
     let server = Arc::new(ServerCore {
+        cluster: cluster_services(&host, &replica, &peers, Arc::clone(&image_queue)),
         host,
-        cluster: cluster_services(&replica, &peers, Arc::clone(&image_queue)),
         replica,
         joining: watch::Sender::new(None),
         undecided: watch::Sender::new(None),
@@ -83,12 +84,25 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
     Ok(Assembly { membership, workloads, frontend, router })
 }
 
-fn cluster_services(replica: &Arc<Replica>, peers: &Arc<Peers>, image_queue: Arc<ImageQueue>) -> ClusterServices {
+fn cluster_services(
+    host: &Host,
+    replica: &Arc<Replica>,
+    peers: &Arc<Peers>,
+    image_queue: Arc<ImageQueue>,
+) -> ClusterServices {
+    let (probes, containers) = (Arc::default(), Arc::clone(&host.containers));
     ClusterServices {
         volume_peers: Arc::new(MemberVolumes { replica: Arc::clone(replica), peers: Arc::clone(peers) }),
         image_source: Arc::new(OtherMembers { replica: Arc::clone(replica), peers: Arc::clone(peers) }),
         image_catalog: image_queue,
         forgotten_snapshots: Arc::clone(replica) as _,
+        prerequisites: Arc::new(MemberInstances {
+            replica: Arc::clone(replica),
+            peers: Arc::clone(peers),
+            containers,
+            probes: Arc::clone(&probes),
+        }),
+        probes,
     }
 }
 

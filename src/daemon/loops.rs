@@ -9,6 +9,7 @@ use seedbed_reconcile::{Activity, run_leader, run_member};
 use seedbed_service::SystemRng;
 use seedbed_service::events::changes::ChangeEvents;
 use seedbed_service::events::members::MemberEvents;
+use seedbed_service::plans::trial_loop::TrialLoop;
 use seedbed_sources::{Loader, SourceLoop};
 use seedbed_webhooks::WebhookLoop;
 use seedbed_workloads::Workloads;
@@ -26,6 +27,7 @@ pub fn of_features(workloads: Arc<Workloads>, loader: Arc<Loader>) -> StartLoops
         driver.start(ChangeEvents::new(context.clone()));
         driver.start(MemberEvents::new(context.clone()));
         driver.start(SourceLoop::new(context.clone(), Arc::clone(&loader), membership.dir.sources()));
+        driver.start(TrialLoop(context.clone()));
         driver.start(WebhookLoop::new(context.clone()));
         seedbed_workloads::start_loops(&workloads, context, &mut driver);
         driver

@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use super::health::Probes;
 use super::transfer::VolumePeers;
-use super::{DesiredVolume, Host, HostError, ImageCatalog, ImageSource, NoSource, ObservedVolume};
+use super::{DesiredVolume, Host, HostError, HostFuture, ImageCatalog, ImageSource, NoSource, ObservedVolume};
+use seedbed_model::Key;
 
 /// Everything that an actuator works with. Cheap to clone.
 #[derive(Clone)]
@@ -25,6 +27,22 @@ pub struct ClusterServices {
     pub image_catalog: Arc<dyn ImageCatalog>,
     /// The snapshots that the database has lost.
     pub forgotten_snapshots: Arc<dyn ForgottenSnapshots>,
+    /// The health checks of this member, whose results it reports.
+    pub probes: Arc<Probes>,
+    /// The instances that others start after.
+    pub prerequisites: Arc<dyn Prerequisites>,
+}
+
+/// The instances that others name under `after`, on whichever member they are.
+pub trait Prerequisites: Send + Sync {
+    /// Why an instance that starts `after` these names may not start now; `None` when it may.
+    fn unmet<'a>(&'a self, instance: &'a Key, after: &'a [String]) -> HostFuture<'a, Option<String>>;
+}
+
+impl Prerequisites for NoSource {
+    fn unmet<'a>(&'a self, _: &'a Key, _: &'a [String]) -> HostFuture<'a, Option<String>> {
+        Box::pin(async { Ok(None) })
+    }
 }
 
 /// The snapshots that were taken in a history which a recovery has discarded. Nobody has asked to delete them.
@@ -46,6 +64,8 @@ impl Default for ClusterServices {
             image_source: Arc::new(NoSource),
             image_catalog: Arc::new(NoSource),
             forgotten_snapshots: Arc::new(NoSource),
+            probes: Arc::default(),
+            prerequisites: Arc::new(NoSource),
         }
     }
 }

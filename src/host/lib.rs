@@ -11,6 +11,7 @@ mod containers;
 mod error;
 mod fetch_image;
 pub mod hardware;
+pub mod health;
 mod image_catalog;
 mod images;
 mod link;
@@ -40,7 +41,7 @@ pub use bridge_part::{
 pub use cidr::{Cidr, CidrError, Family, number};
 pub use clock::Clock;
 pub use cluster_clock::ClusterClock;
-pub use cluster_services::{ClusterServices, ForgottenSnapshots, MemberServices};
+pub use cluster_services::{ClusterServices, ForgottenSnapshots, MemberServices, Prerequisites};
 pub use containers::{
     Account, Bandwidth, ContainerEntry, ContainerLog, ContainerMedium, ContainerState, ContainerStep, Containers, Cpus,
     DesiredContainer, Device, DeviceChanges, Disk, DiskSource, Ending, Engine, ExecRequest, Execution,
@@ -50,7 +51,7 @@ pub use containers::{
 };
 pub use containers::{
     ContainerSettings, ContainerUsage, DeviceNode, DeviceQuery, DirectNic, FileSystemUsage, GuestData, GuestSocket,
-    HaltPolicy, IdMap, IdMapping, NicConnection, RoutedFamily, Stability, StartOptions,
+    HaltPolicy, IdMap, IdMapping, NicConnection, NicFilter, RoutedFamily, Stability, StartOptions,
 };
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;

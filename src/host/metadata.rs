@@ -41,6 +41,12 @@ impl MetadataFile {
         Self { is_template: false, name: "rendered.json".to_owned() }
     }
 
+    /// What is left to do for the files that the instance declares.
+    #[doc(hidden)]
+    pub fn declared_files() -> Self {
+        Self { is_template: false, name: "files.json".to_owned() }
+    }
+
     /// The template of this name.
     ///
     /// # Errors

@@ -1,4 +1,4 @@
-//! One rule of a network ACL, and its translation for a host. ACLs validate their rules with it, and bridges apply them.
+//! One rule of a network ACL, and its translation for a host. ACLs validate their rules with it, and bridges and interfaces apply them.
 
 use std::net::IpAddr;
 
@@ -6,9 +6,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::ranges::{addresses, merged, ports};
-use crate::registry::lenient;
+use crate::registry::{Inputs, lenient};
 use seedbed_host::{AclEntry, AclVerdict, Family, IpProtocol, IpRange};
-use seedbed_model::Code;
+use seedbed_model::{Code, Key};
+
+/// The key of a network or an interface that names its ACLs.
+pub const ACLS: &str = "security.acls";
 
 /// One rule. A field that is left out matches every packet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -73,6 +76,42 @@ pub(crate) fn verdict(action: &str) -> Option<AclVerdict> {
         "drop" => Some(AclVerdict::Drop),
         _ => None,
     }
+}
+
+#[derive(Deserialize)]
+struct RuleLists {
+    #[serde(default, deserialize_with = "lenient")]
+    ingress: Vec<AclRule>,
+    #[serde(default, deserialize_with = "lenient")]
+    egress: Vec<AclRule>,
+}
+
+/// The rules of some ACLs in LXD's order: all that drop, all that reject, all that allow, then the default of each direction.
+/// Empty without ACLs. While one of them is missing, every packet is rejected. `user` begins the prefixes in the kernel's log.
+pub(crate) fn entries(
+    acls: &[Key],
+    user: &str,
+    inputs: &Inputs,
+    defaults: [AclEntry; 2],
+) -> Result<Vec<AclEntry>, String> {
+    let mut entries = Vec::new();
+    for acl in acls {
+        // A host checks a bridge before the ACLs of the same apply are stored, and before it has joined.
+        let Some(content) = inputs.get(acl) else {
+            return Ok([true, false].map(|is_ingress| AclEntry { is_ingress, ..AclEntry::default() }).to_vec());
+        };
+        let lists: RuleLists = content.spec.read().map_err(|cause| format!("{acl}: {cause}"))?;
+        for (direction, rules) in [("ingress", lists.ingress), ("egress", lists.egress)] {
+            for (position, rule) in rules.iter().enumerate().filter(|(_, rule)| rule.state != "disabled") {
+                let log = (rule.state == "logged").then(|| format!("{user}-{}-{direction}-{}", acl.name, position + 1));
+                let entry = rule.entry().map_err(|fault| format!("{acl}: {}", fault.message))?;
+                entries.push(AclEntry { is_ingress: direction == "ingress", log, ..entry });
+            }
+        }
+    }
+    entries.sort_by_key(|entry| entry.verdict);
+    entries.extend(defaults.into_iter().filter(|_| !acls.is_empty()));
+    Ok(entries)
 }
 
 impl AclRule {

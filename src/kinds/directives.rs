@@ -15,6 +15,13 @@ pub const RESTART: &str = "restart";
 /// The keys whose values are secret.
 pub const SECRETS: &str = "secrets";
 
+/// What new instances of one name are spread over: members or failure domains.
+pub const SPREAD: &str = "spread";
+/// The value of `spread` for failure domains.
+pub const FAILURE_DOMAIN: &str = "failure_domain";
+/// How many instances a declaration stands for. It is expanded when the manifest is read, so no object has it.
+pub const COUNT: &str = "count";
+
 /// The field of an instance that `rebuild` is about.
 pub const IMAGE: &str = "image";
 
@@ -23,7 +30,7 @@ const ALLOW: &str = "allow";
 /// The directives of a kind.
 pub fn of(kind: &str) -> &'static [&'static str] {
     match kind {
-        "instance" => &[RENAMED_FROM, REBUILD, RESTART, SECRETS],
+        "instance" => &[RENAMED_FROM, REBUILD, RESTART, SECRETS, SPREAD],
         "profile" => &[RENAMED_FROM, SECRETS],
         "network" | custom_volume::KIND => &[RENAMED_FROM],
         _ => &[],
@@ -55,6 +62,14 @@ pub fn schema(kind: &str, directive: &str) -> Value {
             "Whether another image replaces the root. Its files are deleted; volumes, snapshots and MAC addresses stay.",
         ),
         RESTART => permission("Whether an apply restarts the instance when a change of it or of a profile needs that."),
+        SPREAD => json!({
+            "type": "string", "enum": [Key::MEMBER, FAILURE_DOMAIN],
+            "description": "Places a new instance on the member, or in the failure domain, with the fewest instances of its `count`.",
+        }),
+        COUNT => json!({
+            "type": ["integer", "null"],
+            "description": "Declares so many instances, from 0 to 100, with the names NAME-1, NAME-2 and so on.",
+        }),
         SECRETS => json!({
             "type": "array", "items": { "type": "string" },
             "description": "The keys whose values are masked and not exported: KEY, or devices.DEVICE.KEY. A listed key without a value keeps the stored one.",

@@ -15,7 +15,7 @@ pub const FOLLOW_UP: &str = "follow_up";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FollowUp {
-    /// The instance is restarted or rebuilt in its wave.
+    /// The instance is restarted or rebuilt, or gets its files, in its wave.
     Turn(InstanceTurn),
     /// The volume is a copy of this one, which is deleted once the copy is whole.
     Replaces {
@@ -43,6 +43,9 @@ pub struct InstanceTurn {
     pub is_due: bool,
     /// Whether it had an address before. It is not ready until it has one again.
     pub needs_address: bool,
+    /// Whether only its files change, without a restart.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_running: bool,
     /// The digest of the keys that it has read at its start, if they are known. A change back to them cancels the restart.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub started_with: Option<String>,
@@ -74,6 +77,11 @@ impl InstanceTurn {
     /// The turn in a stored spec.
     pub fn of(spec: &Spec) -> Option<Self> {
         FollowUp::of(spec)?.turn()
+    }
+
+    /// Whether an instance has a turn that has not begun. Its health is then that of its earlier declaration.
+    pub fn waits(spec: &Spec) -> bool {
+        Self::of(spec).is_some_and(|turn| !turn.is_due)
     }
 
     /// Stores it in a spec.

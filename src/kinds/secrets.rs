@@ -13,12 +13,41 @@ use seedbed_model::{Code, Finding, SecretReference, Severity, Spec};
 const CONFIG: &str = "config";
 const DEVICES: &str = "devices";
 
+/// The field of an instance with its files.
+pub const FILES: &str = "files";
+/// The field of a file whose text is secret, whether a declaration marks it or not.
+pub const SECRET: &str = "secret";
+
+/// The start of a value that a manifest has written as `{sops: FILE, key: KEY}`, until it is decrypted. No stored value has it.
+pub const ENCRYPTED: &str = "\0sops:";
+
 /// Before a value that would be read as a reference, this says that it is none.
 const TEXT: &str = "text:";
 
 /// Whether a value of an instance or a profile has the form of a reference. A URL with `file://` is none.
 pub fn is_reference(value: &str) -> bool {
-    SecretReference::parse(value).is_some() && !value.starts_with("file://")
+    SecretReference::parse(value).is_some() && !value.starts_with("file://") || is_encrypted(value)
+}
+
+/// Whether a value is still to be decrypted.
+pub fn is_encrypted(value: &str) -> bool {
+    value.starts_with(ENCRYPTED)
+}
+
+/// The name under which the secret text of a file is marked: `files./etc/key.secret`.
+pub fn of_file(path: &str) -> String {
+    format!("{FILES}.{path}.{SECRET}")
+}
+
+/// The names of the secret texts of all files in a spec.
+pub fn of_files(spec: &Spec) -> impl Iterator<Item = String> {
+    let files = spec.0.get(FILES).and_then(Value::as_object).into_iter().flatten();
+    files.filter(|(_, file)| file.get(SECRET).is_some()).map(|(path, _)| of_file(path))
+}
+
+/// Whether a name, or a path of a plan, is that of a field of a file.
+pub fn is_of_file(name: &str) -> bool {
+    name.strip_prefix(FILES).is_some_and(|rest| rest.starts_with("./"))
 }
 
 /// A value as a manifest has to write it.
@@ -38,7 +67,8 @@ pub fn marked(declared: &Spec) -> impl Iterator<Item = &str> {
 
 /// The keys that any of these declarations marks, as paths of a plan.
 pub fn paths<'a>(declarations: impl IntoIterator<Item = &'a Spec>) -> BTreeSet<String> {
-    let path = |name: &str| if is_of_device(name) { name.to_owned() } else { format!("{CONFIG}.{name}") };
+    let path =
+        |name: &str| if is_of_device(name) || is_of_file(name) { name.to_owned() } else { format!("{CONFIG}.{name}") };
     declarations.into_iter().flat_map(marked).map(path).collect()
 }
 
@@ -51,7 +81,9 @@ pub(crate) fn unlisted_references(object: &dyn DeclaredObject) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (device, map) in maps {
         for (key, value) in map.as_object().into_iter().flatten() {
-            let Some(text) = value.as_str().filter(|text| is_reference(text.trim_start_matches(TEXT))) else {
+            let Some(text) =
+                value.as_str().filter(|text| is_reference(text.trim_start_matches(TEXT)) && !is_encrypted(text))
+            else {
                 continue;
             };
             let path = device.map_or_else(|| vec![CONFIG, key], |device| vec![DEVICES, device, key]);
@@ -85,7 +117,7 @@ pub fn mark(declared: &mut Spec, names: impl IntoIterator<Item = String>) {
     }
 }
 
-/// Every value of a configuration or of a device, with the name under which it would be marked.
+/// Every value of a configuration or of a device, and every secret text of a file, with the name under which it would be marked.
 pub fn values(spec: &mut Spec) -> Vec<(String, &mut String)> {
     let mut found = Vec::new();
     for (field, value) in &mut spec.0 {
@@ -93,6 +125,10 @@ pub fn values(spec: &mut Spec) -> Vec<(String, &mut String)> {
             (CONFIG, config) => found.extend(texts(String::new(), config)),
             (DEVICES, Value::Object(devices)) => {
                 found.extend(devices.iter_mut().flat_map(|(name, device)| texts(format!("{DEVICES}.{name}."), device)));
+            }
+            (FILES, Value::Object(files)) => {
+                let all = files.iter_mut().flat_map(|(path, file)| texts(format!("{FILES}.{path}."), file));
+                found.extend(all.filter(|(name, _)| name.rsplit('.').next() == Some(SECRET)));
             }
             _ => {}
         }
@@ -118,17 +154,22 @@ pub fn keep_stored(declared: &mut Spec, stored: &Spec) {
     let mut stored = stored.clone();
     for name in marked(declared).map(str::to_owned).collect::<Vec<_>>() {
         let Some(value) = take(&mut stored, &name) else { continue };
-        if !is_of_device(&name) {
+        if !is_of_device(&name) && !is_of_file(&name) {
             declared.0.entry(CONFIG).or_insert_with(|| Map::new().into());
         }
-        if let Some((map, key)) = holder(declared, &name) {
+        let has_other_text = |map: &Map<String, Value>| is_of_file(&name) && map.contains_key("content");
+        if let Some((map, key)) = holder(declared, &name).filter(|(map, _)| !has_other_text(map)) {
             map.entry(key).or_insert(value);
         }
     }
 }
 
-/// The configuration or the device that a key belongs in, and its name there. Names of devices may contain dots.
+/// The configuration, the device or the file that a key belongs in, and its name there. Names of devices may contain dots.
 fn holder<'s, 'n>(spec: &'s mut Spec, name: &'n str) -> Option<(&'s mut Map<String, Value>, &'n str)> {
+    if is_of_file(name) {
+        let path = name[FILES.len() + 1..].strip_suffix(SECRET)?.strip_suffix('.')?;
+        return Some((spec.0.get_mut(FILES)?.get_mut(path)?.as_object_mut()?, SECRET));
+    }
     if !is_of_device(name) {
         return Some((spec.0.get_mut(CONFIG)?.as_object_mut()?, name));
     }

@@ -1,4 +1,4 @@
-//! Reads manifests from paths and directories. This is the only module of the layer that reads files.
+//! Reads manifests from paths and directories. Apart from `included`, no other module of the layer reads files.
 
 use std::fs::{self, File};
 use std::io::{self, Read};

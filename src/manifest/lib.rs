@@ -10,6 +10,7 @@
 
 mod dialect;
 mod files;
+pub mod included;
 pub mod linked_dir;
 mod lint;
 mod load;

@@ -17,7 +17,7 @@ use super::schema::validate::{self, SchemaResult};
 use super::set::formation;
 use super::set::index::SetIndex;
 use super::set::object_set::ObjectSet;
-use super::set::{cluster, collect};
+use super::set::{cluster, collect, count};
 use super::source::{Layers, Source, batches};
 use super::yaml::dom::Document;
 use super::yaml::parse::{Parsed, parse};
@@ -84,6 +84,7 @@ fn load_set(
     for (number, batch) in batches.iter().enumerate() {
         let documents = loader.parse(batch);
         let (mut part, checked) = loader.index_documents(&documents);
+        count::expand(&mut part.set, options.limits.desired_bytes_max);
         loader.index.absorb(&mut part.set, number);
         loader.keep(&checked, &mut kept);
         if loader.is_too_large() {
@@ -94,7 +95,9 @@ fn load_set(
     let mut linter = loader.linter(vec![checked]);
     for (number, batch) in batches.iter().enumerate().take_while(|_| !loader.is_too_large()) {
         let documents: Vec<Document<'_>> = loader.read_all(batch).into_iter().flat_map(|read| read.documents).collect();
-        linter = linter.lint(loader.gather(&documents, |_, _| ()), number, &loader.lint_context());
+        let mut part = loader.gather(&documents, |_, _| ());
+        count::expand(&mut part.set, options.limits.desired_bytes_max);
+        linter = linter.lint(part, number, &loader.lint_context());
     }
     let result = linter.done(&loader.lint_context());
     loader.finish(result)
@@ -203,6 +206,7 @@ impl<'s> Loader<'s> {
             whole.schema_findings.absorb(part.schema_findings);
             checked.push(own);
         }
+        count::expand(&mut whole.set, self.options.limits.desired_bytes_max);
         self.index.absorb(&mut whole.set, 0);
         let result = self.linter(checked).lint(whole, 0, &self.lint_context()).done(&self.lint_context());
         self.finish(result)
@@ -300,6 +304,8 @@ impl<'s> Loader<'s> {
         let mut findings = findings.into_vec();
         findings.extend(of_objects.into_vec());
         let mut findings = in_order(dialect::adapt(findings, self.options.dialect), self.sources);
+        // The instances of one `count` have the same findings.
+        findings.dedup();
         let allowed = self.suppressions.apply(&mut findings, &self.partial);
         let counts =
             Counts { files: self.sources.len(), documents: self.documents, objects: self.index.objects.len(), valid };

@@ -40,7 +40,8 @@ pub struct Options {
     pub dialect: Dialect,
     /// Limits against exhaustion of memory.
     pub limits: InputLimits,
-    /// Whether only the findings are needed. Then the desired state stays empty and needs no memory.
+    /// Whether only the findings are needed. Then the desired state has only the instances and profiles that refer to
+    /// other files or have an `after`, and needs little memory.
     pub only_findings: bool,
     /// The current time, for the expiry of join tokens. `None` skips that check.
     pub now: Option<Timestamp>,

@@ -6,6 +6,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::codes::ReasonCode;
 use super::condition::Condition;
 use super::config::Config;
 use super::key::Key;
@@ -195,6 +196,12 @@ impl Placement {
     /// Whether the member has made this generation.
     pub fn has_made(&self, generation: Generation) -> bool {
         self.observed == generation && self.phase == PlacementPhase::Created
+    }
+
+    /// Whether its health check has not passed yet, or fails.
+    #[doc(hidden)]
+    pub fn lacks_health(&self) -> bool {
+        ReasonCode::is_any(&self.condition.reason, &[ReasonCode::Starting, ReasonCode::Unhealthy])
     }
 }
 

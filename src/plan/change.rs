@@ -9,6 +9,9 @@ use seedbed_kinds::instance::{PowerState, power};
 use seedbed_kinds::{self as kinds, variant};
 use seedbed_model::{Change, Generation, Key, MemberName, Object, Phase, Place, Put, Stage};
 
+/// The path of the field that names the wave in which an instance gets its files.
+pub const WAVE: &str = "wave";
+
 /// The planned change of one object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PlannedChange {

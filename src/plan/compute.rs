@@ -25,6 +25,7 @@ use super::rules::ownership;
 use super::rules::preconditions::Preconditions;
 use super::rules::prune::{Pruned, prune};
 use super::rules::references;
+use super::rules::start_order;
 use super::secrets;
 use super::succession::{Completed, Successions};
 use seedbed_kinds::hold::Hold;
@@ -88,6 +89,7 @@ fn compute(
     findings.all.extend(ownership::hold_notes(&input));
     findings.all.extend(grant::dormant_notes(&input));
     findings.all.extend(adopted_image::check(&input));
+    findings.all.extend(start_order::check(&input));
     let Compared { mut changes, unchanged, mut refused } = compare(&input, &mut findings, rng);
     let compared = changes.len();
     let mut completed = Completed::default();

@@ -163,6 +163,7 @@ fn remove_secrets(object: &Object, declared: &mut Declared) -> Vec<String> {
     let mut hidden: Vec<String> = declared.spec.config().0.into_keys().filter(is_secret).collect();
     if directives::has(&object.key, directives::SECRETS) {
         // Listed, they keep their values.
+        hidden.extend(secrets::of_files(&declared.spec));
         secrets::mark(&mut declared.spec, hidden);
         hidden = secrets::marked(&declared.spec).map(str::to_owned).collect();
     }

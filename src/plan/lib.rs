@@ -82,6 +82,7 @@ pub use rollback::applied_changes::{AppliedChange, applied_changes};
 pub use rollback::commit_confirm::{Confirm, Rollback, expect_no_pending, roll_back};
 pub use rollback::history::Occasion;
 pub use rollback::revert::{PriorState, applies_since, of_revert, revert};
+pub use rollback::trial;
 pub use rollout::parts::PlanPart;
 pub use rollout::planned_waves::PlannedWaves;
 pub use rollout::progress::{RolloutProgress, may_act};

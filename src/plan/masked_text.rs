@@ -2,6 +2,7 @@
 
 use similar::{ChangeTag, TextDiff};
 
+use seedbed_kinds::instance::service::files;
 use seedbed_kinds::tables::key_table::SECRET_WORDS;
 
 /// Larger values are not compared, because the time for that grows with the square of their lines.
@@ -10,9 +11,9 @@ pub const MASK: &str = "(secret)";
 /// Public keys decide who may log in, so a reviewer has to see them.
 const PUBLIC_WORDS: [&str; 2] = ["ssh_authorized_keys", "ssh-authorized-keys"];
 
-/// Whether a key has data for cloud-init.
+/// Whether a key has data for cloud-init, or the text of a file.
 pub fn is_user_data(path: &str) -> bool {
-    path.ends_with("-data")
+    path.ends_with("-data") || files::is_content(path)
 }
 
 /// Two versions of a value. Those of several lines and user data are masked, and a masked line that has changed says so.

@@ -18,7 +18,8 @@ use super::rules::references::{self, add_object, add_references};
 use super::scheduler;
 use super::succession;
 use seedbed_kinds::hold::{self, Hold};
-use seedbed_kinds::instance::InstanceSpec;
+use seedbed_kinds::instance::service::AFTER;
+use seedbed_kinds::instance::{Instance, InstanceSpec};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::source::SourceKind;
@@ -70,6 +71,9 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
         }
         suggest(&mut reads, &key, &declared, (desired, mode), known);
     }
+    // The order of starts is followed through instances that the plan does not declare.
+    let mut specs = desired.objects.values().map(|it| &it.spec).chain(known.state.objects.values().map(|it| &it.spec));
+    reads.kinds.extend(specs.any(|spec| spec.0.contains_key(AFTER)).then(|| Instance::KIND.into()));
     if reaches_instances {
         effective::read_inherited(&mut reads, known);
         reads.kinds.insert(Evacuation::KIND.into());

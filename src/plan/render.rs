@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::change::{Action, FieldChange, MemberRow, PlannedChange};
+use super::change::{Action, FieldChange, MemberRow, PlannedChange, WAVE};
 use super::headline::count_of;
 use super::impact::effect::{restart_needed, used_by};
 use super::impact::lockout::SAFE_APPLY_HINT;
@@ -251,7 +251,7 @@ fn detail(field: &FieldChange, is_new: bool) -> Detail {
         (_, None) => ("-", Style::Removed),
         (Some(_), Some(_)) => ("~", Style::Changed),
     };
-    let (symbol, style) = if is_new { (" ", Style::Dim) } else { (symbol, style) };
+    let (symbol, style) = if is_new || field.path == WAVE { (" ", Style::Dim) } else { (symbol, style) };
     Detail { symbol, style, text: if is_new { new_value(field) } else { transition(field) } }
 }
 
@@ -282,6 +282,9 @@ fn new_value(field: &FieldChange) -> String {
 }
 
 fn transition(field: &FieldChange) -> String {
+    if let (WAVE, Some(place)) = (field.path.as_str(), &field.after) {
+        return format!("its files are written in wave {place}");
+    }
     if field.is_masked() {
         return format!("{}: (changed)", field.path);
     }

@@ -8,8 +8,10 @@ use super::context::{HostedBy, PlanInput};
 use super::diff::merge::undeclared_secrets;
 use super::masked_text::MASK;
 use super::rules::ownership;
+use seedbed_kinds::Problem;
 use seedbed_kinds::directives::{self, SECRETS};
-use seedbed_kinds::secrets::{keep_stored, marked, paths, take};
+use seedbed_kinds::instance::service::files::{self, DeclaredFile};
+use seedbed_kinds::secrets::{FILES, is_encrypted, keep_stored, marked, paths, take};
 use seedbed_model::{ClusterState, Code, Declared, Finding, Key, Object, Spec};
 
 /// A shorter value is only masked between quotes, because it may be part of any word.
@@ -24,6 +26,19 @@ pub fn completed<'a>(declared: &'a Declared, stored: Option<&Object>) -> Cow<'a,
         keep_stored(&mut declared.to_mut().spec, &stored.spec);
     }
     declared
+}
+
+/// The errors for what only the reader of a directory can resolve, in a manifest that came another way.
+pub fn unresolved(spec: &Spec) -> Vec<Problem> {
+    let refusal = |path: &[&str]| {
+        let text = format!("`{}` names another file, which was not read", path.join("."));
+        Problem::in_value(Code::UnreadableFile, path, text)
+            .helping("apply the manifest with `seedbed apply`, or from a source")
+    };
+    let keys = spec.config_entries().filter(|(_, value)| is_encrypted(value)).map(|(key, _)| refusal(&["config", key]));
+    let is_unread = |file: &DeclaredFile| file.from.is_some() || file.secret.as_deref().is_some_and(is_encrypted);
+    keys.chain(files::of(spec).iter().filter(|(_, file)| is_unread(file)).map(|(path, _)| refusal(&[FILES, path])))
+        .collect()
 }
 
 /// Masks the fields that any of the declarations marks.

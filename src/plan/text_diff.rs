@@ -14,7 +14,7 @@ const LINES_MAX: usize = 40;
 pub fn of(change: &PlannedChange) -> Vec<(ChangeTag, String)> {
     let is_shown = |field: &&FieldChange| {
         is_list_of_entries(&field.path)
-            || change.precondition.is_some() && (field.secret || !field.path.contains("environment."))
+            || change.precondition.is_some() && (field.secret || !field.path.starts_with("config.environment."))
     };
     let mut shown = Vec::new();
     for field in change.fields.iter().filter(is_shown) {

@@ -17,14 +17,7 @@ pub(super) async fn attempt(services: MemberServices, task: Task, context: StepC
     let (member, clock) = (&services, &services.host.clock);
     let begun = clock.now();
     let outcome = match task.actor {
-        Actor::Node(actuator) if task.left.is_some() => match MemberActuator::new(actuator, member)
-            .dry_run(&task.work)
-            .await
-        {
-            Ok(steps) if steps.is_empty() => ActOutcome::Converged { computed: Config::default(), steps, notice: None },
-            Ok(steps) => ActOutcome::Drifted { steps },
-            Err(error) => ActOutcome::Failed(error),
-        },
+        Actor::Node(actuator) if task.left.is_some() => MemberActuator::new(actuator, member).inspect(&task.work).await,
         Actor::Node(actuator) => MemberActuator::new(actuator, member).converge(&task.work, &context).await,
         Actor::Nothing => match task.work.intent {
             Intent::Present => ActOutcome::Converged { computed: Config::default(), steps: Vec::new(), notice: None },

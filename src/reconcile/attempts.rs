@@ -80,6 +80,13 @@ impl Attempts {
         }
     }
 
+    /// Makes the next attempt at an object due at once, unless it has failed.
+    pub fn repeat(&mut self, key: &Key, now: Timestamp) {
+        if let Some(attempt) = self.0.get_mut(key).filter(|attempt| attempt.next == Next::AtResync) {
+            attempt.next = Next::At { due: now, wait_ms: 0 };
+        }
+    }
+
     /// Delays attempts that are due but cannot be made now, for example because another member's wave comes first.
     pub fn postpone(&mut self, cannot: impl Fn(&Key) -> bool, now: Timestamp) {
         for (key, attempt) in &mut self.0 {

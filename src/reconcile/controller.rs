@@ -24,9 +24,14 @@ use super::task::{Decider, Registry, Task, TaskVersion, put_in_start_order};
 use super::work_queue::{Trigger, WorkQueue};
 use seedbed_host::{MemberServices, StepContext, StepsUnderWay};
 use seedbed_kinds::{self as kinds, ActOutcome, Rng};
-use seedbed_model::{AttemptMetrics, AttemptResult, Key, KindName, MemberName, Object, PlacementReport, Timestamp};
+use seedbed_model::{
+    AttemptMetrics, AttemptResult, Key, KindName, MemberName, Object, PlacementReport, ReasonCode, Timestamp,
+};
 use seedbed_plan::RolloutProgress;
 use seedbed_store::StoreError;
+
+/// How often an object that waits for others checks them.
+const AWAIT_MS: u64 = 1_000;
 
 /// Reconciles the objects of one member.
 pub struct Controller {
@@ -58,6 +63,8 @@ struct AtWork {
     version: TaskVersion,
     since: Instant,
     cancel: watch::Sender<bool>,
+    /// Whether the host has changed since it began.
+    is_outdated: bool,
 }
 
 impl Controller {
@@ -133,6 +140,14 @@ impl Controller {
         Ok(())
     }
 
+    /// Makes an object due, because its state on the host has changed.
+    pub(super) fn observe_again(&mut self, key: &Key) {
+        match self.at_work.get_mut(key) {
+            Some(at_work) => at_work.is_outdated = true,
+            None => self.attempts.repeat(key, self.services.host.clock.now()),
+        }
+    }
+
     /// Starts an attempt at every object that is ready.
     pub fn start(&mut self, state: &dyn Lister) {
         while let Some((key, mut task)) = self.queue.next() {
@@ -143,7 +158,10 @@ impl Controller {
             self.after_boot.adjust(&mut task);
             let (cancel, cancelled) = watch::channel(false);
             let context = StepContext::new(key.clone(), self.under_way.clone(), cancelled);
-            self.at_work.insert(key, AtWork { version: task.version.clone(), since: Instant::now(), cancel });
+            self.at_work.insert(
+                key,
+                AtWork { version: task.version.clone(), since: Instant::now(), cancel, is_outdated: false },
+            );
             self.running.push(Box::pin(attempt(self.services.clone(), task, context)));
         }
         if !self.is_starting && !self.is_working() {
@@ -299,8 +317,9 @@ impl Controller {
         let FinishedAttempt { task, outcome, took_ms } = ended;
         let (key, now) = (task.object.key.clone(), self.services.host.clock.now());
         self.queue.done(&key);
-        self.at_work.remove(&key);
-        let ending = if matches!(outcome, ActOutcome::Failed(_)) { AttemptResult::Failed } else { AttemptResult::Done };
+        let is_outdated = self.at_work.remove(&key).is_some_and(|at_work| at_work.is_outdated);
+        let has_failed = matches!(&outcome, ActOutcome::Failed(error) if error.reason != ReasonCode::AwaitsOthers);
+        let ending = if has_failed { AttemptResult::Failed } else { AttemptResult::Done };
         self.tally.record(&key.kind, ending, took_ms);
         if matches!(outcome, ActOutcome::Converged { .. } | ActOutcome::Gone) {
             self.after_boot.converged(&key);
@@ -318,6 +337,10 @@ impl Controller {
             ActOutcome::Drifted { steps } => (StatusUpdate::left_alone(&task, &steps), Next::AtResync),
             ActOutcome::Gone => (StatusUpdate::gone(), Next::AtResync),
             ActOutcome::Cancelled => return,
+            ActOutcome::Failed(error) if !has_failed => {
+                let due = Timestamp(now.0.saturating_add_unsigned(AWAIT_MS));
+                (StatusUpdate::awaiting(&task, &error), Next::At { due, wait_ms: 0 })
+            }
             ActOutcome::Failed(error) => {
                 tracing::warn!(object = %key, %error, "an attempt failed");
                 let wait_ms = wait_ms(self.attempts.waited_ms(&task), error.lasting, rng);
@@ -332,6 +355,9 @@ impl Controller {
         }
         let object = task.object.clone();
         self.attempts.record(task, status, next);
+        if is_outdated {
+            self.observe_again(&key);
+        }
         // No report is needed when a newer request is queued.
         if self.queue.get(&key).is_none_or(|waiting| waiting.trigger == Trigger::Resync) {
             self.reports.extend(self.attempts.unreported(&self.me, &object, now));

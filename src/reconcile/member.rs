@@ -151,7 +151,7 @@ impl MemberLoop {
         }
         self.controller.confirm(self.is_confirmed);
         let Host { network, storage, containers, .. } = self.services.host.clone();
-        let mut has_moved = true;
+        let (probes, mut has_moved) = (Arc::clone(&self.services.cluster.probes), true);
         while !*shutdown.borrow_and_update() {
             let next_resync = self.next_resync(has_moved);
             if next_resync <= Instant::now() {
@@ -176,6 +176,7 @@ impl MemberLoop {
                 () = network.disturbed() => self.resync_at = Instant::now(),
                 () = storage.disturbed() => self.resync_at = Instant::now(),
                 () = containers.disturbed() => self.resync_at = Instant::now(),
+                keys = probes.changed() => keys.iter().for_each(|key| self.controller.observe_again(key)),
                 () = &mut catching_up, if !self.is_confirmed => {
                     self.is_confirmed = true;
                     self.controller.confirm(true);

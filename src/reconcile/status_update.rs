@@ -10,7 +10,9 @@ use seedbed_model::{
 };
 
 /// The reasons of ready placements that end when an attempt no longer reports them.
-const NOTICES: [ReasonCode; 5] = [
+const NOTICES: [ReasonCode; 7] = [
+    ReasonCode::Starting,
+    ReasonCode::Unhealthy,
     ReasonCode::SharedHwaddr,
     ReasonCode::RestartNeeded,
     ReasonCode::SnapshotLost,
@@ -36,8 +38,11 @@ pub(super) struct StatusUpdate {
 impl StatusUpdate {
     /// After a successful attempt. `notice` is what people should know nevertheless.
     pub fn done(task: &Task, computed: Config, steps: &[String], notice: Option<Notice>, now: Timestamp) -> Self {
+        let lacks_health = notice
+            .as_ref()
+            .is_some_and(|it| ReasonCode::is_any(it.reason, &[ReasonCode::Starting, ReasonCode::Unhealthy]));
         let (reason, message, restored) = match (steps, notice) {
-            ([_, ..], _) if task.was_made => {
+            ([_, ..], _) if task.was_made && !lacks_health => {
                 let message = format!("had drifted, and was restored by these steps: {}", steps.join(", "));
                 (ReasonCode::Restored.as_str(), message, Some(now))
             }
@@ -66,6 +71,12 @@ impl StatusUpdate {
         let (state, reason) = (ConditionState::Ready, ReasonCode::Gone.to_string());
         let (message, computed, inputs) = Default::default();
         Self { phase: None, state, reason, message, computed, inputs, restored: None }
+    }
+
+    /// After an attempt that waits for other objects. That is no failure.
+    pub fn awaiting(task: &Task, error: &HostError) -> Self {
+        let (phase, state) = (Some(PlacementPhase::Pending), ConditionState::Reconciling);
+        Self { phase, state, message: error.cause.clone(), ..Self::failed(task, error, 0) }
     }
 
     /// After a failed attempt that will be repeated after `wait_ms`.

@@ -2,11 +2,13 @@
 //! with `seedbed watch`.
 
 mod access;
+mod changes;
 mod handover;
 mod healing;
 mod loader;
 mod manifests;
 mod metrics;
+mod outcome;
 mod push_hook;
 mod reader;
 mod requests;

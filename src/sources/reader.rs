@@ -7,10 +7,12 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
 
+use super::changes::OutsideChanges;
 use super::healing::{Healing, with_unhealed};
 use super::loader::Loader;
 use super::manifests::{fetch, roots};
-use super::round::{Round, SourceSet};
+use super::outcome::is_about_set;
+use super::round::{Round, RoundCause, SourceSet};
 use crate::requests::{set_source_status, source_status};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Finding, Generation, Heal, Object};
@@ -41,6 +43,7 @@ pub struct Reader {
     healing: Healing,
     /// The set in force, and the backoff of its repairs.
     rounds: RoundState<SourceSet>,
+    outside: OutsideChanges,
     /// The warning of the last fetch about a `ref` that is both a branch and a tag.
     ambiguity: Option<Finding>,
     /// Why the last repair from the set in force has failed. The same error is logged once.
@@ -72,6 +75,7 @@ impl Reader {
             status,
             healing,
             rounds,
+            outside: OutsideChanges::default(),
             ambiguity: None,
             repair_error: None,
         }
@@ -85,6 +89,7 @@ impl Reader {
         let is_known = self.status.observed == self.generation && self.status.state == SourceState::Ready;
         if is_known {
             self.evaluated = self.status.clone();
+            self.outside.take_over(&self.server, &self.name, &self.spec);
             self.rounds.applied(SourceSet::named_by(&self.status), &[], Ok(&self.status.findings), Instant::now());
         }
         match self.spec.git.is_empty() {
@@ -251,9 +256,15 @@ impl Reader {
         let requests = *self.requests.borrow();
         let digest = tree.digest.short().to_owned();
         let begun = *self.server.replica.store().applied().borrow();
-        let (before, is_requested) = (self.status.clone(), requests > self.status.handled);
+        self.check_outside();
+        let requested = if requests > self.status.handled { RoundCause::Requested } else { RoundCause::Routine };
+        let (before, cause) =
+            (self.status.clone(), self.outside.due.take().map_or(requested, |due| due.max(requested)));
+        let mut stamps = std::mem::take(&mut self.outside.stamps);
         let (round, rounds) = self.round(top);
-        let (verdict, mut status, is_healed) = round.take((tree, commit), before, is_requested, rounds).await;
+        let (verdict, mut status, is_healed) = round.take((tree, commit), before, cause, (rounds, &mut stamps)).await;
+        (self.outside.stamps, self.outside.due) =
+            (stamps, Some(cause).filter(|it| verdict == Verdict::Later && *it == RoundCause::NewInputs));
         status.findings.extend(self.ambiguity.clone());
         if is_healed && self.spec.heal() == Heal::On {
             let has_unhealed = with_unhealed(&status.message, []) != status.message;
@@ -319,6 +330,10 @@ impl Reader {
         if let Some(left) = self.until_window() {
             return left.is_zero();
         }
+        self.check_outside();
+        if self.outside.due.is_some() || self.outside.is_on_trial {
+            return self.outside.due.is_some();
+        }
         self.repair().await;
         if is_open(&self.status.findings) {
             return true;
@@ -335,6 +350,13 @@ impl Reader {
         needs_repair
     }
 
+    /// A set that was rolled back is no longer in force, and must not be repaired from.
+    fn check_outside(&mut self) {
+        if self.outside.check(&self.server, &self.name) {
+            self.rounds = RoundState::new(Duration::from_millis(self.spec.interval_ms()));
+        }
+    }
+
     /// How long the last set still has to wait for a maintenance window; `None` when it waits for none.
     fn until_window(&self) -> Option<Duration> {
         let now = self.server.replica.now();
@@ -348,17 +370,12 @@ impl Reader {
             return;
         }
         let SourceStatus { state, reason, message, findings, .. } = self.evaluated.clone();
-        let status = SourceStatus { findings, ..self.status.clone() };
-        self.set_state(status, state, reason, &message).await;
+        self.set_state(SourceStatus { findings, ..self.status.clone() }, state, reason, &message).await;
     }
 
     /// Writes a new status. Findings of an earlier set are dropped when the reason is not about a set.
     async fn set_state(&mut self, status: SourceStatus, state: SourceState, reason: Reason, message: &str) {
-        let is_of_set = matches!(
-            reason,
-            Reason::Applied | Reason::Invalid | Reason::Unread | Reason::Refused | Reason::ApplyFailed
-        );
-        let findings = if is_of_set { status.findings } else { Vec::new() };
+        let findings = if is_about_set(reason) { status.findings } else { Vec::new() };
         let status = SourceStatus { findings, ..status };
         if self.status.message != message {
             tracing::info!(source = %self.name, ?state, message, "source status");

@@ -11,23 +11,25 @@ use super::handover::PruningSource;
 use super::healing::with_unhealed;
 use super::loader::Loader;
 use super::manifests;
-use super::unread::Unread;
-use seedbed_api::{ApplyRequest, PlanRequest};
+use super::outcome::{self, not_read, refused, with_findings};
+use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
+use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::source::access::AGE_KEY;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{
-    Code, Desired, Finding, Generation, Heal, Key, MemberName, Origin, Revision, SyncPolicy, Timestamp, plural,
-};
+use seedbed_model::{Code, Desired, Finding, Generation, Heal, Key, MemberName, Origin, Revision, SyncPolicy, plural};
 use seedbed_service::peers::request_origin;
+use seedbed_service::plans::hand_over::hand_over_on_trial;
 use seedbed_service::target::StoreTarget;
 use seedbed_service::{ServerCore, last_of_source, rfc3339, store_failed};
 use seedbed_sync::round::{
-    ReadySet, RepairReport, RepairRequest, RoundRules, RoundState, Unfit, Withheld, is_open, prepare, repair, set_name,
+    ReadySet, RepairReport, RepairRequest, RoundRules, RoundState, SetInputs, Unfit, Withheld, is_open, prepare,
+    repair, set_name,
 };
-use seedbed_sync::target::{SecretsInPlan, Target as _};
-use seedbed_sync::{Digest, Exec, Resolver, SecretFiles, SecretNames, TargetError, Tree, Verdict, resolve_secrets};
-
-/// The most findings in a status, which people read.
-const FINDINGS_MAX: usize = 20;
+use seedbed_sync::target::SecretsInPlan;
+use seedbed_sync::{
+    Digest, Exec, Resolver, SecretFiles, SecretNames, SopsKeys, TargetError, Tree, Verdict, resolve_secrets_with,
+};
+use seedbed_sync::{FileStamps, IncludeScope};
 
 /// A source as its reader knows it.
 pub struct Round<'a> {
@@ -72,6 +74,17 @@ impl SourceSet {
     }
 }
 
+/// Why a round runs. A later cause includes the earlier ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RoundCause {
+    /// The manifests have changed, or objects have drifted.
+    Routine,
+    /// The set is to be applied, even if it is in force.
+    Requested,
+    /// A file that the set names has changed, so it is another set than one that was rolled back.
+    NewInputs,
+}
+
 /// What the cluster has accepted in a round.
 struct Accepted {
     revision: Option<Revision>,
@@ -87,21 +100,29 @@ impl Round<'_> {
         &self,
         (tree, commit): (Tree, &str),
         status: SourceStatus,
-        is_requested: bool,
-        rounds: &mut RoundState<SourceSet>,
+        cause: RoundCause,
+        (rounds, stamps): (&mut RoundState<SourceSet>, &mut FileStamps),
     ) -> (Verdict, SourceStatus, bool) {
         let (digest, name) = (tree.digest.to_string(), set_name(&tree.digest, commit));
-        let is_repair = !is_requested && rounds.settled().is_some_and(|it| it.digest == digest && it.commit == commit);
+        let is_repair = cause == RoundCause::Routine
+            && rounds.settled().is_some_and(|it| it.digest == digest && it.commit == commit);
         let status = SourceStatus { observed: self.generation, ..status };
-        let ReadySet { desired, declared, mut findings } = match self.prepare(tree, commit, &name, &status).await {
-            Ok(set) => set,
-            Err(outcome) => {
-                if !is_repair {
-                    rounds.superseded();
+        let ReadySet { desired, declared, mut findings } =
+            match self.prepare((tree, commit), &name, &status, stamps).await {
+                Ok(set) => set,
+                Err(outcome) => {
+                    if !is_repair {
+                        rounds.superseded();
+                    }
+                    return (outcome.0, outcome.1, false);
                 }
-                return (outcome.0, outcome.1, false);
-            }
-        };
+            };
+        let failed = self.trial().filter(|_| cause != RoundCause::NewInputs && self.spec.rollback().is_some());
+        if let Some((status, left)) =
+            failed.and_then(|it| outcome::rolled_back(&it, &name, status.clone(), self.server.replica.now()))
+        {
+            return (Verdict::Bad, with_findings(status, left), false);
+        }
         let declared = (self.spec.heal() == Heal::On).then(|| (declared, self.top.to_owned()));
         let set = SourceSet { digest: digest.clone(), commit: commit.to_owned(), declared };
         let accepted = request_origin::within(self.origin(&set), async {
@@ -118,6 +139,12 @@ impl Round<'_> {
                 return (verdict, status, false);
             }
         };
+        // The cluster has found every object that the files name without declaring it.
+        findings.retain(|finding| finding.code != Code::UndeclaredReference);
+        let status = SourceStatus { applied: revision.unwrap_or(status.applied), ..status };
+        if let Some(status) = self.trial().and_then(|it| outcome::on_trial(&it, &name, status.clone(), now)) {
+            return (Verdict::Good, with_findings(status, notes.into_iter().chain(findings).collect()), false);
+        }
         let count = |code: Code, words: &str| match notes.iter().filter(|note| note.code == code).count() {
             0 => String::new(),
             count => format!("; {count} {words}"),
@@ -130,12 +157,9 @@ impl Round<'_> {
         let status = SourceStatus {
             digest,
             commit: commit.to_owned(),
-            applied: revision.unwrap_or(status.applied),
             last_success: status.last_success.filter(|_| is_again).or(Some(now)),
             ..status.state(SourceState::Ready, Reason::Applied, &message, now)
         };
-        // The cluster has found every object that the files name without declaring it.
-        findings.retain(|finding| finding.code != Code::UndeclaredReference);
         (Verdict::Good, with_findings(status, notes.into_iter().chain(findings).collect()), is_healed(&withheld))
     }
 
@@ -149,9 +173,15 @@ impl Round<'_> {
         let request = ApplyRequest { desired, merge, sync_policy, reason, ..ApplyRequest::default() };
         let reply = async {
             self.hand_over(&request.desired).await?;
-            StoreTarget { server: self.server, by: &self.author() }.commit(&request).await
+            let reply = hand_over_on_trial(self.server, &self.author(), &request, self.spec.rollback()).await?;
+            // This member has to see the trial that the leader has opened.
+            if let Some(revision) = reply.revision.filter(|_| self.spec.rollback().is_some()) {
+                let _ends_with_the_store =
+                    self.server.replica.store().applied().wait_for(|it| *it >= revision).await.is_ok();
+            }
+            Ok(reply)
         };
-        let reply = reply.await;
+        let reply: Result<ApplyReply, TargetError> = reply.await;
         rounds.applied(set, &[], reply.as_ref().map(|reply| reply.notes.as_slice()), Instant::now());
         reply.map(|reply| Accepted { revision: reply.revision, notes: reply.notes, withheld: BTreeMap::new() })
     }
@@ -186,7 +216,7 @@ impl Round<'_> {
         let (origin, reason) = (self.origin(set), format!("repair from {}", set.name()));
         let (desired, unresolved) = match set.declared.clone() {
             Some((mut desired, top)) => {
-                let unresolved = resolve_secrets(&mut desired, &self.resolver(&top)).await;
+                let unresolved = resolve_secrets_with(&mut desired, &self.resolver(&top), self.keys()).await;
                 self.place(&mut desired).map_err(TargetError::barred)?;
                 (desired, unresolved)
             }
@@ -213,6 +243,14 @@ impl Round<'_> {
         // The leader makes a plan of its own, which may choose other members and addresses.
         let request = RepairRequest { set, unresolved, reason, secrets: SecretsInPlan::Masked, is_pinned: false };
         repair(rounds, &StoreTarget { server: self.server, by: &self.author() }, request).await
+    }
+
+    fn trial(&self) -> Option<Trial> {
+        Some(seedbed_service::plans::trial::last(&self.server.replica, self.name).ok()??.1)
+    }
+
+    fn keys(&self) -> SopsKeys<'_> {
+        SopsKeys::Granted(self.spec.config.value(AGE_KEY))
     }
 
     fn policy(&self) -> SyncPolicy {
@@ -247,16 +285,17 @@ impl Round<'_> {
     /// The set of a tree if it may be applied now, or else the outcome of the round.
     async fn prepare(
         &self,
-        tree: Tree,
-        commit: &str,
+        (tree, commit): (Tree, &str),
         name: &str,
         status: &SourceStatus,
+        stamps: &mut FileStamps,
     ) -> Result<ReadySet, Box<(Verdict, SourceStatus)>> {
-        let resolver = self.resolver(self.top);
+        let scope = IncludeScope { base: self.top.to_owned(), roots: vec![self.top.to_owned()] };
+        let inputs = SetInputs { resolver: self.resolver(self.top), keys: self.keys(), scope, stamps };
         let load = |tree| self.loader.load(tree, manifests::recipe(self.spec));
         let rules =
             RoundRules { prunes: self.spec.prune, is_strict: self.spec.is_strict(), is_commit: !commit.is_empty() };
-        let prepared = prepare(tree, rules, load, &resolver).await;
+        let prepared = prepare(tree, rules, load, inputs).await;
         let now = self.server.replica.now();
         let ended = |state, reason, message: String, findings| {
             Box::new((Verdict::Bad, with_findings(status.clone().state(state, reason, &message, now), findings)))
@@ -309,54 +348,4 @@ impl Round<'_> {
 /// Whether a repair has left only what needs a decision by a person.
 fn is_healed(withheld: &BTreeMap<Key, Withheld>) -> bool {
     withheld.values().all(|why| why.stops().is_some())
-}
-
-/// The status of a set that was not parsed. A failure of the process may pass; one that the set has caused comes again.
-fn not_read(unread: &Unread, what: &str, status: SourceStatus, now: Timestamp) -> (Verdict, SourceStatus) {
-    let (verdict, state) = match unread.is_passing() {
-        true => (Verdict::Later, SourceState::Reconciling),
-        false => (Verdict::Bad, SourceState::Stalled),
-    };
-    let status = status.state(state, Reason::Unread, &format!("{what} was not read: {unread}"), now);
-    (verdict, with_findings(status, vec![unread.finding()]))
-}
-
-fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> SourceStatus {
-    // The status is stored, and must not say where secrets are kept.
-    findings.retain(|finding| finding.code != Code::ReferenceRead);
-    // Errors come first, because they prevent the apply.
-    findings.sort_by_key(|finding| !finding.is_error());
-    findings.truncate(FINDINGS_MAX);
-    SourceStatus { findings, ..status }
-}
-
-/// The status after an error of the cluster.
-fn refused(status: SourceStatus, error: TargetError, now: Timestamp) -> (Verdict, SourceStatus) {
-    let verdict = error.verdict();
-    let (state, reason) = match verdict {
-        Verdict::Bad => (SourceState::Stalled, Reason::Refused),
-        Verdict::Good | Verdict::Later => (SourceState::Reconciling, Reason::ApplyFailed),
-    };
-    let status = status.state(state, reason, &error.message, now);
-    (verdict, with_findings(status, error.findings))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_an_error_in_the_set_itself_stalls_the_source() {
-        for (code, verdict, state) in [
-            (400, Verdict::Bad, SourceState::Stalled),
-            (412, Verdict::Later, SourceState::Reconciling),
-            (423, Verdict::Later, SourceState::Reconciling),
-            (500, Verdict::Later, SourceState::Reconciling),
-            (503, Verdict::Later, SourceState::Reconciling),
-        ] {
-            let (got, status) =
-                refused(SourceStatus::default(), seedbed_api::ApiError::new(code, "no").into(), Timestamp(1));
-            assert_eq!((got, status.state, status.message.as_str()), (verdict, state, "no"), "{code}");
-        }
-    }
 }

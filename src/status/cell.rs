@@ -1,5 +1,6 @@
 //! The status of one object on one member.
 
+use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_model::{ConditionState, MemberName, Object, Phase, PlacementPhase, ReasonCode, Timestamp};
 use seedbed_plan::membership::has_only_copy;
 
@@ -47,13 +48,19 @@ impl Cell {
     pub fn of(object: &Object, member: &MemberName, silent_since: Option<Timestamp>, is_stopped: bool) -> Option<Self> {
         let has_not_begun = object.management.waves.as_ref().is_some_and(|waves| waves.kept.contains_key(member));
         let placement = object.placements.get(member)?;
-        let is_settled = placement.observed == object.generation && placement.phase == PlacementPhase::Created;
+        let is_settled = placement.observed == object.generation
+            && placement.phase == PlacementPhase::Created
+            && !placement.lacks_health();
         let condition = &placement.condition;
         let state = match silent_since {
             Some(_) => State::Offline,
             None if object.phase == Phase::Pending => State::Defined,
             None if has_not_begun && is_stopped => State::Stopped,
             None if placement.observed < object.generation => State::Waiting,
+            None if condition.reason == ReasonCode::Starting => State::Reconciling,
+            // Its turn may repair it.
+            None if placement.lacks_health() && InstanceTurn::waits(&object.spec) => State::Waiting,
+            None if placement.lacks_health() => State::Stalled,
             None => State::from(condition.state),
         };
         let (reason, message) = match state == State::Offline && object.is_moving() && has_only_copy(member, object) {

@@ -12,8 +12,8 @@ use seedbed_api::{ObjectsReply, RunningStep};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::{self as kinds, Export};
 use seedbed_model::{
-    Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase, PlacementPolicy,
-    ReasonCode, Revision, Timestamp, natural_order,
+    Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase, Placement,
+    PlacementPolicy, ReasonCode, Revision, Timestamp, natural_order,
 };
 use seedbed_plan::RolloutProgress;
 
@@ -161,7 +161,9 @@ impl StatusView {
         if self.outdated.is_some() {
             return true;
         }
-        let mut open = self.rows.iter().filter(|row| !row.is_converged).peekable();
+        // A row that waits for other instances goes on only if they do.
+        let awaits_others = |row: &Row| row.open().any(|(_, cell)| cell.reason == ReasonCode::AwaitsOthers);
+        let mut open = self.rows.iter().filter(|row| !row.is_converged && !awaits_others(row)).peekable();
         open.peek().is_some() && open.all(Row::is_blocked)
     }
 
@@ -197,7 +199,7 @@ impl Row {
             generation: object.generation,
             is_record: object.placement_policy == PlacementPolicy::Record,
             is_known: true,
-            is_converged: object.is_converged(),
+            is_converged: object.is_converged() && !object.placements.values().any(Placement::lacks_health),
             cells: object.placements.keys().filter_map(|member| Some((member.clone(), cell(member)?))).collect(),
             waves,
         }
@@ -205,7 +207,11 @@ impl Row {
 
     /// The status in one word.
     pub fn status(&self) -> &'static str {
-        let fails = |cell: &Cell| !cell.is_settled && matches!(cell.state, State::Stalled | State::Reconciling);
+        let fails = |cell: &Cell| {
+            !cell.is_settled
+                && matches!(cell.state, State::Stalled | State::Reconciling)
+                && cell.reason != ReasonCode::Starting
+        };
         match self.phase {
             _ if !self.is_known => UNKNOWN,
             Phase::Created if self.cells.values().any(fails) => DEGRADED,
@@ -220,12 +226,25 @@ impl Row {
         }
         let (state, message) = match InstanceTurn::of(&object.spec) {
             Some(turn) if stopped.get(&turn.rollout).is_some_and(|wave| *wave < turn.wave) => {
-                (State::Stopped, "it is not restarted or rebuilt, because an instance of an earlier wave is not ready")
+                match turn.keeps_running {
+                    true => (
+                        State::Stopped,
+                        "its files are not written, because an instance of an earlier wave is not ready",
+                    ),
+                    false => (
+                        State::Stopped,
+                        "it is not restarted or rebuilt, because an instance of an earlier wave is not ready",
+                    ),
+                }
             }
+            Some(turn) if turn.keeps_running => (State::Waiting, "its files are written in its wave"),
             Some(_) => (State::Waiting, "it is restarted or rebuilt in its wave"),
             None => (State::Waiting, "the volume that it replaces is still to be deleted"),
         };
-        for cell in self.cells.values_mut().filter(|cell| cell.is_settled) {
+        let only_waits = |cell: &Cell| cell.state == State::Waiting && cell.reason == ReasonCode::Unhealthy;
+        for cell in
+            self.cells.values_mut().filter(|cell| cell.is_settled || state == State::Stopped && only_waits(cell))
+        {
             cell.is_settled = false;
             if cell.state != State::Offline {
                 (cell.state, cell.reason, cell.message) = (state, ReasonCode::FollowUp.to_string(), message.to_owned());

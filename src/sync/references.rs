@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use seedbed_kinds::{directives, secrets, server};
-use seedbed_model::{Code, Desired, Finding, Key, SecretReference, Severity};
+use seedbed_manifest::included::{EncryptedValue, FileStamps};
+use seedbed_model::{Code, Desired, Finding, Key, SecretReference, Severity, printable};
 
 /// So many keys are named for one reference.
 const NAMED_MAX: usize = 5;
@@ -15,8 +16,11 @@ pub fn reference_notes(desired: &mut Desired) -> Vec<Finding> {
         for (name, value) in secrets::values(&mut declared.spec) {
             let is_resolved = directives::has(key, directives::SECRETS) && secrets::is_reference(value)
                 || name == server::TRUST_PASSWORD && *key == Key::server();
-            if is_resolved && let Some(reference) = SecretReference::parse(value) {
-                users.entry(reference.origin()).or_default().push(format!("`{name}` of {key}"));
+            let encrypted =
+                || EncryptedValue::of(value).map(|it| format!("the encrypted file {}", printable(&it.sops)));
+            if is_resolved && let Some(origin) = SecretReference::parse(value).map(|it| it.origin()).or_else(encrypted)
+            {
+                users.entry(origin).or_default().push(format!("`{name}` of {key}"));
             }
         }
     }
@@ -29,4 +33,15 @@ pub fn reference_notes(desired: &mut Desired) -> Vec<Finding> {
         }
     };
     users.into_iter().map(note).collect()
+}
+
+/// Adds the files with the secrets of instances and profiles, so that a rotation is noticed.
+pub fn stamp_secret_files(desired: &mut Desired, stamps: &mut FileStamps) {
+    for (_, declared) in desired.objects.iter_mut().filter(|(key, _)| directives::has(key, directives::SECRETS)) {
+        for (_, value) in secrets::values(&mut declared.spec) {
+            if let Some(SecretReference::File(path)) = SecretReference::parse(value) {
+                stamps.add(path.into());
+            }
+        }
+    }
 }

@@ -14,9 +14,11 @@ pub use repair::{RepairReport, RepairRequest, repair};
 pub use state::{RoundState, Withheld, interrupts, is_open};
 
 use super::child_protocol::LoadedSet;
-use super::references::reference_notes;
-use super::secret::{Resolver, resolve};
+use super::references::{reference_notes, stamp_secret_files};
+use super::secret::{Resolver, resolve_with};
+use super::sops::SopsKeys;
 use super::tree::{Digest, Tree};
+use seedbed_manifest::included::{FileStamps, IncludeScope};
 use seedbed_model::{Desired, Finding};
 
 /// A set that may be applied.
@@ -52,12 +54,24 @@ pub struct RoundRules {
     pub is_commit: bool,
 }
 
-/// Parses a tree with `load`, and resolves its secrets.
+/// What a set may read beside its manifests.
+pub struct SetInputs<'a> {
+    /// For references to secrets.
+    pub resolver: Resolver<'a>,
+    /// For encrypted values.
+    pub keys: SopsKeys<'a>,
+    /// For the files that it names.
+    pub scope: IncludeScope,
+    /// Gets the files that were read, or were missing. The set has changed when they have.
+    pub stamps: &'a mut FileStamps,
+}
+
+/// Parses a tree with `load`, reads the files that it names, and resolves its secrets.
 pub async fn prepare<E, F: Future<Output = Result<LoadedSet, E>>>(
     tree: Tree,
     rules: RoundRules,
     load: impl FnOnce(Tree) -> F,
-    resolver: &Resolver<'_>,
+    SetInputs { resolver, keys, scope, stamps }: SetInputs<'_>,
 ) -> Result<ReadySet, Unfit<E>> {
     if let Some(why) = tree.incomplete().filter(|_| rules.prunes || rules.is_strict) {
         return Err(Unfit::Incomplete(why));
@@ -69,9 +83,14 @@ pub async fn prepare<E, F: Future<Output = Result<LoadedSet, E>>>(
     if errors > 0 {
         return Err(Unfit::Invalid(errors, findings));
     }
+    *stamps = FileStamps::default();
+    let mut found = scope.inline(&mut desired, stamps);
+    stamp_secret_files(&mut desired, stamps);
     findings.extend(reference_notes(&mut desired));
     let declared = desired.clone();
-    let found = resolve(&mut desired, resolver).await;
+    if found.is_empty() {
+        found = resolve_with(&mut desired, &resolver, keys).await;
+    }
     let errors = found.iter().filter(|finding| finding.is_error()).count();
     findings.extend(found);
     if errors == 0 { Ok(ReadySet { desired, declared, findings }) } else { Err(Unfit::Invalid(errors, findings)) }

@@ -12,10 +12,12 @@ use tokio::time::timeout;
 
 use super::program::Program;
 use super::resolve::resolve as follow;
+use super::sops::{Decryptor, SopsKeys};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::{SourceKind, access};
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{self as kinds, directives, secrets, server};
+use seedbed_manifest::included::EncryptedValue;
 use seedbed_manifest::{SecretReference, open_regular, open_regular_below, read_at_most};
 use seedbed_model::{Code, Config, Declared, Desired, Finding, Key};
 
@@ -66,7 +68,13 @@ pub enum Exec {
 
 /// Resolves every reference of a desired state. Findings never contain a secret.
 pub async fn resolve(desired: &mut Desired, resolver: &Resolver<'_>) -> Vec<Finding> {
-    let (mut findings, mut known) = (Vec::new(), BTreeMap::new());
+    let keys = if resolver.names == SecretNames::All { SopsKeys::OfUser } else { SopsKeys::Granted(None) };
+    resolve_with(desired, resolver, keys).await
+}
+
+/// [`resolve`], with the keys for encrypted values.
+pub async fn resolve_with(desired: &mut Desired, resolver: &Resolver<'_>, keys: SopsKeys<'_>) -> Vec<Finding> {
+    let (mut findings, mut known) = (Vec::new(), (BTreeMap::new(), Decryptor::new(keys, resolver.env)));
     for (key, declared) in &mut desired.objects {
         if directives::has(key, directives::SECRETS) {
             findings.extend(resolve_values(key, declared, resolver, &mut known).await);
@@ -106,25 +114,36 @@ async fn resolve_values(
     key: &Key,
     declared: &mut Declared,
     resolver: &Resolver<'_>,
-    known: &mut BTreeMap<String, Result<String, SecretFault>>,
+    (known, decryptor): &mut (BTreeMap<String, Result<String, String>>, Decryptor<'_>),
 ) -> Vec<Finding> {
     let (mut findings, mut resolved) = (Vec::new(), Vec::new());
     for (name, value) in secrets::values(&mut declared.spec) {
-        let Some(reference) = SecretReference::parse(value).filter(|_| secrets::is_reference(value)) else {
+        let secret = if let Some(encrypted) = EncryptedValue::of(value) {
+            decryptor.value(&encrypted).await.and_then(text).map_err(SecretFault::Undecrypted)
+        } else if let Some(reference) = SecretReference::parse(value).filter(|_| secrets::is_reference(value)) {
+            if !known.contains_key(value.as_str()) {
+                known.insert(value.clone(), content(reference.clone(), resolver).await);
+            }
+            let content = known[value.as_str()].clone().map_err(SecretFault::Unread);
+            // A file keeps its final line break, without which keys and certificates are invalid.
+            content
+                .and_then(|it| checked(&reference, &it).map(|line| if secrets::is_of_file(&name) { it } else { line }))
+        } else {
             *value = secrets::unescaped(value).to_owned();
             continue;
         };
-        if !known.contains_key(value.as_str()) {
-            known.insert(value.clone(), fetch_checked(reference, resolver).await);
-        }
-        match &known[value.as_str()] {
+        match &secret {
             Ok(secret) => {
-                findings.extend(trailing_space(secret, &name, key).map(|it| it.at(declared.at.clone())));
+                let warning = trailing_space(secret, &name, key).filter(|_| !secrets::is_of_file(&name));
+                findings.extend(warning.map(|it| it.at(declared.at.clone())));
                 secret.clone_into(value);
             }
             Err(fault) => {
                 let (why, help) = match fault {
                     SecretFault::Unread(why) => (why, format!("if the value is not a reference, write: text:{value}")),
+                    SecretFault::Undecrypted(why) => {
+                        (why, "a command uses the keys of its user; a source uses that of --age-key".to_owned())
+                    }
                     SecretFault::Unusable(why) => {
                         (why, "store the secret there; for no value, remove the key from the manifest".to_owned())
                     }
@@ -171,20 +190,24 @@ enum SecretFault {
     Unread(String),
     /// What it names was read, and holds no secret.
     Unusable(String),
+    /// An encrypted file does not give the value.
+    Undecrypted(String),
 }
 
 /// The secret of one reference. The error never contains it.
 pub async fn fetch(reference: SecretReference, resolver: &Resolver<'_>) -> Result<String, String> {
-    fetch_checked(reference, resolver).await.map_err(|(SecretFault::Unread(why) | SecretFault::Unusable(why))| why)
+    let secret = content(reference.clone(), resolver).await?;
+    checked(&reference, &secret)
+        .map_err(|(SecretFault::Unread(why) | SecretFault::Unusable(why) | SecretFault::Undecrypted(why))| why)
 }
 
-async fn fetch_checked(reference: SecretReference, resolver: &Resolver<'_>) -> Result<String, SecretFault> {
-    let origin = match &reference {
+/// The secret in what a reference names, without a byte order mark and a final line break.
+fn checked(reference: &SecretReference, secret: &str) -> Result<String, SecretFault> {
+    let origin = match reference {
         SecretReference::File(path) => format!("{path}: "),
         SecretReference::Env(name) => format!("the variable {name}: "),
         SecretReference::Exec(_) => "the output of the program: ".to_owned(),
     };
-    let secret = content(reference, resolver).await.map_err(SecretFault::Unread)?;
     let secret = secret.trim_start_matches('\u{feff}');
     let secret = secret.strip_suffix('\n').map(|line| line.strip_suffix('\r').unwrap_or(line)).unwrap_or(secret);
     let unusable = |why: &str| Err(SecretFault::Unusable(format!("{origin}{why}")));

@@ -4,6 +4,7 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::layers::LayerArgs;
 use super::screen::{Palette, Screen};
+use seedbed_manifest::included::{self, FileStamps, IncludeScope};
 use seedbed_manifest::{self as manifest, Dialect, Layers, Loaded, Options, Source, Sources, Variables};
 pub use seedbed_model::plural;
 use seedbed_model::{Code, Finding, Severity, Timestamp};
@@ -27,6 +28,18 @@ pub struct Reading {
     variables: Option<Variables>,
     /// Whether an existing file could not be read: that is a finding, not missing input.
     has_unreadable: bool,
+    /// Where the files are that the manifests name; `None` when the caller reads them.
+    scope: Option<IncludeScope>,
+}
+
+impl Reading {
+    /// Reads the files that the manifests name into their declarations.
+    pub fn include(&self, loaded: &mut Loaded) {
+        if let Some(scope) = &self.scope {
+            loaded.findings.extend(scope.inline(&mut loaded.desired, &mut FileStamps::default()));
+            loaded.findings.extend(included::missing_keys(&mut loaded.desired));
+        }
+    }
 }
 
 /// Findings that only make sense without a cluster. A cluster knows whether a name exists, and its manifests are for
@@ -55,13 +68,15 @@ impl Input {
         let options = Options { now: Some(Timestamp(jiff::Timestamp::now().as_millisecond())), ..*options };
         let mut loaded = manifest::load_layers(&Layers { layers: &all, variables: variables.as_ref() }, &options);
         loaded.findings.splice(0..0, findings);
-        let reading = Reading { layers: all.iter().map(Vec::len).collect(), variables, has_unreadable };
+        let scope = Some(IncludeScope::of_paths(paths.iter().chain(&layers.overlays)));
+        let reading = Reading { layers: all.iter().map(Vec::len).collect(), variables, has_unreadable, scope };
+        reading.include(&mut loaded);
         Ok(Self { sources: all.into_iter().flatten().collect(), loaded, reading })
     }
 
     /// Manifests that were loaded from these layers.
     pub fn of_loaded(loaded: Loaded, layers: Vec<Vec<Source>>, variables: Option<Variables>) -> Self {
-        let reading = Reading { layers: layers.iter().map(Vec::len).collect(), variables, has_unreadable: false };
+        let reading = Reading { layers: layers.iter().map(Vec::len).collect(), variables, ..Reading::default() };
         Self { sources: layers.into_iter().flatten().collect(), loaded, reading }
     }
 
@@ -83,7 +98,8 @@ impl Input {
         let Reading { layers, variables, .. } = &self.reading;
         let mut sources = std::mem::take(&mut self.sources).into_iter();
         let all: Vec<Vec<Source>> = layers.iter().map(|count| sources.by_ref().take(*count).collect()).collect();
-        let loaded = manifest::load_layers(&Layers { layers: &all, variables: variables.as_ref() }, options);
+        let mut loaded = manifest::load_layers(&Layers { layers: &all, variables: variables.as_ref() }, options);
+        self.reading.include(&mut loaded);
         self.sources = all.into_iter().flatten().collect();
         loaded
     }

@@ -18,7 +18,8 @@ use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::profile::is_heritable;
-use seedbed_kinds::source::{Reason, STRICT_SYNC, SourceKind, SourceSpec, SourceState, SourceStatus};
+use seedbed_kinds::source::access::AGE_KEY;
+use seedbed_kinds::source::{ROLLBACK, Reason, STRICT_SYNC, SourceKind, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{ClusterState, Key, Object};
 use seedbed_plan::users;
 use seedbed_terminal::exit::Exit;
@@ -144,6 +145,9 @@ struct Grants {
     /// Allow secrets as env:NAME, for this NAME in the environment of the daemon; '' for none
     #[arg(long, value_name = "NAME")]
     allow_env: Vec<String>,
+    /// Decrypt {sops: FILE} with the age key at this absolute path, on the member that reads; '' for none
+    #[arg(long, value_name = "PATH")]
+    age_key: Option<String>,
     /// Allow secrets as file:/… below this directory of the member that reads; '' for none
     #[arg(long, value_name = "DIR")]
     secrets_dir: Option<String>,
@@ -178,6 +182,9 @@ struct Limits {
     /// With --canary: stop the rollout when more than this many members have failed
     #[arg(long, value_name = "N")]
     max_failures: Option<u32>,
+    /// Roll back a revision whose objects fail, or are not healthy within TIME (10m by default); off to end that
+    #[arg(long, value_name = "TIME", num_args = 0..=1, require_equals = true, default_missing_value = "10m")]
+    rollback: Option<String>,
     /// Apply only at these times, in UTC, as in 'sat,sun 02:00-04:00'; may be given several times; '' for always
     #[arg(long = "window", value_name = "WINDOW")]
     windows: Vec<String>,
@@ -204,8 +211,13 @@ fn settings(limits: &Limits, grants: &Grants, access: &RepositoryAccess) -> Resu
     let mut fields = limits.fields();
     fields.extend(grants.fields());
     fields.extend(access.field()?);
-    if let Some(word) = &limits.strict {
-        fields.entry("config").or_insert(Value::Null)[STRICT_SYNC] = json!(if word == "on" { "true" } else { "" });
+    let keys = [
+        (STRICT_SYNC, limits.strict.as_deref().map(|word| if word == "on" { "true" } else { "" })),
+        (ROLLBACK, limits.rollback.as_deref().map(|time| if time == "off" { "" } else { time })),
+        (AGE_KEY, grants.age_key.as_deref()),
+    ];
+    for (key, value) in keys.into_iter().filter_map(|(key, value)| Some((key, value?))) {
+        fields.entry("config").or_insert(Value::Null)[key] = json!(value);
     }
     Ok(fields)
 }
@@ -340,7 +352,8 @@ async fn sync(name: &str, limit: Duration, session: &Session) -> Result<Exit, Fa
     let round = answer["requested"].as_u64().unwrap_or(0);
     loop {
         let status = status(name, session).await?;
-        if status.handled >= round {
+        // A revision on trial has no result yet.
+        if status.handled >= round && status.reason != Reason::Progressing {
             session.screen.say(&format!("Source {name}: {:?}: {}", status.state, status.message));
             status.findings.iter().flat_map(show::finding_lines).for_each(|line| session.screen.say(&line));
             return Ok(match status.state {

@@ -174,7 +174,8 @@ impl Sandbox<'_> {
 fn rewritten(input: Input, change: impl Fn(&str) -> String) -> Input {
     let sources: Vec<_> =
         input.sources.iter().map(|source| manifest::Source::new(&source.path, change(&source.text))).collect();
-    let loaded = manifest::load(&sources, &manifest::Options::default());
+    let mut loaded = manifest::load(&sources, &manifest::Options::default());
+    input.reading.include(&mut loaded);
     Input { sources, loaded, reading: input.reading }
 }
 

@@ -11,8 +11,8 @@ use crate::Faults;
 use crate::programs::{self, ProgramContext};
 use seedbed_host::{
     ByteSink, ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, ContainerUsage, Containers,
-    DesiredContainer, Disturbance, Engine, ExecRequest, Execution, FoundFile, GuestSocket, HostError, HostFuture,
-    NewFile, ObservedContainer, Power, TerminalSize,
+    DesiredContainer, Disturbance, Engine, ExecRequest, Execution, FoundContent, FoundFile, GuestSocket, HostError,
+    HostFuture, NewFile, ObservedContainer, Power, TerminalSize,
 };
 use seedbed_model::ReasonCode;
 
@@ -78,6 +78,16 @@ impl Containers for FakeContainers {
             let (hostname, mut environment) = (created_from.hostname, created_from.environment);
             environment.extend(program.environment.clone());
             Ok(programs::run(program, ProgramContext { hostname, environment }))
+        })
+    }
+
+    /// A simulated container listens on a port while it has the file `/ports/PORT`, whose content is the response.
+    fn connect<'a>(&'a self, name: &'a str, port: u16) -> HostFuture<'a, (ByteStream, ByteSink)> {
+        Box::pin(async move {
+            match self.running("connect", name)?.files.read(&format!("/ports/{port}")).map(|found| found.content) {
+                Ok(FoundContent::File { bytes, .. }) => Ok((bytes, Box::pin(tokio::io::sink()) as ByteSink)),
+                _ => Err(HostError::transient(format!("connect to port {port}"), ReasonCode::IoFailed, "refused")),
+            }
         })
     }
 

@@ -9,9 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use super::id_range::IdRange;
 use super::limits::Limits;
+use super::nic::Nic;
 use super::proxy::Proxy;
 use super::settings::ContainerSettings;
-use crate::{Mac, VolumeId, VolumeKind};
+use crate::{VolumeId, VolumeKind};
 use seedbed_model::Revision;
 
 /// The desired state of a container on one member.
@@ -116,21 +117,6 @@ pub enum DiskSource {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         refuses_links: bool,
     },
-}
-
-/// An interface of a container.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Nic {
-    /// Its name in the container: `eth0`.
-    pub name: String,
-    /// The bridge of the machine that it is on; empty for a point-to-point interface.
-    pub bridge: String,
-    /// The name of its other end on the machine, of up to 15 characters. No other container has it.
-    pub host_name: String,
-    /// Its hardware address.
-    pub hwaddr: Mac,
-    /// The largest packet in bytes; `None` for that of the bridge.
-    pub mtu: Option<u32>,
 }
 
 /// One thing to do with a container.

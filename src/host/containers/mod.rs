@@ -8,6 +8,8 @@ mod files;
 mod id_mapping;
 mod id_range;
 mod limits;
+mod nic;
+mod nic_filter;
 mod observed;
 mod proxy;
 mod proxy_address;
@@ -20,7 +22,7 @@ use tokio::sync::mpsc;
 
 use super::{ByteSink, ByteStream, Disturbance, HostFuture, VolumeId};
 
-pub use desired::{Bandwidth, ContainerStep, DesiredContainer, Device, Disk, DiskSource, Nic};
+pub use desired::{Bandwidth, ContainerStep, DesiredContainer, Device, Disk, DiskSource};
 pub use device_changes::DeviceChanges;
 pub use direct_nic::{DirectNic, NicConnection, RoutedFamily};
 pub use execution::{ExecRequest, Execution, ExecutionControl, TerminalSize};
@@ -28,6 +30,8 @@ pub use files::{FileAttributes, FoundContent, FoundFile, NewContent, NewFile};
 pub use id_mapping::{IdMap, IdMapping};
 pub use id_range::IdRange;
 pub use limits::{Cpus, LimitError, Limits, Memory};
+pub use nic::Nic;
+pub use nic_filter::NicFilter;
 pub use observed::{
     ContainerEntry, ContainerLog, ContainerMedium, ContainerState, Ending, Engine, MemoryUse, ObservedContainer, Power,
 };
@@ -61,6 +65,9 @@ pub trait Containers: Send + Sync {
 
     /// Runs a program in a running container.
     fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution>;
+
+    /// Opens a TCP connection to a port of a running container, from within its own network.
+    fn connect<'a>(&'a self, name: &'a str, port: u16) -> HostFuture<'a, (ByteStream, ByteSink)>;
 
     /// Attaches to the console of a running container. It ends when the container does, or with a signal.
     fn console<'a>(&'a self, name: &'a str, size: TerminalSize) -> HostFuture<'a, Execution>;

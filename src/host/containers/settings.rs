@@ -8,6 +8,7 @@ use tokio::net::UnixListener;
 use tokio::sync::watch;
 
 use super::direct_nic::DirectNic;
+use super::nic_filter::NicFilter;
 use super::start_options::{DeviceNode, DeviceQuery, StartOptions};
 use seedbed_model::Config;
 
@@ -34,6 +35,9 @@ pub struct ContainerSettings {
     /// The disk devices that also show the mounts below their sources.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub recursive_disks: BTreeSet<String>,
+    /// The filters of its bridged interfaces.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub filters: Vec<NicFilter>,
 }
 
 impl ContainerSettings {

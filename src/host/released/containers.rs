@@ -188,6 +188,11 @@ frozen_trait! {
             None
         }
 
+        fn connect<'a>(&'a self, name: &'a str, _: u16) -> HostFuture<'a, (ByteStream, ByteSink)> {
+            let (doing, cause) = (format!("connect to the container `{name}`"), "this host has no such operation");
+            Box::pin(ready(Err(crate::HostError::permanent(doing, seedbed_model::ReasonCode::Unsupported, cause))))
+        }
+
         fn has_taken(&self, _: &str) -> bool {
             false
         }

@@ -15,6 +15,7 @@ fn changes() -> Vec<Endpoint> {
     let wait = [("wait", "boolean", "Respond when the members are done."), ("timeout_ms", "integer", "Or after this.")];
     let within = [
         ("confirm_ms", "integer", "Revert it unless it is confirmed within this time."),
+        ("rollback_ms", "integer", "Roll it back if it fails, or has not converged within this time."),
         ("reason", "string", "Why, for the history."),
     ];
     vec![

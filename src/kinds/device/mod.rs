@@ -8,6 +8,7 @@ pub mod unsupported;
 
 use std::collections::BTreeMap;
 
+use crate::acl_rule::ACLS;
 use crate::custom_volume::VolumeName;
 use crate::registry::check::wrong_value;
 use crate::registry::{Need, Problem};
@@ -120,10 +121,24 @@ fn check_paths(devices: &BTreeMap<String, Config>) -> Vec<Problem> {
     problems
 }
 
-/// The references of devices: to pools, to volumes, to managed networks, and to bridges that may be managed.
+/// The references of devices: to pools, to volumes, to managed networks, to ACLs, and to bridges that may be managed.
 pub fn needs(project: &ProjectName, devices: &BTreeMap<String, Config>) -> Vec<Need> {
     let of_one = |(name, config): (&String, &Config)| [need(project, name, config), volume(project, name, config)];
-    devices.iter().flat_map(of_one).flatten().collect()
+    // Stored profiles may name ACLs that only LXD or Incus has. An instance is checked for them.
+    let of_acls = devices.iter().flat_map(|(name, config)| {
+        acls(project, config).into_iter().map(move |acl| Need::if_managed(acl, &["devices", name, ACLS]))
+    });
+    devices.iter().flat_map(of_one).flatten().chain(of_acls).collect()
+}
+
+/// The ACLs that an interface names.
+pub fn acls(project: &ProjectName, device: &Config) -> Vec<Key> {
+    let names = device.value(ACLS).filter(|_| device.value("type") == Some("nic")).unwrap_or_default().split(',');
+    names
+        .map(str::trim)
+        .filter(|name| !name.is_empty())
+        .map(|name| Key::in_project("network-acl", project, name))
+        .collect()
 }
 
 /// Whether there is such a volume depends on the member that an instance is on.

@@ -6,7 +6,7 @@ use super::low_level;
 use crate::registry::Problem;
 use crate::tables::capability;
 use crate::unsupported::{self as table, ConfigMap};
-use seedbed_model::{Code, Config};
+use seedbed_model::{Code, Config, read_bool};
 
 /// What every variable of a container is called: `environment.LANG`.
 pub const ENVIRONMENT: &str = "environment.";
@@ -88,9 +88,36 @@ fn map_of(device: &Config) -> Option<ConfigMap<'static>> {
 fn of_device(name: &str, device: &Config) -> Vec<Problem> {
     let maps = [DEVICE].into_iter().chain(map_of(device));
     let refused = maps.flat_map(|map| table::refused(map, device, &["devices", name]));
-    let fault = Some(device).filter(|device| device.value("type") == Some("disk")).and_then(of_disk);
+    let fault = match device.value("type") {
+        Some("disk") => of_disk(device),
+        Some("nic") => of_filters(device),
+        _ => None,
+    };
     let fault = fault.map(|(key, text)| Problem::in_value(Code::UnsupportedInInstance, &["devices", name, key], text));
     refused.chain(fault).map(|it| Problem { message: format!("device `{name}`: {}", it.message), ..it }).collect()
+}
+
+/// The keys of an interface that ask for a filter.
+const FILTER_KEYS: [&str; 4] =
+    ["security.acls", "security.ipv4_filtering", "security.ipv6_filtering", "security.mac_filtering"];
+
+/// The first of the [`FILTER_KEYS`] that is in effect.
+pub fn filter_key(nic: &Config) -> Option<&'static str> {
+    FILTER_KEYS.into_iter().find(|key| nic.value(key).is_some_and(|value| read_bool(value) != Some(false)))
+}
+
+fn of_filters(nic: &Config) -> Option<(&'static str, String)> {
+    const IPV4: &str = FILTER_KEYS[1];
+    const ACTIONS: [&str; 2] = ["security.acls.default.egress.action", "security.acls.default.ingress.action"];
+    let key = filter_key(nic)?;
+    if nic.value("nictype") == Some("p2p") {
+        return Some((key, format!("`{key}` is only for bridged interfaces")));
+    }
+    if nic.value(IPV4).and_then(read_bool) == Some(true) && nic.value("ipv4.address").is_none() {
+        return Some((IPV4, format!("`{IPV4}` needs a fixed `ipv4.address`")));
+    }
+    let stateless = ACTIONS.into_iter().find(|key| nic.value(key) == Some("allow-stateless"));
+    stateless.map(|key| (key, "interfaces keep state: use allow".to_owned()))
 }
 
 fn of_disk(disk: &Config) -> Option<(&'static str, String)> {

@@ -6,9 +6,11 @@ use super::desired::{bare, bare_other, desired, doing, reservations, root};
 use super::expand::expand;
 use super::image_keys::check_requirements;
 use super::names::machine_name;
-use super::networking::{addresses, interfaces};
+use super::networking::{addresses, filters, interfaces};
 use super::origin::RootOrigin;
 use super::power::LAST_POWER;
+use super::service::file_sync::FileSync;
+use super::service::probing;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
 use super::{grants, host_paths, readiness, templates, volumes};
 use crate::device::unsupported::without_effect;
@@ -35,7 +37,7 @@ impl Actuator<MemberServices> for InstanceActuator {
     // Its pools are no inputs: what changes in them changes no container.
     fn inputs(&self, key: &Key, spec: &InstanceSpec, found: &Inputs) -> Vec<Key> {
         let profiles = spec.profiles.iter().map(|name| Key::in_project("profile", &key.project, name));
-        let named = profiles.chain(interfaces::networks(key, spec, found));
+        let named = profiles.chain(interfaces::networks(key, spec, found)).chain(filters::acls(key, spec, found));
         named.chain(volumes::named(key, spec, found)).chain(host_paths::input(key, spec, found)).collect()
     }
 
@@ -49,6 +51,8 @@ impl Actuator<MemberServices> for InstanceActuator {
         local: &Local<InstanceSpec>,
     ) -> Result<Option<ObservedInstance>, HostError> {
         let container = host.containers.observe(&findable(local)).await?;
+        let power = container.as_ref().map(|container| container.power).unwrap_or_default();
+        let health = probing::observe(member, local, power).await;
         // The configuration is written down first and removed last: without it there is no root either, unless the member has
         // had one.
         let other = other(host, local).await?;
@@ -81,7 +85,7 @@ impl Actuator<MemberServices> for InstanceActuator {
         let reserved = reserved(host, local).await?;
         let abilities = host.volumes.abilities(&volume.id.pool).await.unwrap_or_default();
         let is_copy_on_write = abilities.is_copy_on_write;
-        let runs = container.as_ref().is_some_and(|container| container.power != Power::Stopped);
+        let runs = power != Power::Stopped;
         let is_unready = match local.spec.due_turn().filter(|_| runs) {
             Some(turn) => readiness::unready(host, &machine_name(&local.key), turn.needs_address).await?.is_some(),
             None => false,
@@ -92,6 +96,12 @@ impl Actuator<MemberServices> for InstanceActuator {
         Ok(Some(ObservedInstance {
             stability: host.containers.stability(&name),
             shared_hwaddr: if may_share { addresses::shared_hwaddr(host, &name).await } else { None },
+            pending_files: if power == Power::Running {
+                FileSync::new(host, local, &volume.id).pending().await
+            } else {
+                None
+            },
+            health,
             container,
             volume,
             root,
@@ -122,6 +132,10 @@ impl Actuator<MemberServices> for InstanceActuator {
         step: &Step,
         context: &StepContext,
     ) -> Result<(), HostError> {
+        // Earlier results say nothing of a container that changes.
+        if matches!(step, Step::Container(_) | Step::Files(_)) {
+            cluster.probes.forget(&machine_name(&local.key));
+        }
         match step {
             Step::Resolve => {
                 let next = local.spec.due_turn().and_then(|turn| turn.rebuild);
@@ -147,12 +161,16 @@ impl Actuator<MemberServices> for InstanceActuator {
                 host.containers.act(&container, &ContainerStep::Unfreeze).await.and(done)
             }
             Step::Reserve(wanted) => addresses::reserve(host, &machine_name(&local.key), wanted).await,
-            Step::Container(step @ ContainerStep::Start) => {
-                let config = expand(&local.spec, &local.inputs).config;
-                check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
-                let container = findable(local);
-                templates::apply(host, local, &container).await?;
-                host.containers.act(&container, step).await
+            Step::Container(ContainerStep::Start) => start(host, local).await,
+            Step::Files(_) => FileSync::new(host, local, &findable(local).root).while_running().await,
+            Step::AwaitOthers => match cluster.prerequisites.unmet(&local.key, &local.spec.after).await? {
+                Some(cause) => Err(HostError::transient("start it", ReasonCode::AwaitsOthers, cause)),
+                None => Ok(()),
+            },
+            Step::RestartUnhealthy => {
+                shut_down(host, &findable(local)).await?;
+                cluster.probes.record_restart(&machine_name(&local.key));
+                start(host, local).await
             }
             Step::Container(step) => host.containers.act(&findable(local), step).await,
             Step::Delay(delay) => {
@@ -171,6 +189,7 @@ impl Actuator<MemberServices> for InstanceActuator {
             Step::RemoveEarlier => match &local.spec.origin {
                 Some(origin) => {
                     let earlier = bare_other(local, origin.other());
+                    cluster.probes.forget(&earlier.name);
                     // The container goes last: this step is done again as long as it is there.
                     host.network.reserve(&earlier.name, &[]).await?;
                     host.containers.act(&earlier, &ContainerStep::Remove).await
@@ -206,6 +225,9 @@ impl Actuator<MemberServices> for InstanceActuator {
     }
 
     fn notice(&self, local: &Local<InstanceSpec>, have: &ObservedInstance) -> Option<Notice> {
+        if let Some(notice) = have.health.as_ref().and_then(|health| probing::notice(local, health)) {
+            return Some(notice);
+        }
         let lost = have.root.as_ref().map(|root| local.spec.lost_snapshots(root)).unwrap_or_default();
         if let Some(notice) = lost_notice(&lost).or_else(|| grants::notice(&local.inputs)) {
             return Some(notice);
@@ -217,6 +239,18 @@ impl Actuator<MemberServices> for InstanceActuator {
         let message = format!("it runs as it was started: a restart is needed for {parts}");
         Some(Notice { reason: ReasonCode::RestartNeeded.as_str(), message })
     }
+}
+
+async fn start(host: &Host, local: &Local<InstanceSpec>) -> Result<(), HostError> {
+    let config = expand(&local.spec, &local.inputs).config;
+    check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
+    let container = findable(local);
+    let files = FileSync::new(host, local, &container.root);
+    templates::apply(host, local, &container).await?;
+    files.before_start().await?;
+    host.containers.act(&container, &ContainerStep::Start).await?;
+    // The files on its disks can be reached only now.
+    files.while_running().await
 }
 
 /// Tells of keys that do nothing, also those of profiles: LXD's clients are shown no warnings when they set one.

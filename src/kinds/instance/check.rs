@@ -8,7 +8,7 @@ use super::complete::{effective, image_of, is_fingerprint, is_to_be_pulled};
 use super::expand::{Expanded, expand_with};
 use super::networking::interfaces::{OF_PARENTS, is_bridged};
 use super::networking::traffic;
-use super::{OciImage, TYPE, volumes};
+use super::{OciImage, TYPE, service, volumes};
 use crate::device;
 use crate::device::unsupported::{add_without_effect, unsupported};
 use crate::registry::Problem;
@@ -34,6 +34,7 @@ pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
         problems.push(Problem::in_value(Code::InvalidName, &["image"], cause.to_string()));
     }
     problems.extend(refused_field("instance-field", TYPE, spec.instance_type()));
+    problems.extend(service::check(&spec.files, &spec.health, &spec.after));
     problems.extend(device::check(&spec.devices));
     problems.extend(unsupported(&spec.config, &spec.devices));
     add_without_effect(&mut problems, &spec.config, &spec.devices);
@@ -83,7 +84,7 @@ fn of_devices(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<Problem> {
     problems
 }
 
-/// Addresses that the DHCP server of their network cannot give out.
+/// Missing ACLs, and addresses that the DHCP server of their network cannot give out.
 fn of_interfaces(key: &Key, devices: &BTreeMap<String, Config>, state: &ClusterState) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (device, config) in devices.iter().filter(|(_, it)| it.value("type") == Some("nic") && is_bridged(it)) {
@@ -96,6 +97,12 @@ fn of_interfaces(key: &Key, devices: &BTreeMap<String, Config>, state: &ClusterS
             problems.push(Problem::at_value(code, &["devices", device, "network"], text));
             continue;
         }
+        let missing =
+            device::acls(&key.project, config).into_iter().filter(|acl| state.get(&effective(acl, state)).is_none());
+        problems.extend(missing.map(|acl| {
+            let text = format!("device `{device}`: there is no network ACL `{}`", acl.name);
+            Problem::in_value(Code::InvalidDevice, &["devices", device, "security.acls"], text)
+        }));
         if OF_PARENTS.contains(&kind) {
             problems.extend(foreign_keys(device, config, kind));
             continue;

@@ -11,6 +11,7 @@ use super::expand::{Expanded, expand};
 use super::grants::granted;
 use super::host_paths;
 use super::names::{dns_name, host_name, hwaddr, machine_name};
+use super::networking::filters;
 use super::networking::interfaces::{self, has_peer, is_bridged};
 use super::networking::traffic::{self, Fault};
 use super::origin::OtherInstance;
@@ -22,7 +23,7 @@ use crate::registry::Local;
 use crate::tables::value::{read_bool, read_size};
 use seedbed_host::{
     Bandwidth, DesiredContainer, DesiredVolume, Device, DirectNic, Disk, DiskSource, HostError, IdRange, Limits, Mac,
-    Nic, Reservation, VolumeId, VolumeKind,
+    Nic, NicFilter, Reservation, VolumeId, VolumeKind,
 };
 use seedbed_model::{Condition, Config, Object, ReasonCode};
 
@@ -76,7 +77,21 @@ pub fn desired(local: &Local<InstanceSpec>) -> Result<DesiredContainer, HostErro
         architecture: architecture.to_owned(),
         ..bare(local)
     };
-    Ok(DesiredContainer { settings: settings(local, all, &container, interfaces), ..container })
+    let filters = nic_filters(local, &all, &container)?;
+    Ok(DesiredContainer { settings: settings(local, all, &container, interfaces, filters), ..container })
+}
+
+fn nic_filters(
+    local: &Local<InstanceSpec>,
+    all: &Expanded,
+    container: &DesiredContainer,
+) -> Result<Vec<NicFilter>, HostError> {
+    let filter = |(name, device): (String, Config)| {
+        let Some(Device::Nic(nic)) = container.devices.get(&name) else { return None };
+        let refused = |(key, why): Fault| invalid(local, &format!("{name}.{key}"), why);
+        filters::filter(&local.key, &device, nic, &local.inputs).map_err(refused).transpose()
+    };
+    interfaces::resolved(all, &local.inputs).into_iter().filter_map(filter).collect()
 }
 
 /// The minimum that is needed to find and remove a container, whatever its settings are.

@@ -40,6 +40,7 @@ mod oci;
 mod origin;
 pub mod power;
 mod readiness;
+pub mod service;
 mod settings;
 pub mod snapshots;
 mod start_keys;
@@ -55,6 +56,9 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use self::service::files::DeclaredFile;
+use self::service::health::HealthCheck;
+use self::service::{AFTER, FILES, HEALTH};
 use super::declared_object::DeclaredObject;
 use super::device;
 use super::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
@@ -131,6 +135,17 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "states")]
     pub state: Option<PowerState>,
+    /// The files that are written into it, by their absolute paths.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(schema_with = "service::schemas::files")]
+    pub files: BTreeMap<String, DeclaredFile>,
+    /// Its health check: one of `exec`, `tcp` and `http`.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "HealthCheck::is_empty")]
+    #[schemars(schema_with = "service::schemas::health")]
+    pub health: HealthCheck,
+    /// The instances of its project that must run and be healthy before it starts. A name with a `count` stands for all of them.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
+    pub after: Vec<String>,
     /// How it is to be stopped. Clients set it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "stop_requests")]
@@ -187,9 +202,19 @@ impl InstanceSpec {
         self.instance_type.as_deref().unwrap_or(CONTAINER)
     }
 
-    /// The turn of the instance in a rollout, once it is due.
+    /// The restart or rebuild of the instance in a rollout, once it is due.
     fn due_turn(&self) -> Option<InstanceTurn> {
-        self.follow_up.clone()?.turn().filter(|turn| turn.is_due)
+        self.follow_up.clone()?.turn().filter(|turn| turn.is_due && !turn.keeps_running)
+    }
+
+    /// Whether it has a turn in a rollout for its files alone.
+    fn has_file_turn(&self) -> bool {
+        matches!(&self.follow_up, Some(FollowUp::Turn(turn)) if turn.keeps_running)
+    }
+
+    /// Whether earlier waves of a rollout go first.
+    fn awaits_turn(&self) -> bool {
+        matches!(&self.follow_up, Some(FollowUp::Turn(turn)) if !turn.is_due)
     }
 }
 
@@ -232,12 +257,24 @@ impl Resource for Instance {
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::One;
     const SCOPE: Scope = Scope::OWN_PROJECT;
     // No image: as in LXD it can be deleted once the root is made.
-    const NAMES: &'static [&'static str] = &["profile", "storage-pool", "storage-volume", "network"];
+    const NAMES: &'static [&'static str] = &["profile", "storage-pool", "storage-volume", "network", "network-acl"];
     const READS: &'static [&'static str] = &["image", "remote-image", "storage-volume"];
     const HANDLING: Handling = Handling {
         // What is in it may be nowhere else.
         prune: Prune::UntilMade,
-        declared_fields: &["description", TYPE, "image", "profiles", "config", "devices", "ephemeral", "state"],
+        declared_fields: &[
+            "description",
+            TYPE,
+            "image",
+            "profiles",
+            "config",
+            "devices",
+            "ephemeral",
+            "state",
+            FILES,
+            HEALTH,
+            AFTER,
+        ],
         resolved_fields: &["image"],
         moves: false,
         of_data: &[
@@ -282,7 +319,7 @@ impl Resource for Instance {
     }
 
     fn lint(&self, object: &dyn DeclaredObject) -> Vec<Finding> {
-        [device::lint(object), crate::secrets::unlisted_references(object)].concat()
+        [device::lint(object), crate::secrets::unlisted_references(object), service::lint(object)].concat()
     }
 
     fn needs(&self, key: &Key, spec: &InstanceSpec) -> Vec<Need> {

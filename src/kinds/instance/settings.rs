@@ -16,7 +16,7 @@ use crate::registry::Local;
 use crate::tables::value::read_size;
 use seedbed_host::{
     Account, ContainerSettings, DesiredContainer, Device, DeviceNode, DeviceQuery, DirectNic, GuestData, HaltPolicy,
-    IdMap, StartOptions,
+    IdMap, NicFilter, StartOptions,
 };
 use seedbed_model::Config;
 
@@ -29,6 +29,7 @@ pub fn settings(
     all: Expanded,
     container: &DesiredContainer,
     interfaces: BTreeMap<String, DirectNic>,
+    filters: Vec<NicFilter>,
 ) -> ContainerSettings {
     let priority = all.config.value("boot.stop.priority").and_then(|text| text.parse().ok()).unwrap_or(0);
     let halt = HaltPolicy { priority, timeout_s: shutdown_timeout_s(&all.config) };
@@ -42,7 +43,18 @@ pub fn settings(
     let guest = has_guest_api.then(|| guest_data(local, all, container));
     // Only `security.idmap.base` gives a range its start.
     let shares_ids = container.ids.first != 0;
-    ContainerSettings { shares_ids, halt, guest, start, nodes, queries, interfaces, swap_bytes, recursive_disks }
+    ContainerSettings {
+        shares_ids,
+        halt,
+        guest,
+        start,
+        nodes,
+        queries,
+        interfaces,
+        swap_bytes,
+        recursive_disks,
+        filters,
+    }
 }
 
 /// `1` is true, not one byte.

@@ -15,6 +15,7 @@ use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
 use super::{readiness, snapshots};
 use crate::registry::{Local, Notice};
+use seedbed_host::health::CheckReport;
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredVolume, Ending, Fingerprint, HostError, ObservedContainer, ObservedVolume,
@@ -45,6 +46,10 @@ pub struct ObservedInstance {
     pub stability: Stability,
     /// The notice that another running container has one of its MAC addresses.
     pub shared_hwaddr: Option<Notice>,
+    /// What is to be done for the files of the running container.
+    pub pending_files: Option<String>,
+    /// Its health, if it has a check and runs.
+    pub health: Option<CheckReport>,
 }
 
 /// One step.
@@ -74,6 +79,12 @@ pub enum Step {
     ShutDownEarlier,
     /// Waits until it is ready.
     AwaitReady,
+    /// Fails while an instance that it starts after is not ready.
+    AwaitOthers,
+    /// Writes and deletes files, and runs their commands. The text says which.
+    Files(String),
+    /// Restarts it because it is unhealthy.
+    RestartUnhealthy,
 }
 
 impl fmt::Display for Step {
@@ -92,6 +103,9 @@ impl fmt::Display for Step {
             Self::ShutDown => f.write_str("shut it down"),
             Self::ShutDownEarlier => f.write_str("shut it down under its earlier name"),
             Self::AwaitReady => f.write_str("wait until it is ready"),
+            Self::AwaitOthers => f.write_str("wait for the instances that it starts after"),
+            Self::Files(work) => f.write_str(work),
+            Self::RestartUnhealthy => f.write_str("restart it, because it is unhealthy"),
         }
     }
 }
@@ -151,6 +165,7 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     }
     let mut steps = to_declared(local, have)?;
     let starts = steps.contains(&Step::Container(ContainerStep::Start));
+    add_service_steps(local, have, &mut steps);
     let runs_unready = have.is_some_and(|have| have.is_unready && have.power() == Power::Running);
     if turn.is_some() && desired_power(local).state == Some(PowerState::Running) && (starts || runs_unready) {
         steps.push(Step::AwaitReady);
@@ -159,6 +174,30 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     let is_kept_up = |have: &&ObservedInstance| have.power() == Power::Running && desired_power(local).is_declared;
     let settled = have.filter(|_| steps.is_empty()).filter(is_kept_up);
     settled.and_then(|have| readiness::crash_loop(&local.key, have.stability)).map_or(Ok(steps), Err)
+}
+
+/// Adds the steps for `after`, `files` and `health`. A start writes the files itself.
+fn add_service_steps(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>, steps: &mut Vec<Step>) {
+    let interrupts = |step: &Step| step.starts_or_ends() || *step == Step::ShutDownEarlier;
+    if let Some(first) = steps.iter().position(interrupts) {
+        // An instance that runs is not stopped for a start that has to wait.
+        if !local.spec.after.is_empty() && steps.contains(&Step::Container(ContainerStep::Start)) {
+            steps.insert(first, Step::AwaitOthers);
+        }
+    } else if let Some(have) = have.filter(|_| !steps.contains(&Step::Container(ContainerStep::Freeze))) {
+        // A frozen container is observed without its files.
+        let thaws = steps.contains(&Step::Container(ContainerStep::Unfreeze)) && !local.spec.files.is_empty();
+        // Its new files may name an instance that has yet to start.
+        if have.pending_files.is_some() && local.spec.has_file_turn() && !local.spec.after.is_empty() {
+            steps.push(Step::AwaitOthers);
+        }
+        steps.extend(
+            have.pending_files.clone().or_else(|| thaws.then(|| "compare its files".to_owned())).map(Step::Files),
+        );
+        if steps.is_empty() && have.health.as_ref().is_some_and(|health| health.needs_restart) {
+            steps.push(Step::RestartUnhealthy);
+        }
+    }
 }
 
 fn to_declared(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> Result<Vec<Step>, HostError> {

@@ -1,58 +1,27 @@
 //! The ACLs of a bridge, as one filter. Pure.
 
-use serde::Deserialize;
-
 use super::settings::{Settings, Wrong};
-use crate::acl_rule::{AclRule, verdict};
-use crate::registry::{Inputs, lenient};
+use crate::acl_rule::{self, verdict};
+use crate::registry::Inputs;
 use seedbed_host::AclEntry;
 use seedbed_model::{Code, Key};
 
-/// The key that names them.
-pub const ACLS: &str = "security.acls";
-
-#[derive(Deserialize)]
-struct RuleLists {
-    #[serde(default, deserialize_with = "lenient")]
-    ingress: Vec<AclRule>,
-    #[serde(default, deserialize_with = "lenient")]
-    egress: Vec<AclRule>,
-}
+pub use crate::acl_rule::ACLS;
 
 /// The ACLs that a network names.
 pub fn named(network: &Key, settings: Settings<'_>) -> Vec<Key> {
     settings.list(ACLS).map(|name| Key::in_project("network-acl", &network.project, name)).collect()
 }
 
-/// The rules in LXD's order: all that drop, all that reject, all that allow, then the default of each direction. Empty for a
-/// bridge without ACLs. While one of them is missing, every packet is rejected.
+/// The [rules](acl_rule::entries) of a bridge.
 pub fn entries(network: &Key, settings: Settings<'_>, inputs: &Inputs) -> Result<Vec<AclEntry>, Wrong> {
-    let (acls, mut entries) = (named(network, settings), Vec::new());
-    for acl in &acls {
-        let wrong = |message: String| Wrong {
-            code: Code::InvalidAclRule,
-            key: ACLS.to_owned(),
-            message: format!("{acl}: {message}"),
-        };
-        // A host checks a bridge before the ACLs of the same apply are stored, and before it has joined.
-        let Some(content) = inputs.get(acl) else {
-            return Ok([true, false].map(|is_ingress| AclEntry { is_ingress, ..AclEntry::default() }).to_vec());
-        };
-        let lists: RuleLists = content.spec.read().map_err(|cause| wrong(cause.to_string()))?;
-        for (direction, rules) in [("ingress", lists.ingress), ("egress", lists.egress)] {
-            for (position, rule) in rules.iter().enumerate().filter(|(_, rule)| rule.state != "disabled") {
-                let log = (rule.state == "logged")
-                    .then(|| format!("{}-{}-{direction}-{}", network.name, acl.name, position + 1));
-                let entry = rule.entry().map_err(|fault| wrong(fault.message))?;
-                entries.push(AclEntry { is_ingress: direction == "ingress", log, ..entry });
-            }
-        }
+    let acls = named(network, settings);
+    if acls.is_empty() {
+        return Ok(Vec::new());
     }
-    entries.sort_by_key(|entry| entry.verdict);
-    for direction in ["ingress", "egress"].into_iter().filter(|_| !acls.is_empty()) {
-        entries.push(default(&network.name, settings, direction)?);
-    }
-    Ok(entries)
+    let defaults = [default(&network.name, settings, "ingress")?, default(&network.name, settings, "egress")?];
+    let wrong = |message| Wrong { code: Code::InvalidAclRule, key: ACLS.to_owned(), message };
+    acl_rule::entries(&acls, &network.name, inputs, defaults).map_err(wrong)
 }
 
 /// The rule for packets that no other rule matches.

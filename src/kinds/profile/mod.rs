@@ -52,7 +52,7 @@ impl Resource for Profile {
         KindNames { kind: "profile", section: "profiles", collection: "profiles", noun: "profile", spoken: "profile" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const SCOPE: Scope = Scope::Project { feature: "features.profiles" };
-    const NAMES: &'static [&'static str] = &["network", "storage-pool", "storage-volume"];
+    const NAMES: &'static [&'static str] = &["network", "network-acl", "storage-pool", "storage-volume"];
     const HANDLING: Handling = Handling { rename: Rename::Always, ..Handling::USUAL };
     const TEXTS: Texts = Texts {
         undeletable: "The \"default\" profile cannot be deleted",

@@ -4,6 +4,7 @@ pub mod confirmation;
 pub mod history;
 pub mod maintenance;
 pub mod saved_plan;
+pub mod trial;
 pub mod vacancy;
 pub mod warning_marks;
 
@@ -43,6 +44,7 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: RECOVERY, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: WarningMarks::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: vacancy::Vacancy::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: trial::Trial::KIND, is_secret: false, is_auxiliary: true },
     SystemRecord { kind: SavedPlan::KIND, is_secret: true, is_auxiliary: false },
     SystemRecord { kind: PendingConfirmation::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: AppliedObjects::KIND, is_secret: true, is_auxiliary: true },

@@ -1,4 +1,4 @@
-//! The keys of a source for a private repository and for push hooks.
+//! The keys of a source for a private repository, for encrypted files and for push hooks.
 
 use super::SourceSpec;
 use crate::registry::Problem;
@@ -14,11 +14,13 @@ pub const AUTHORITIES: &str = "auth.ca";
 pub const SSH_KEY: &str = "auth.ssh_key";
 /// The host keys of the server, as lines of `known_hosts`.
 pub const KNOWN_HOSTS: &str = "auth.known_hosts";
+/// The path of the age key that decrypts the SOPS files of the source.
+pub const AGE_KEY: &str = "auth.age_key";
 /// The secret that a git server proves in its push hooks.
 pub const HOOK_SECRET: &str = "hook.secret";
 
 /// All of them. Only users may set them.
-pub const KEYS: [&str; 6] = [TOKEN, USER, AUTHORITIES, SSH_KEY, KNOWN_HOSTS, HOOK_SECRET];
+pub const KEYS: [&str; 7] = [TOKEN, USER, AUTHORITIES, SSH_KEY, KNOWN_HOSTS, AGE_KEY, HOOK_SECRET];
 
 /// Anybody may call the hook, so its secret must not be short enough to guess.
 const HOOK_SECRET_MIN: usize = 16;
@@ -50,7 +52,7 @@ fn fault(spec: &SourceSpec, key: &str, value: &str) -> Option<String> {
             "cannot contain a colon or a control character"
         }
         AUTHORITIES if !value.contains("-----BEGIN CERTIFICATE-----") => "must contain certificates in PEM",
-        SSH_KEY if !value.starts_with('/') || value.contains(char::is_control) => {
+        SSH_KEY | AGE_KEY if !value.starts_with('/') || value.contains(char::is_control) => {
             "must be the absolute path of a key file"
         }
         HOOK_SECRET if value.len() < HOOK_SECRET_MIN => {

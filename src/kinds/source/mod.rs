@@ -12,6 +12,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::records::trial::Trial;
 use super::registry::{Handling, KindNames, Need, Problem, Resource, UnknownFields, lenient};
 use super::tables::{key_table, value};
 use seedbed_model::{
@@ -27,6 +28,9 @@ pub struct SourceKind;
 /// The key that makes a source stall on a directory that it cannot read, and on a `ref` that is both a branch and a tag.
 pub const STRICT_SYNC: &str = "sync.strict";
 
+/// The key with the time in which an apply must become healthy. Otherwise it is rolled back.
+pub const ROLLBACK: &str = "sync.rollback";
+
 /// The default polling interval in milliseconds. Polling is needed because there is no notification of a commit.
 const INTERVAL_MS: u64 = 30_000;
 /// The default limit of deletions per apply. More are treated as a mistake.
@@ -41,7 +45,7 @@ pub struct SourceSpec {
     /// Free text.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub description: String,
-    /// `user.*` keys, the `auth.*` keys of a private repository, `hook.secret` and `sync.strict`.
+    /// `user.*` keys, `auth.*` keys, `hook.secret`, `sync.rollback` and `sync.strict`.
     #[serde(default, deserialize_with = "lenient")]
     pub config: Config,
     /// The absolute path of a directory or file on the member that reads it.
@@ -131,6 +135,12 @@ impl SourceSpec {
     #[doc(hidden)]
     pub fn is_strict(&self) -> bool {
         self.config.value(STRICT_SYNC).and_then(value::read_bool) == Some(true)
+    }
+
+    /// The time in which an apply must become healthy; `None` when it is never rolled back.
+    #[doc(hidden)]
+    pub fn rollback(&self) -> Option<Duration> {
+        Trial::read_time(self.config.value(ROLLBACK)?)
     }
 
     /// Whether members repair drift of the source's objects.
@@ -231,6 +241,10 @@ impl Resource for SourceKind {
         if spec.config.value(STRICT_SYNC).is_some_and(|text| value::read_bool(text).is_none()) {
             let text = format!("`{STRICT_SYNC}` must be true or false");
             problems.push(Problem::in_value(Code::WrongValueType, &["config", STRICT_SYNC], text));
+        }
+        if spec.config.value(ROLLBACK).is_some() && spec.rollback().is_none() {
+            let text = format!("`{ROLLBACK}` must be {}", Trial::TIME_RULE);
+            problems.push(Problem::in_value(Code::WrongValueType, &["config", ROLLBACK], text));
         }
         problems.extend(window_problems(&spec.windows));
         problems.extend(variable_problems(spec.variables.iter().flatten()));

@@ -49,7 +49,8 @@ fn granted(old: &SourceSpec, new: &SourceSpec) -> Vec<&'static str> {
 }
 
 fn has_any(spec: &SourceSpec) -> bool {
-    let has_credentials = [access::TOKEN, access::SSH_KEY].iter().any(|key| spec.config.value(key).is_some());
+    let has_credentials =
+        [access::TOKEN, access::SSH_KEY, access::AGE_KEY].iter().any(|key| spec.config.value(key).is_some());
     spec.may_be_raw() || !spec.secrets_dir.is_empty() || !spec.env.is_empty() || has_credentials
 }
 

@@ -1,15 +1,44 @@
 //! The settings that need a level of the cluster, because a member of an older release would ignore or reject them.
 
+use super::grant;
+use crate::device::unsupported::filter_key;
+use crate::directives::SPREAD;
+use crate::instance::service::{AFTER, FILES, HEALTH};
 use crate::server::{MASK_ENVIRONMENT, STRICT_API};
-use crate::source::STRICT_SYNC;
+use crate::source::access::AGE_KEY;
+use crate::source::{ROLLBACK, STRICT_SYNC};
 use seedbed_model::{Key, Level, Spec};
 
-/// The kind, the configuration key, and the first level that has it.
-const SETTINGS: [(&str, &str, Level); 3] =
-    [("config", MASK_ENVIRONMENT, Level(2)), ("config", STRICT_API, Level(2)), ("source", STRICT_SYNC, Level(2))];
+/// The first level that has all of these settings.
+pub const NEEDED: Level = Level(2);
 
-/// The configuration keys of an object that a cluster at `level` cannot store, each with the level that it needs.
-pub fn unavailable(key: &Key, spec: &Spec, level: Level) -> impl Iterator<Item = (&'static str, Level)> {
-    let newer = SETTINGS.into_iter().filter(move |(kind, _, needed)| *kind == key.kind.as_str() && *needed > level);
-    newer.filter(|(_, name, _)| spec.config().value(name).is_some()).map(|(_, name, needed)| (name, needed))
+/// Each kind with one of its configuration keys.
+const KEYS: [(&str, &str); 5] = [
+    ("config", MASK_ENVIRONMENT),
+    ("config", STRICT_API),
+    ("source", STRICT_SYNC),
+    ("source", ROLLBACK),
+    ("source", AGE_KEY),
+];
+
+const FIELDS_OF_INSTANCES: [&str; 4] = [FILES, HEALTH, AFTER, SPREAD];
+
+/// The paths of the settings of an object that a cluster at `level` cannot store.
+pub fn unavailable(key: &Key, spec: &Spec, level: Level) -> Vec<Vec<String>> {
+    if level >= NEEDED {
+        return Vec::new();
+    }
+    let path = |steps: &[&str]| steps.iter().map(|step| (*step).to_owned()).collect::<Vec<_>>();
+    let keys =
+        KEYS.into_iter().filter(|(kind, name)| *kind == key.kind.as_str() && spec.config().value(name).is_some());
+    let mut paths: Vec<_> = keys.map(|(_, name)| path(&["config", name])).collect();
+    if key.kind.as_str() == "instance" {
+        paths.extend(
+            FIELDS_OF_INSTANCES.into_iter().filter(|field| spec.0.contains_key(*field)).map(|field| path(&[field])),
+        );
+        paths.extend(
+            grant::devices(spec).into_iter().filter_map(|(name, it)| Some(path(&["devices", &name, filter_key(&it)?]))),
+        );
+    }
+    paths
 }

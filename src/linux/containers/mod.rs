@@ -11,6 +11,7 @@ mod devices;
 mod engine;
 mod exec;
 mod exit_watch;
+mod files;
 mod guest_sockets;
 mod inside;
 mod interfaces;
@@ -32,21 +33,20 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{OnceCell, mpsc};
 
+use super::Runner;
 use super::network::Kernel;
 use super::volumes::Drivers;
-use super::{Doing, Runner};
 use cgroups::Cgroups;
 use exit_watch::ExitWatch;
 use guest_sockets::GuestSockets;
-use inside::{Belongings, Found, Inside};
 use logs::{clear_log, read_log};
 use observe::medium;
 use record::{Folder, Running};
 use seedbed_host::Locks;
 use seedbed_host::{
-    ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers, DesiredContainer, Disturbance,
-    Engine, ExecRequest, Execution, FoundContent, FoundFile, GuestSocket, HostError, HostFuture, IdRange, NewContent,
-    NewFile, ObservedContainer, Power, Stability, TerminalSize,
+    ByteSink, ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers, DesiredContainer,
+    Disturbance, Engine, ExecRequest, Execution, FoundFile, GuestSocket, HostError, HostFuture, IdRange, NewFile,
+    ObservedContainer, Power, Stability, TerminalSize,
 };
 use seedbed_model::ReasonCode;
 
@@ -215,43 +215,6 @@ impl LinuxContainers {
         running.map(|running| (folder, running)).ok_or_else(|| not_running(format!("{doing} the container `{name}`")))
     }
 
-    /// The files of a container: as it sees them while it runs, and as they are on disk while it does not.
-    fn inside(&self, name: &str, doing: &str) -> Result<Inside, HostError> {
-        let folder = Folder::of(&self.state, name)?;
-        let Some(desired) = folder.desired() else {
-            return Err(HostError::permanent(
-                doing,
-                ReasonCode::ContainerMissing,
-                format!("there is no container `{name}`"),
-            ));
-        };
-        if let Some(running) = folder.running().filter(|running| running.init.runs()) {
-            let root = PathBuf::from(format!("/proc/{}/root", running.init.pid));
-            let ids = folder.started().map_or(desired.ids, |started| started.ids);
-            let inside = Inside::running(&root, ids).doing("open", &root)?;
-            // Another process may have the number by now, and the machine's root.
-            let ended = || HostError::transient(doing, ReasonCode::NotRunning, "it has just ended");
-            return running.init.runs().then_some(inside).ok_or_else(ended);
-        }
-        let root = super::volumes::files_of(&self.state, &desired.root)?;
-        Inside::new(&root, super::volumes::shifted(&self.state, &desired.root)).doing("open", &root)
-    }
-
-    async fn write_now(&self, name: &str, path: &str, file: NewFile) -> Result<(), HostError> {
-        let doing = format!("write `{path}` of the container `{name}`");
-        let inside = self.inside(name, &doing)?;
-        let NewFile { uid, gid, mode, content } = file;
-        let (at, belongings) = (PathBuf::from(path), Belongings { uid, gid, mode });
-        match content {
-            NewContent::Directory => inside.with(doing, move |inside| inside.make_directory(&at, belongings)).await,
-            NewContent::Symlink(to) => inside.with(doing, move |inside| inside.link(&at, &to, belongings)).await,
-            NewContent::File { bytes, append } => {
-                let to = inside::upload::UploadTarget { path: at, append, belongings };
-                inside::upload::receive(|| self.inside(name, &doing), to, bytes, &doing).await
-            }
-        }
-    }
-
     fn log_path(&self, name: &str, log: ContainerLog) -> Result<PathBuf, HostError> {
         Ok(Folder::of(&self.state, name)?.path(match log {
             ContainerLog::Console => "console.log",
@@ -303,6 +266,10 @@ impl Containers for LinuxContainers {
         })
     }
 
+    fn connect<'a>(&'a self, name: &'a str, port: u16) -> HostFuture<'a, (ByteStream, ByteSink)> {
+        Box::pin(async move { interfaces::connect(self.running(name, "connect to")?.1.init, port).await })
+    }
+
     fn console<'a>(&'a self, name: &'a str, size: TerminalSize) -> HostFuture<'a, Execution> {
         Box::pin(async move { exec::console(&self.running(name, "attach to")?.0, size) })
     }
@@ -316,18 +283,7 @@ impl Containers for LinuxContainers {
     }
 
     fn read_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, FoundFile> {
-        Box::pin(async move {
-            let (doing, at) = (format!("read `{path}` of the container `{name}`"), PathBuf::from(path));
-            let (attributes, found) = self.inside(name, &doing)?.with(doing, move |inside| inside.read(&at)).await?;
-            let content = match found {
-                Found::File(file, size) => {
-                    FoundContent::File { size, bytes: Box::pin(tokio::fs::File::from_std(file)) as ByteStream }
-                }
-                Found::Directory(names) => FoundContent::Directory(names),
-                Found::Symlink(to) => FoundContent::Symlink(to),
-            };
-            Ok(FoundFile { attributes, content })
-        })
+        Box::pin(self.read_now(name, path))
     }
 
     fn write_file<'a>(&'a self, name: &'a str, path: &'a str, file: NewFile) -> HostFuture<'a, ()> {
@@ -345,7 +301,7 @@ impl Containers for LinuxContainers {
         true
     }
 
-    fn serve_sftp<'a>(&'a self, name: &'a str, from: ByteStream, to: seedbed_host::ByteSink) -> HostFuture<'a, ()> {
+    fn serve_sftp<'a>(&'a self, name: &'a str, from: ByteStream, to: ByteSink) -> HostFuture<'a, ()> {
         let doing = format!("serve the files of the container `{name}`");
         Box::pin(async move { inside::sftp::serve(|| self.inside(name, &doing), (from, to), &doing).await })
     }

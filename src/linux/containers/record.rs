@@ -26,6 +26,7 @@ const INTERFACES: &str = "interfaces.json";
 const SWAP: &str = "swap.json";
 const RECURSIVE: &str = "recursive.json";
 const SHARED: &str = "shares-ids";
+const FILTERED: &str = "filtered";
 const ENDED: &str = "ended";
 const UNFINISHED: &str = "unfinished.json";
 const SOURCES: &str = "sources.json";
@@ -224,6 +225,16 @@ impl Folder {
     /// Records them.
     pub fn set_recursive_disks(&self, names: &BTreeSet<String>) -> Result<(), HostError> {
         if self.recursive_disks() == *names { Ok(()) } else { self.files.write(RECURSIVE, names) }
+    }
+
+    /// Whether the machine may have filters for its interfaces.
+    pub fn is_filtered(&self) -> bool {
+        self.path(FILTERED).exists()
+    }
+
+    /// Records that.
+    pub fn set_filtered(&self, is_filtered: bool) -> Result<(), HostError> {
+        if is_filtered { self.write(FILTERED, "") } else { self.files.remove(FILTERED) }
     }
 
     /// How it was started; its limits and devices are those that it has now.

@@ -35,6 +35,7 @@ impl LinuxContainers {
                 stability::count_last_run(folder)?;
                 self.unplug(folder).await?;
                 let disks = self.prepare(folder, desired, doing).await?;
+                self.set_filters(folder, &folder.settings().unwrap_or_default().filters).await?;
                 // A failed start must not look like a container that has halted by itself: that one stays off.
                 let ending = folder.ending_record();
                 match self.launch(folder, desired, disks, doing).await {

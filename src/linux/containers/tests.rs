@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::*;
 use crate::lab::{Lab, desired};
-use seedbed_host::{ContainerMedium, Cpus, Ending, Limits, Memory, NewContent, Power};
+use seedbed_host::{ContainerMedium, Cpus, Ending, FoundContent, Limits, Memory, NewContent, Power};
 
 const STOP: ContainerStep = ContainerStep::Stop { within: Duration::from_secs(10) };
 

@@ -6,6 +6,7 @@ pub(crate) mod hairpin;
 mod kernel;
 mod leases;
 mod links;
+pub(crate) mod nic_rules;
 mod part_rules;
 mod parts;
 mod release;

@@ -19,7 +19,9 @@ pub fn acl(table: &str, bridge: &str, filter: &AclFilter) -> String {
     let (from, to) = (format!("iifname {inside}"), format!("oifname {inside}"));
     let rules = |is_ingress: bool| {
         let entries = filter.rules.iter().filter(|entry| entry.is_ingress == is_ingress);
-        std::iter::once("ct state established,related accept".to_owned()).chain(entries.flat_map(entry)).collect()
+        std::iter::once("ct state established,related accept".to_owned())
+            .chain(entries.flat_map(|it| entry(it, verdict(it.verdict))))
+            .collect()
     };
     let (egress, ingress) = (format!("{from} jump egress"), format!("{to} jump ingress"));
     let input = TO_MACHINE.map(|packets| format!("{from} {packets} accept")).into_iter().chain([egress.clone()]);
@@ -38,7 +40,7 @@ pub fn acl(table: &str, bridge: &str, filter: &AclFilter) -> String {
 }
 
 /// A rule with addresses becomes one line for each family that both of its sides have.
-fn entry(entry: &AclEntry) -> Vec<String> {
+pub fn entry(entry: &AclEntry, verdict: &str) -> Vec<String> {
     let mut words: Vec<String> = entry.protocol.iter().map(|it| format!("meta l4proto {}", name(*it))).collect();
     let header = entry.protocol.map(name).unwrap_or_default();
     for (field, ports) in [("sport", &entry.source_ports), ("dport", &entry.destination_ports)] {
@@ -48,7 +50,7 @@ fn entry(entry: &AclEntry) -> Vec<String> {
         words.extend(number.map(|number| format!("{header} {field} {number}")));
     }
     words.extend(entry.log.iter().map(|prefix| format!("log prefix \"{prefix} \"")));
-    words.push(verdict(entry.verdict).to_owned());
+    words.push(verdict.to_owned());
     let rest = words.join(" ");
     if entry.source.is_empty() && entry.destination.is_empty() {
         return vec![rest];
@@ -114,7 +116,7 @@ fn ranges<T: Display + PartialEq>(all: &[(T, T)]) -> String {
     set(all.iter().map(|(first, last)| if first == last { first.to_string() } else { format!("{first}-{last}") }))
 }
 
-fn set(items: impl Iterator<Item = String>) -> String {
+pub fn set(items: impl Iterator<Item = String>) -> String {
     format!("{{ {} }}", items.collect::<Vec<_>>().join(", "))
 }
 
@@ -150,10 +152,10 @@ mod tests {
             ..AclEntry::default()
         };
         assert_eq!(
-            entry(&rule),
+            entry(&rule, "reject"),
             ["ip6 saddr { fd00::1 } ip6 daddr { fd00::2 } meta l4proto tcp tcp dport { 22, 80-90 } reject"]
         );
-        assert_eq!(entry(&AclEntry { destination: Vec::new(), ..rule }).len(), 2);
-        assert_eq!(entry(&AclEntry::default()), ["reject"]);
+        assert_eq!(entry(&AclEntry { destination: Vec::new(), ..rule }, "reject").len(), 2);
+        assert_eq!(entry(&AclEntry::default(), verdict(AclEntry::default().verdict)), ["reject"]);
     }
 }

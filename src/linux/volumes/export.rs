@@ -141,8 +141,8 @@ impl Export {
         };
         begun.map_err(|cause| io_failure(self.doing(), &cause))?;
         // Without the record, templates would be rendered once more after a move. Instances of an image begin without one.
-        let rendered = MetadataFile::rendered();
-        let own = [METADATA, rendered.name()].into_iter().filter(|_| self.export.image.is_none());
+        let (rendered, declared) = (MetadataFile::rendered(), MetadataFile::declared_files());
+        let own = [METADATA, rendered.name(), declared.name()].into_iter().filter(|_| self.export.image.is_none());
         let mut packer = Packer::new(archive, &at, prefix, shifted)?;
         own.chain([MetadataFile::TEMPLATES, files]).try_for_each(|top| packer.add(top))
     }

@@ -153,7 +153,7 @@ fn top_of(volume: &Path, kind: VolumeKind) -> PathBuf {
     if kind == VolumeKind::Custom { volume.join(files(kind)) } else { volume.to_owned() }
 }
 
-/// The volume of a container takes what it would take of an image, and the record of its templates.
+/// The volume of a container takes what it would take of an image, and the records of its templates and files.
 fn is_kept(entry: &ArchiveEntry, kind: VolumeKind) -> Result<bool, HostError> {
     if kind == VolumeKind::Custom {
         return Ok(true);
@@ -162,7 +162,7 @@ fn is_kept(entry: &ArchiveEntry, kind: VolumeKind) -> Result<bool, HostError> {
     if is_large && entry.path == Path::new("metadata.yaml") {
         return Err(bad_archive("its `metadata.yaml` is too large"));
     }
-    if entry.path == Path::new(MetadataFile::rendered().name()) {
+    if [MetadataFile::rendered(), MetadataFile::declared_files()].iter().any(|it| entry.path == Path::new(it.name())) {
         return Ok(!is_large && matches!(entry.kind, EntryKind::File { .. }));
     }
     belongs(&entry.path, &entry.kind, false).map_err(bad_archive)

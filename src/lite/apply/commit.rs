@@ -8,12 +8,14 @@ use super::interruption::interruptible;
 use super::invocation::Invocation;
 use super::plan::{plan, text};
 use super::refusal::refused;
+use super::trial;
 use crate::duration;
 use crate::follow::{Ended, Followed, Goal, follow};
 use crate::session::Session;
 use crate::status_view::RenderStatus as _;
 use crate::status_view::{DisplayTime, StatusView, rfc3339};
-use seedbed_api::{ApplyReply, ApplyRequest};
+use seedbed_api::{ApplyReply, ApplyRequest, paths};
+use seedbed_kinds::instance::service::AFTER;
 use seedbed_model::{Key, Revision, Timestamp, millis};
 use seedbed_plan::Plan;
 use seedbed_terminal::exit::Exit;
@@ -57,15 +59,25 @@ pub async fn commit(plan: Plan, invocation: &Invocation, limit: Duration, sessio
     }
     let revision = sent.as_ref().and_then(|reply| reply.revision);
     let confirm_until = sent.and_then(|reply| reply.confirm_until);
+    if let Some(revision) = revision.filter(|_| invocation.rollback.is_some() && !plan.only_retries()) {
+        trial::passed(revision, session).await?;
+    }
     // Without a new entry, the wait is for earlier applies of the same objects.
+    let declared = invocation.desired.objects.iter().filter(|(key, _)| !plan.left_out.contains(key));
     let keys: Vec<Key> = match revision {
-        Some(_) => plan.reached(),
-        None => invocation.desired.objects.keys().filter(|key| !plan.left_out.contains(key)).cloned().collect(),
+        // An unchanged instance may have waited for one of the changes.
+        Some(_) => {
+            let mut keys = plan.reached();
+            let ordered = declared.filter(|(key, it)| it.spec.0.contains_key(AFTER) && !keys.contains(key));
+            keys.extend(ordered.map(|(key, _)| key.clone()).collect::<Vec<Key>>());
+            keys
+        }
+        None => declared.map(|(key, _)| key.clone()).collect(),
     };
     let goal = Goal { keys: &keys, revision: revision.unwrap_or_default(), limit };
     let mut followed = follow(&goal, session).await?;
-    // LXD and Incus do their work before they answer.
-    if session.lxd().is_some() {
+    // The work of LXD and Incus, and that of a trial, is done by now.
+    if session.lxd().is_some() || invocation.rollback.is_some() {
         followed.elapsed = begun.elapsed();
     }
     Ok(Done { plan, revision, confirm_until, followed })
@@ -86,6 +98,9 @@ async fn send(plan: &Plan, invocation: &Invocation, session: &Session) -> Result
     let committed = session.target().commit(&request);
     let reply = match session.lxd() {
         Some(lxd) => interruptible(committed, lxd, session.screen).await?,
+        None if invocation.rollback.is_some() => {
+            session.client.post(&paths::apply(invocation.rollback.map(millis)), &request).await.map_err(Into::into)
+        }
         None => committed.await,
     };
     reply.map_err(|error| refused(error, &invocation.sources))

@@ -92,6 +92,8 @@ pub struct Invocation {
     pub back_to: Option<Revision>,
     /// The time limit for the confirmation. Without one, the apply is final.
     pub confirm: Option<Duration>,
+    /// The time in which the objects must become healthy. Without one, the apply is not rolled back.
+    pub rollback: Option<Duration>,
     /// The reason for the history; may be empty.
     pub reason: String,
     /// See [`How::show_secrets`].
@@ -114,6 +116,7 @@ impl Invocation {
             selection,
             back_to: None,
             confirm: None,
+            rollback: None,
             reason: String::new(),
             shows_secrets: how.show_secrets,
             member_timeout: Duration::ZERO,

@@ -10,8 +10,10 @@ mod refusal;
 pub mod remote_plan;
 pub mod saved;
 mod secrets;
+mod trial;
 
 pub use commit::{Done, commit, execute, report, wait_for};
 pub use invocation::{ApplySelection, How, Invocation};
 pub use plan::{barred, plan, text, whole};
 pub use secrets::{resolved, resolver};
+pub use trial::RollbackArgs;

@@ -7,7 +7,7 @@ use clap::Args;
 
 use super::confirm;
 use crate::apply::remote_plan::{self, RemotePlan};
-use crate::apply::{self, ApplySelection, How, Invocation, saved};
+use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
 use crate::duration;
 use crate::session::Session;
 use seedbed_kinds::records::history::checked_reason;
@@ -35,8 +35,10 @@ pub struct ApplyArgs {
     #[command(flatten)]
     layers: LayerArgs,
     /// Roll back after this time unless you confirm: at this terminal, or with seedbed confirm
-    #[arg(long, value_parser = confirm::limit, value_name = "TIME")]
+    #[arg(long, value_parser = confirm::limit, value_name = "TIME", conflicts_with = "rollback")]
     confirm: Option<Duration>,
+    #[command(flatten)]
+    rollback: RollbackArgs,
     /// Why, in one line: shown by seedbed history
     #[arg(long, value_parser = reason, value_name = "TEXT")]
     reason: Option<String>,
@@ -73,6 +75,9 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     }
     let for_lxd = remote_plan::find(&args.paths);
     let subject = match saved::find(&args.paths, args.plan.as_deref(), session).await? {
+        Some(_) if args.rollback.time(session)?.is_some() => {
+            return Err(Failure::usage("--rollback does not work with a saved plan").hint("apply the manifests"));
+        }
         Some(file) => Subject::Saved(file),
         None => Subject::New(Box::new(args.invocation(for_lxd.as_ref(), session).await?)),
     };
@@ -117,6 +122,7 @@ impl ApplyArgs {
         };
         Ok(Invocation {
             confirm: self.confirm,
+            rollback: self.rollback.time(session)?,
             reason: self.reason().to_owned(),
             shows_secrets: self.how.show_secrets,
             member_timeout: self.timeout,

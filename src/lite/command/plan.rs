@@ -25,6 +25,8 @@ pub struct PlanArgs {
     #[command(flatten)]
     part: apply::ApplySelection,
     #[command(flatten)]
+    rollback: apply::RollbackArgs,
+    #[command(flatten)]
     keep: Keep,
     #[command(flatten)]
     layers: LayerArgs,
@@ -34,10 +36,10 @@ pub struct PlanArgs {
 #[derive(Args, Debug)]
 struct Keep {
     /// Write the plan to a file: seedbed apply FILE applies exactly this plan, once
-    #[arg(long, value_name = "FILE", conflicts_with = "show_secrets")]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["show_secrets", "rollback"])]
     out: Option<PathBuf>,
     /// Save the plan in the cluster under a name: seedbed apply --plan NAME applies exactly this plan, once
-    #[arg(long, value_name = "NAME", conflicts_with = "show_secrets")]
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["show_secrets", "rollback"])]
     save: Option<String>,
     /// How long a saved plan is valid
     #[arg(long, value_name = "TIME", value_parser = duration::parse, default_value = "1h")]
@@ -59,7 +61,8 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
     let for_lxd = session.lxd().zip(args.keep.out.as_deref()).map(|to| (to, input.loaded.desired.clone()));
     for_lxd.iter().try_for_each(|(_, unresolved)| remote_plan::refuse_secrets(unresolved))?;
     let invocation = apply::Invocation::new(input.loaded.desired, input.sources, &args.paths, &args.how);
-    let invocation = invocation.of(&args.part).resolved(session).await?;
+    let rollback = args.rollback.time(session)?;
+    let invocation = apply::Invocation { rollback, ..invocation }.of(&args.part).resolved(session).await?;
     let (plan, file) = match (&args.keep.out, &args.keep.save) {
         (out, None) if out.is_none() || for_lxd.is_some() => (apply::whole(&invocation, session).await?, None),
         (_, name) => saved::save(&invocation, name.as_deref(), args.keep.expires, session).await?,

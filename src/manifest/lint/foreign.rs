@@ -48,6 +48,12 @@ const fn foreign(keys: &'static [&'static str], name: &'static str, help: &'stat
     ForeignFormat { keys, name, help }
 }
 
+/// Whether a document is encrypted with SOPS and has no section of a manifest. Manifests may refer to its values.
+pub fn holds_secrets(document: &Document<'_>) -> bool {
+    let root = &document.root;
+    root.at(&["sops", "mac"]).is_some() && section::names().all(|name| root.entry(name).is_none())
+}
+
 /// Names the foreign format of a document; `None` for a manifest, even with errors.
 pub fn check(document: &Document<'_>) -> Option<Finding> {
     let root = &document.root;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{dialect, placeholder, references, semantic};
+use crate::included;
 use crate::lint::suppress::Suppressions;
 use crate::loaded::Options;
 use crate::report::findings::Findings;
@@ -11,6 +12,7 @@ use crate::set::formation::Formation;
 use crate::set::index::SetIndex;
 use crate::set::memory_estimate;
 use crate::set::object_set::{ObjectSet, SetObject};
+use seedbed_kinds::instance::service::{AFTER, order};
 use seedbed_model::{Code, Desired, Finding, Key};
 
 /// The data about the whole set that the rules need.
@@ -101,9 +103,12 @@ impl<'d> Linter<'d> {
         dialect::mark(&self.refused, &mut set);
         self.valid += set.objects.values().filter(|found| !found.has_error).count();
         self.findings.absorb(set.findings);
-        if !context.options.only_findings {
-            self.keep(set.objects, context.options.limits.desired_bytes_max);
+        if context.options.only_findings {
+            set.objects.retain(|_, found| {
+                found.declared.spec.0.contains_key(AFTER) || included::has_any(&found.declared.spec)
+            });
         }
+        self.keep(set.objects, context.options.limits.desired_bytes_max);
     }
 
     // A set beyond the limit cannot be planned, so its objects are dropped.
@@ -118,6 +123,12 @@ impl<'d> Linter<'d> {
         }
     }
 
+    fn cycle(&self, index: &SetIndex<'_>) -> Option<Finding> {
+        let specs = self.desired.objects.iter().map(|(key, declared)| (key, &declared.spec)).collect();
+        let cycle = order::depths(&specs, &|key| index.objects.contains_key(key)).err()?;
+        Some(order::cycle_finding(&cycle).at(self.desired.objects.get(cycle.first()?)?.place(&[AFTER])))
+    }
+
     fn too_large_to_plan(&self, bytes_max: usize) -> Option<Finding> {
         let message =
             format!("the objects of this set take more than {} MiB, which is too large for a plan", bytes_max >> 20);
@@ -130,6 +141,7 @@ impl<'d> Linter<'d> {
         let head = std::mem::take(&mut self.head);
         self.lint_set(head, context);
         self.findings.absorb(context.index.overlaps());
+        self.findings.extend(self.cycle(context.index));
         self.findings.extend(std::mem::take(&mut self.refused));
         self.findings.extend(self.too_large_to_plan(context.options.limits.desired_bytes_max));
         let Self { formation, schema_findings, findings, desired, valid, .. } = self;

@@ -37,6 +37,14 @@ pub fn grammar() -> Value {
     if let Some(pools) = sections.get_mut(StoragePool::WORDS.section) {
         allow_disk_filter(&mut pools["items"]["properties"]["members"]["additionalProperties"]["properties"]["source"]);
     }
+    for section in section::applied().filter(|it| directives::of(it.kind.words().kind).contains(&directives::SECRETS)) {
+        for place in ["config/additionalProperties", "files/additionalProperties/properties/secret"] {
+            sections[section.name]
+                .pointer_mut(&format!("/items/properties/{place}"))
+                .into_iter()
+                .for_each(allow_encrypted);
+        }
+    }
     let mut schema = json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "Seedbed manifest",
@@ -55,6 +63,18 @@ pub fn allow_disk_filter(source: &mut Value) {
     source["properties"] = json!({ "find": { "type": "string", "description": described } });
     source["required"] = json!(["find"]);
     source["additionalProperties"] = json!(false);
+}
+
+/// Lets a text be `{sops: FILE, key: KEY}`, too.
+pub fn allow_encrypted(value: &mut Value) {
+    let text = |description: &str| json!({ "type": ["string", "number"], "description": description });
+    value["type"] = json!(["string", "number", "boolean", "null", "object"]);
+    value["properties"] = json!({
+        "sops": text("The path of a file that is encrypted with SOPS, relative to this manifest."),
+        "key": text("The key of the value in that file, such as db.password. Without it, the whole file is the value."),
+    });
+    value["required"] = json!(["sops"]);
+    value["additionalProperties"] = json!(false);
 }
 
 fn plain<T: JsonSchema>(generator: &mut SchemaGenerator) -> Value {
@@ -96,6 +116,9 @@ fn entry(section: &KindSection, generator: &mut SchemaGenerator) -> Value {
     manage(properties);
     for directive in directives::of(kind.words().kind) {
         properties[*directive] = directives::schema(kind.words().kind, directive);
+    }
+    if properties.get(directives::SPREAD).is_some() {
+        properties[directives::COUNT] = directives::schema(kind.words().kind, directives::COUNT);
     }
     if kind.handling().prune == Prune::UntilMade {
         properties["delete"] = json!({

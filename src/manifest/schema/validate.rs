@@ -82,6 +82,9 @@ pub fn check(document: &Document<'_>, suppressions: &Suppressions) -> SchemaResu
     if FAST_SCHEMA.accepts(&document.root) {
         return validation;
     }
+    if foreign::holds_secrets(document) {
+        return SchemaResult { is_foreign: true, ..validation };
+    }
     if let Some(finding) = foreign::check(document) {
         validation.findings.push(finding);
         return SchemaResult { is_foreign: true, ..validation };
@@ -110,6 +113,13 @@ struct SchemaError<'a, 'd> {
 
 impl SchemaError<'_, '_> {
     fn report(&self, validation: &mut SchemaResult) {
+        // A mapping that is no reference to an encrypted file stands where a text is expected.
+        if self.known().contains(&"sops") && self.node().is_some_and(|node| node.entry("sops").is_none()) {
+            if validation.broken.insert(pointer(&self.path)) {
+                validation.findings.push(self.wrong_type(&TypeKind::Single(jsonschema::JsonType::String)));
+            }
+            return;
+        }
         if let ValidationErrorKind::AdditionalProperties { unexpected } = self.error.kind() {
             for key in unexpected.iter().take(UNKNOWN_MAX) {
                 let finding = self.unknown(key);

@@ -8,10 +8,12 @@ use serde_json::{Map, Value as Json, json};
 use super::certificates;
 use super::object_set::{DeclaringNode, ObjectSet, SetObject};
 use crate::dialect::Dialect;
+use crate::included;
 use crate::schema::json_schema::SCHEMA;
 use crate::schema::section::{self, CERTIFICATES, KindSection, LEGACY_FIELDS};
 use crate::schema::validate::SchemaResult;
 use crate::yaml::dom::{Document, Entry, YamlNode};
+use seedbed_kinds::secrets::FILES;
 use seedbed_kinds::storage_pool::FIND;
 use seedbed_kinds::tables::value;
 use seedbed_kinds::{self as kinds, Parent};
@@ -196,7 +198,16 @@ impl<'d> Reader<'_, 'd> {
 
     fn config(&self, node: &YamlNode<'_>, path: impl Fn() -> Vec<String>) -> Config {
         let usable = node.entries().iter().filter(|entry| !self.is_broken(&path, &entry.key));
-        usable.filter_map(|entry| Some((entry.key.to_string(), config_value(&entry.value)?))).collect()
+        usable.filter_map(|entry| Some((entry.key.to_string(), self.config_value(&entry.value)?))).collect()
+    }
+
+    /// A value as it is stored. The only mappings that the schema accepts here are disk filters and encrypted values.
+    fn config_value(&self, node: &YamlNode<'_>) -> Option<String> {
+        match (node.text(), node.get("find")) {
+            (Some(text), _) => Some(text.to_owned()),
+            (None, Some(filter)) => Some(format!("{FIND}{}", filter.text()?)),
+            (None, None) => included::encrypted(&node.text_json(), &self.document.file),
+        }
     }
 
     fn members(&self, node: &YamlNode<'_>, path: &[String]) -> BTreeMap<MemberName, Config> {
@@ -211,7 +222,11 @@ impl<'d> Reader<'_, 'd> {
         }
         let schema = self.fields.and_then(|fields| fields.get(field));
         let json = filled(self.validation.usable(node, path), schema);
-        spec.0.insert(field.to_owned(), typed(json, schema));
+        let mut json = typed(json, schema);
+        if field == FILES {
+            included::locate(&mut json, &self.document.file);
+        }
+        spec.0.insert(field.to_owned(), json);
     }
 
     fn is_legacy(&self, field: &str) -> bool {
@@ -222,14 +237,6 @@ impl<'d> Reader<'_, 'd> {
         let message = format!("`{}` is a field of LXD's output: it has no effect in a manifest", entry.key);
         let place = self.document.place(entry.key_span, pointer(path));
         Code::OutputField.warning(message).at(place).helping("remove it: strict releases of LXD and Incus refuse it")
-    }
-}
-
-/// A value as it is stored. The only mapping that the schema accepts here is a disk filter.
-fn config_value(node: &YamlNode<'_>) -> Option<String> {
-    match node.text() {
-        Some(text) => Some(text.to_owned()),
-        None => Some(format!("{FIND}{}", node.get("find")?.text()?)),
     }
 }
 
@@ -288,10 +295,15 @@ fn typed(json: Json, schema: Option<&Json>) -> Json {
         Json::Array(items) => {
             items.into_iter().map(|item| typed(item, schema.and_then(|it| it.get("items")))).collect()
         }
-        Json::Object(map) if schema.is_some_and(|it| it.get("properties").is_some()) => {
-            let of = |name: &str| schema?.get("properties")?.get(name);
+        Json::Object(map) if schema.is_some_and(|it| it.get("properties").or(of_entries(it)).is_some()) => {
+            let of = |name: &str| schema?.get("properties").map_or(of_entries(schema?), |all| all.get(name));
             map.into_iter().map(|(name, value)| (name.clone(), typed(value, of(&name)))).collect()
         }
         other => other,
     }
+}
+
+/// The schema of all values of a map, if these have fields.
+fn of_entries(map: &Json) -> Option<&Json> {
+    map.get("additionalProperties").filter(|entry| entry.get("properties").is_some())
 }

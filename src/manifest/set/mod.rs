@@ -4,6 +4,7 @@ mod certificates;
 pub mod cluster;
 pub mod collect;
 pub mod compact_place;
+pub mod count;
 pub mod formation;
 pub mod index;
 pub mod join;

@@ -25,6 +25,7 @@ pub struct ObjectSet<'d> {
 }
 
 /// One declared object with its places.
+#[derive(Clone)]
 pub struct SetObject<'d> {
     /// The kind.
     pub kind: &'static dyn Kind,

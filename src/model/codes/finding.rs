@@ -151,6 +151,11 @@ text_enum! {
         AmbiguousInput = "SB198",
         UnreadDirectory = "SB199",
         ReferenceRead = "SB200",
+        InvalidFile = "SB201",
+        InvalidHealthCheck = "SB202",
+        InvalidOrder = "SB203",
+        InvalidCount = "SB204",
+        NoRollback = "SB205",
     }
 }
 

@@ -6,6 +6,7 @@ text_enum! {
     /// Why a placement is in its state. Programs and metrics get the name of the variant, so it must not change.
     ReasonCode {
         // The progress of a placement, and notices.
+        AwaitsOthers,
         Defined,
         FirewallDrops,
         FollowUp,
@@ -20,6 +21,8 @@ text_enum! {
         Ready,
         RestartNeeded,
         Restored,
+        Starting,
+        Unhealthy,
         Waiting,
         // Failures of the host.
         AddressInUse,
@@ -32,6 +35,7 @@ text_enum! {
         CannotChange,
         CannotGrow,
         CannotShrink,
+        CommandFailed,
         ContainerMissing,
         ContainerTaken,
         CrashLoop,

@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 use crate::change::FieldChange;
 use crate::{masked_text, secrets};
 use seedbed_kinds::follow_up::FOLLOW_UP;
+use seedbed_kinds::instance::service::files;
 use seedbed_kinds::server::MASK_ENVIRONMENT;
 use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_kinds::tables::value::read_bool;
@@ -41,7 +42,9 @@ pub fn reveal(key: &Key, fields: &mut [FieldChange], before: Option<&Spec>, afte
         return;
     }
     let (before, after) = (before.map(flat).unwrap_or_default(), flat(after));
-    for field in fields.iter_mut().filter(|it| it.path.starts_with("config.") || it.path.starts_with("devices.")) {
+    for field in
+        fields.iter_mut().filter(|it| ["config.", "devices.", "files."].iter().any(|start| it.path.starts_with(start)))
+    {
         let values = (before.get(&field.path).cloned(), after.get(&field.path).cloned());
         field.secret |= (&values.0, &values.1) != (&field.before, &field.after);
         (field.before, field.after) = values;
@@ -141,7 +144,7 @@ fn flatten(prefix: &str, map: &Map<String, Value>, into: &mut BTreeMap<String, S
         let path = if prefix.is_empty() { key.clone() } else { format!("{prefix}.{key}") };
         match value {
             Value::Object(inner) => flatten(&path, inner, into),
-            Value::String(text) if text.is_empty() => {}
+            Value::String(text) if text.is_empty() && !files::is_content(&path) => {}
             Value::String(text) => {
                 into.insert(path, text.clone());
             }

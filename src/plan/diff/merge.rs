@@ -4,6 +4,7 @@ use serde_json::{Map, Value};
 
 use crate::context::Mode;
 use seedbed_kinds::directives::{self, SECRETS};
+use seedbed_kinds::instance::service::{FILES, HEALTH};
 use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_kinds::{Kind, secrets};
 use seedbed_model::{Object, Spec};
@@ -37,10 +38,14 @@ pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode)
     }
     for (field, value) in &declared.0 {
         match (value, before.get(field)) {
+            // Keys of two checks could exclude each other.
+            (Value::Object(map), _) if field == HEALTH && !map.is_empty() => {
+                merged.insert(field.clone(), value.clone());
+            }
             (Value::Object(map), was) => {
                 let was = was.and_then(Value::as_object).unwrap_or(&nothing);
                 let base = merged.get(field).and_then(Value::as_object).cloned().unwrap_or_default();
-                let entries = merge_map(base, was, map, mode);
+                let entries = merge_map(base, was, map, if field == FILES { Mode::Declarative } else { mode });
                 if entries.is_empty() && !merged.contains_key(field) {
                     continue;
                 }

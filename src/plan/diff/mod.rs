@@ -11,4 +11,5 @@ pub mod object;
 pub mod outcome;
 pub mod placement;
 pub mod projected;
+mod spread;
 pub mod subject;

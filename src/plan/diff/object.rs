@@ -55,6 +55,7 @@ pub fn change(
     }
     let (mode, declared) = (ownership::mode(declared, input.context.mode), &*secrets::completed(declared, stored));
     let diff = ObjectDiff { kind, key, declared, stored, input, mode, management };
+    diff.reject_any(secrets::unresolved(&declared.spec))?;
     diff.reject_any(grant::ungranted(key, declared, input))?;
     let (mut spec, computed) = diff.spec(draft, rng).map_err(|problems| diff.findings(problems))?;
     stored.into_iter().for_each(|stored| turns::defer_rebuild(&mut spec, stored, &declared.spec));
@@ -93,6 +94,7 @@ pub fn change(
     draft.set(key, &spec);
     let is_new = |member: &&MemberName| stored.is_none_or(|object| !object.placements.contains_key(*member));
     draft.load.add(&key.kind, placed.placements.keys().filter(is_new));
+    draft.spread.add(key, declared, placed.placements.keys().filter(is_new));
     Ok(diff.outcome(action, spec, &computed, placed, applied))
 }
 

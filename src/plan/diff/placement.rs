@@ -171,7 +171,9 @@ fn targets(
     let requirements = kind.requirements(key, spec, draft.state(input));
     let wanted = scheduler::Request { policy, named, stored, requirements };
     let cluster = SchedulerInput { state, members, liveness: context.liveness, here: context.here };
-    scheduler::choose(&wanted, &scheduler::candidates(&key.kind, cluster, &draft.load)).map_err(|reason| {
+    let mut candidates = scheduler::candidates(&key.kind, cluster, &draft.load);
+    draft.spread.rank(key, declared, state, &mut candidates);
+    scheduler::choose(&wanted, &candidates).map_err(|reason| {
         let finding = Code::Unplaceable.error(format!("cannot be placed: {reason}")).at(declared.at.clone());
         vec![ObjectFinding::predicate(key, finding.helping("name a member: members: {NAME: {}}"))]
     })

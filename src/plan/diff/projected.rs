@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::merge::merge;
+use super::spread::Spread;
 use crate::context::{Mode, PlanInput};
 use crate::rules::effective::assume_moved;
 use crate::rules::ownership::is_left_alone;
@@ -16,6 +17,8 @@ pub struct Projected {
     state: Option<ClusterState>,
     /// What the plan has placed on each member so far.
     pub load: Load,
+    /// The same for the instances that are spread.
+    pub spread: Spread,
 }
 
 impl Projected {

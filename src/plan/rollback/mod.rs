@@ -7,3 +7,4 @@ pub mod history;
 pub mod revert;
 mod suspension;
 pub mod three_way;
+pub mod trial;

@@ -15,7 +15,7 @@ use crate::report::{Plan, Summary};
 use crate::rules::order::order;
 use crate::rules::{ownership, references};
 use crate::succession::{came_from, earlier_name};
-use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS};
+use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune, Rng};
 use seedbed_model::{
@@ -97,7 +97,7 @@ impl PriorState {
         let declared = previous.map(|(key, object)| {
             let mut declared: Declared = declare(object);
             declared.members.retain(|member, _| member.is_every() || members.contains(member));
-            let kept = [RESTART, SECRETS].into_iter().filter(|directive| directives::has(&key, directive));
+            let kept = [RESTART, SECRETS, SPREAD].into_iter().filter(|directive| directives::has(&key, directive));
             declared
                 .spec
                 .0

@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed_model::{MemberName, Object, Phase, Placement, PlacementPhase, Revision, Waves};
+use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_model::{MemberName, Object, Phase, Placement, PlacementPhase, ReasonCode, Revision, Waves};
 
 /// How far the members have taken up the changes of one log entry.
 #[derive(Clone, Debug)]
@@ -31,8 +32,10 @@ impl<'a> RolloutProgress<'a> {
 
     /// The members that could not take up the change.
     pub fn failed(&self) -> BTreeSet<&'a MemberName> {
-        let has_failed = |placement: &Placement| placement.phase == PlacementPhase::Errored;
-        let failed = self.placements().filter(|(object, _, it)| has_reported(object, it) && has_failed(it));
+        let has_failed = |object, it: &Placement| {
+            it.phase == PlacementPhase::Errored || has_health(object, it, ReasonCode::Unhealthy)
+        };
+        let failed = self.placements().filter(|(object, _, it)| has_reported(object, it) && has_failed(object, it));
         failed.map(|(_, member, _)| member).filter(|member| self.waves.wave_of(member).is_some()).collect()
     }
 
@@ -70,7 +73,12 @@ pub fn may_act(object: &Object, member: &MemberName, all: &BTreeMap<Revision, Ro
 }
 
 fn has_reported(object: &Object, placement: &Placement) -> bool {
-    placement.observed == object.generation
+    placement.observed == object.generation && !has_health(object, placement, ReasonCode::Starting)
+}
+
+/// An instance that waits for its turn has the health of its earlier declaration, which does not count.
+fn has_health(object: &Object, placement: &Placement, reason: ReasonCode) -> bool {
+    placement.condition.reason == reason && !InstanceTurn::waits(&object.spec)
 }
 
 #[cfg(test)]

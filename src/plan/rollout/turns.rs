@@ -1,4 +1,4 @@
-//! Rollouts of restarts and rebuilds: the instances that allow them take turns, in waves.
+//! Rollouts of restarts, rebuilds and changed files: the instances take turns, in waves.
 //!
 //! The plan gives each instance a [`InstanceTurn`]. Its member starts the turn when the instances of earlier waves have none left,
 //! and ends it when the instance is ready. A failure keeps its turn, and so stops the later waves.
@@ -7,13 +7,15 @@ use data_encoding::HEXLOWER;
 use sha2::{Digest as _, Sha256};
 
 use super::canary::instance_waves;
-use crate::change::{FieldChange, Impact, PlannedChange, unchanged};
+use crate::change::{FieldChange, Impact, PlannedChange, WAVE, unchanged};
 use crate::context::{HostedBy, PlanInput};
 use crate::maintenance::held;
-use crate::rules::effective;
+use crate::rules::{effective, start_order};
 use seedbed_kinds::Problem;
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RESTART};
 use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
+use seedbed_kinds::instance::service::health::HealthCheck;
+use seedbed_kinds::instance::service::{FILES, files};
 use seedbed_kinds::instance::{
     Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, power,
 };
@@ -60,7 +62,7 @@ fn is_protected(stored: &Object, spec: &Spec, input: &PlanInput<'_>) -> bool {
         || config.value("security.protection.delete").and_then(seedbed_model::read_bool) == Some(true)
 }
 
-/// Adds the restarts that the changes need, and puts them and the rebuilds into waves. `before` is the state without the renames
+/// Adds the restarts that the changes need, and puts them, the rebuilds and the changed files into waves. `before` is the state without the renames
 /// of the plan, in which every instance still finds its profiles.
 ///
 /// # Errors
@@ -85,30 +87,65 @@ pub(crate) fn arrange(
             InstanceTurn { rebuild, started_with, ..InstanceTurn::default() }.write(&mut put.spec);
         }
     }
-    let mut queue: Vec<(bool, &Object, MemberName)> = Vec::new();
+    changes.iter_mut().for_each(|(_, change)| add_file_turn(change, input));
+    assign_waves(input, changes)
+}
+
+/// Gives a running instance a turn for a change of its files, if a command or a health check can tell that it has failed.
+fn add_file_turn(change: &mut Change, input: &PlanInput<'_>) {
+    let Change::Put(put) = change else { return };
+    let Some(stored) = input.state.get(&put.key).filter(|it| it.spec.0.get(FILES) != put.spec.0.get(FILES)) else {
+        return;
+    };
+    let (old, new) = (files::of(&stored.spec), files::of(&put.spec));
+    let mut changed = old.iter().chain(&new).filter(|(path, _)| old.get(*path) != new.get(*path));
+    let can_fail = changed.any(|(_, file)| !file.on_change.is_empty() || !HealthCheck::of(&put.spec).is_empty());
+    let stays = stored.assigned().all(|(member, _)| put.placements.contains_key(member));
+    let stays_up = stays && is_up_or_due(stored) && ["", PowerState::Running.word()].contains(&put.spec.text("state"));
+    let is_free = InstanceTurn::of(&put.spec).is_none_or(|turn| turn.keeps_running);
+    if can_fail && stays_up && is_free && input.hosts == HostedBy::Seedbed {
+        InstanceTurn { keeps_running: true, ..InstanceTurn::default() }.write(&mut put.spec);
+    }
+}
+
+/// Puts the new turns into waves. An instance is in a later wave than those that it starts after.
+fn assign_waves(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)>) -> Result<(), Box<Finding>> {
+    let mut queue: Vec<(&Object, MemberName)> = Vec::new();
     for (planned, change) in changes.iter_mut() {
         let (Change::Put(put), Some(stored)) = (change, input.state.get(&planned.key)) else { continue };
         let Some(turn) = InstanceTurn::of(&put.spec) else { continue };
         name_rebuild(planned, (stored, &put.spec), input)?;
-        if let Some(member) = put.placements.keys().next().filter(|_| turn.rollout.is_zero()) {
-            // One that an earlier rollout has stopped at goes first.
-            queue.push((InstanceTurn::of(&stored.spec).is_none_or(|turn| !turn.is_due), stored, member.clone()));
-        }
+        queue.extend(put.placements.keys().next().filter(|_| turn.rollout.is_zero()).map(|it| (stored, it.clone())));
     }
-    queue.sort_by_key(|(is_later, instance, _)| (*is_later, &instance.key));
+    if queue.is_empty() {
+        return Ok(());
+    }
+    let depths = start_order::depths(input).unwrap_or_default();
+    let depth = |instance: &Object| depths.get(&instance.key).copied().unwrap_or(0);
+    // One that an earlier rollout has stopped at goes first, and so does an unhealthy one: it serves nobody.
+    let serves = |it: &Object| {
+        InstanceTurn::of(&it.spec).is_none_or(|turn| !turn.is_due) && !it.assigned().any(|(_, it)| it.lacks_health())
+    };
+    queue.sort_by_key(|(instance, _)| (depth(instance), serves(instance), &instance.key));
     let canary = input.context.sync_policy.and_then(|policy| policy.canary.as_ref());
-    let members: Vec<&MemberName> = queue.iter().map(|(_, _, member)| member).collect();
-    let waves = instance_waves(canary, &members, input)?;
-    for (wave, places) in waves.iter().enumerate() {
-        for (_, instance, _) in places.iter().map(|place| &queue[*place]) {
+    let mut waves: Vec<Vec<&Object>> = Vec::new();
+    for tier in queue.chunk_by(|(one, _), (other, _)| depth(one) == depth(other)) {
+        let members: Vec<&MemberName> = tier.iter().map(|(_, member)| member).collect();
+        let places = instance_waves(canary, &members, input)?;
+        waves.extend(places.into_iter().map(|wave| wave.into_iter().map(|place| tier[place].0).collect()));
+    }
+    for (wave, instances) in waves.iter().enumerate() {
+        for instance in instances {
             let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
             let needs_address = InstanceTurn::of(&instance.spec).is_some_and(|turn| turn.needs_address);
-            let turn = InstanceTurn::of(&put.spec).unwrap_or_default();
-            InstanceTurn { rollout: input.state.revision, wave, needs_address, ..turn }.write(&mut put.spec);
-            if is_up_or_due(instance) {
-                planned.impact = Impact::Restart;
-                planned.restarts = format!("the instance in wave {} of {}", wave + 1, waves.len());
+            let (turn, place) =
+                (InstanceTurn::of(&put.spec).unwrap_or_default(), format!("{} of {}", wave + 1, waves.len()));
+            if turn.keeps_running {
+                planned.fields.extend((waves.len() > 1).then(|| FieldChange::new(WAVE, None, Some(place))));
+            } else if is_up_or_due(instance) {
+                (planned.impact, planned.restarts) = (Impact::Restart, format!("the instance in wave {place}"));
             }
+            InstanceTurn { rollout: input.state.revision, wave, needs_address, ..turn }.write(&mut put.spec);
         }
     }
     Ok(())
@@ -152,7 +189,7 @@ fn awaits_restart(instance: &Object) -> bool {
 
 /// See [`InstanceTurn::started_with`].
 fn started_with(instance: &Object, before: &ClusterState, hosts: HostedBy) -> Option<String> {
-    match InstanceTurn::of(&instance.spec) {
+    match InstanceTurn::of(&instance.spec).filter(|turn| !turn.keeps_running) {
         _ if hosts == HostedBy::Lxd || !instance.has_arrived() => None,
         Some(turn) => turn.started_with.filter(|_| !turn.is_due && awaits_restart(instance)),
         None => (!awaits_restart(instance)).then(|| read_at_start(&instance.key, before, hosts)),
@@ -215,7 +252,8 @@ pub enum TurnStep {
 pub fn next_step<'a>(instance: &Object, mut others: impl Iterator<Item = &'a Object>) -> Option<TurnStep> {
     let turn = InstanceTurn::of(&instance.spec).filter(|_| instance.phase != Phase::Deleting)?;
     if turn.is_due {
-        return (turn.rebuild.is_none() && instance.is_converged()).then_some(TurnStep::End);
+        let is_healthy = !instance.assigned().any(|(_, placement)| placement.lacks_health());
+        return (turn.rebuild.is_none() && instance.is_converged() && is_healthy).then_some(TurnStep::End);
     }
     let is_made = instance.assigned().all(|(_, placement)| placement.applied_generation > Generation(0));
     let goes_before = |other: &Object| {
@@ -232,9 +270,11 @@ pub fn take(step: TurnStep, instance: &Object, has_address: bool) -> Change {
     let mut put = unchanged(instance);
     match (step, InstanceTurn::of(&instance.spec)) {
         (TurnStep::Begin, Some(turn)) => {
+            if !turn.keeps_running {
+                power::start_again(&mut put);
+            }
             InstanceTurn { is_due: true, needs_address: turn.needs_address || has_address, ..turn }
                 .write(&mut put.spec);
-            power::start_again(&mut put);
         }
         (TurnStep::End, _) | (_, None) => drop(put.spec.0.remove(FOLLOW_UP)),
     }

@@ -14,3 +14,4 @@ pub mod preconditions;
 pub mod prune;
 pub mod references;
 pub mod restricted;
+pub mod start_order;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::references;
 use seedbed_kinds as kinds;
+use seedbed_kinds::instance::service::order as start;
 use seedbed_model::{Declared, Key};
 
 /// The keys in the order in which they are created.
@@ -35,6 +36,12 @@ impl Ordered<'_> {
             if need.key.kind == key.kind && self.wanted.contains_key(&need.key) {
                 self.visit(&need.key);
             }
+        }
+        let after = self.wanted.get(key).into_iter().flat_map(|declared| start::names(&declared.spec));
+        for earlier in
+            after.flat_map(|name| start::meant(key, name, &|it| self.wanted.contains_key(it))).collect::<Vec<_>>()
+        {
+            self.visit(&earlier);
         }
         self.keys.push(key.clone());
     }

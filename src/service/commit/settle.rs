@@ -9,8 +9,8 @@ use super::progress::{Progress, progress, progress_with};
 use crate::error::store_failed;
 use crate::objects::inherited::lacks_inherited;
 use seedbed_api::ApiError;
-use seedbed_kinds::follow_up::FollowUp;
-use seedbed_model::{Condition, Key, Object, ReadSet, Revision};
+use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_model::{Condition, Key, Object, ReadSet, ReasonCode, Revision};
 use seedbed_store::{ChangesSince, Store, StoreError};
 
 /// Up to this number, reading the objects is faster than reading all changes since the last read.
@@ -37,7 +37,7 @@ fn outcome_of(progress: Option<Progress>) -> Option<Result<(), ApiError>> {
     }
 }
 
-/// [`settle`] for the objects of an apply: also for their follow-ups, and for what they inherit.
+/// [`settle`] for the objects of an apply: also for their follow-ups, their health, and for what they inherit.
 ///
 /// # Errors
 /// See [`settle`].
@@ -45,8 +45,15 @@ pub async fn settle_applied(store: &Store, keys: &[Key], limit: Duration) -> Res
     let is_open = |object: &Object| FollowUp::is_open(&object.spec) || lacks_inherited(store, object);
     wait(store, keys, limit, |object| match object.map(|object| (progress(object), object)) {
         Some((Progress::Failed(text), _)) => Some(Err(ApiError::failed(text))),
-        Some((Progress::Done, object)) if is_open(object) => None,
-        None | Some((Progress::Done, _)) => Some(Ok(())),
+        Some((Progress::Done, object)) => match object.assigned().find(|(_, it)| it.lacks_health()) {
+            Some((member, it))
+                if it.condition.reason == ReasonCode::Unhealthy && !InstanceTurn::waits(&object.spec) =>
+            {
+                Some(Err(ApiError::failed(format!("{} on {member}: {}", object.key, it.condition.message))))
+            }
+            unhealthy => (unhealthy.is_none() && !is_open(object)).then_some(Ok(())),
+        },
+        None => Some(Ok(())),
         Some((Progress::Running, _)) => None,
     })
     .await

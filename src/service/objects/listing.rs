@@ -104,8 +104,8 @@ fn completed(server: &ServerCore, reply: ObjectsReply) -> Result<ObjectsReply, A
 fn secrets(object: &Object) -> Vec<String> {
     let keys = object.spec.config_entries().map(|(key, _)| key);
     let named = keys.filter(|key| kinds::is_secret(object.key.kind.as_str(), key));
-    let all: BTreeSet<&str> = named.chain(object.applied.iter().flat_map(kinds::secrets::marked)).collect();
-    all.into_iter().map(str::to_owned).collect()
+    let marked = named.chain(object.applied.iter().flat_map(kinds::secrets::marked)).map(str::to_owned);
+    marked.chain(kinds::secrets::of_files(&object.spec)).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// The object without secrets, and without hashes of passwords and tokens.
@@ -120,7 +120,8 @@ fn without_secrets(mut object: Object) -> Object {
     let secret = |key: &str| kinds::is_secret(kind.as_str(), key);
     let marked: Vec<String> = object.applied.iter().flat_map(kinds::secrets::marked).map(str::to_owned).collect();
     for spec in [Some(&mut object.spec), object.applied.as_mut()].into_iter().flatten() {
-        marked.iter().for_each(|name| drop(kinds::secrets::take(spec, name)));
+        let of_files: Vec<String> = kinds::secrets::of_files(spec).collect();
+        marked.iter().chain(&of_files).for_each(|name| drop(kinds::secrets::take(spec, name)));
         if spec.config_entries().any(|(key, _)| secret(key)) {
             let mut config = spec.config();
             config.retain(|key, _| !secret(key));

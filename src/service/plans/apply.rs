@@ -5,6 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::make::{self, PlanOptions};
+use super::trial::{self, TrialTerms};
 use super::{adoption, confirm, large, moves};
 use crate::blocking;
 use crate::cluster::listen::MovedPorts;
@@ -38,6 +39,9 @@ impl<'a> ApplyOptions<'a> {
     }
 }
 
+/// The options of an apply with its trial. [`ApplyOptions`] is released, and so cannot have another field.
+pub(super) type ApplyTerms<'a> = (ApplyOptions<'a>, Option<TrialTerms<'a>>);
+
 /// What an apply has committed.
 #[derive(Clone, Debug, Default)]
 pub struct ApplyOutcome {
@@ -61,10 +65,20 @@ pub async fn apply(
     plan: PlanOptions<'_>,
     options: ApplyOptions<'_>,
 ) -> Result<ApplyOutcome, ApiError> {
+    apply_on_trial(server, desired, plan, (options, None)).await
+}
+
+/// The same. With a trial, the apply is rolled back unless it becomes healthy.
+pub(super) async fn apply_on_trial(
+    server: &ServerCore,
+    desired: &Desired,
+    plan: PlanOptions<'_>,
+    (options, trial): ApplyTerms<'_>,
+) -> Result<ApplyOutcome, ApiError> {
     let declared = desired.objects.get(&Key::server()).map(|declared| declared.of(&server.replica.node().name));
     let ports = MovedPorts::open_declared(server, declared.as_ref()).await?;
     let plan = || make::planned(&server.replica, desired, plan, options.expect);
-    let outcome = commit_plan(server, &plan, "", options).await;
+    let outcome = commit_on_trial(server, &plan, "", (options, trial)).await;
     MovedPorts::finish(ports, outcome).await
 }
 
@@ -78,10 +92,19 @@ pub async fn commit_plan(
     why: &str,
     options: ApplyOptions<'_>,
 ) -> Result<ApplyOutcome, ApiError> {
-    let (mut outcome, parts) = commit_entry(server, plan, why, options).await?;
+    commit_on_trial(server, plan, why, (options, None)).await
+}
+
+pub(super) async fn commit_on_trial(
+    server: &ServerCore,
+    plan: Planner<'_>,
+    why: &str,
+    (options, trial): ApplyTerms<'_>,
+) -> Result<ApplyOutcome, ApiError> {
+    let (mut outcome, parts) = commit_entry(server, plan, why, (options, trial)).await?;
     for (done, part) in parts.iter().enumerate() {
         let plan = || part.ready(|key| server.replica.store().get(key).map_err(store_failed));
-        let committed = commit_entry(server, &plan, why, ApplyOptions { expect: None, ..options }).await;
+        let committed = commit_entry(server, &plan, why, (ApplyOptions { expect: None, ..options }, None)).await;
         let (ApplyOutcome { revision, keys, .. }, _) =
             committed.map_err(|error| large::unfinished(error, done, parts.len()))?;
         outcome.revision = revision;
@@ -95,11 +118,11 @@ async fn commit_entry(
     server: &ServerCore,
     plan: Planner<'_>,
     why: &str,
-    options: ApplyOptions<'_>,
+    (options, trial): ApplyTerms<'_>,
 ) -> Result<(ApplyOutcome, Vec<PlanPart>), ApiError> {
     // Callers that need current data have caught up before they chose what to apply.
     let (begun, mut decision) =
-        (Instant::now(), PlanCommit { server, plan, why, options, planned: None, parts: Vec::new() });
+        (Instant::now(), PlanCommit { server, plan, why, options, trial, planned: None, parts: Vec::new() });
     let committed = commit(server, Consistency::Local, &mut decision).await;
     // Sources apply again and again without a change. That is worth no trace.
     let written = committed.as_ref().map(|(revision, outcome)| revision.map(|it| (it, outcome.keys.as_slice())));
@@ -115,6 +138,7 @@ struct PlanCommit<'a> {
     plan: Planner<'a>,
     why: &'a str,
     options: ApplyOptions<'a>,
+    trial: Option<TrialTerms<'a>>,
     /// When the last plan was ready.
     planned: Option<Instant>,
     /// The parts of a plan that was too large to commit.
@@ -137,14 +161,21 @@ impl Decide for PlanCommit<'_> {
         if plan.is_empty() {
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
-        let (write, confirm_until) = plan_entry(self.server, &plan, &state, self.why, self.options).await?;
-        let parts = blocking::block_in_place(|| large::split(&plan, &state, &write, confirm_until.is_some()));
+        let (mut write, confirm_until) = plan_entry(self.server, &plan, &state, self.why, self.options).await?;
+        if let Some(terms) = self.trial.filter(|_| !plan.leaves_nothing_to_revert(&state)) {
+            trial::add(&self.server.replica, (&plan, &mut write), terms, self.options.reason)?;
+        }
+        let parts = blocking::block_in_place(|| {
+            large::split(&plan, &state, &write, confirm_until.is_some() || self.trial.is_some())
+        });
         if let Some(parts) = parts.map_err(|finding| make::barred(vec![*finding]))? {
             self.parts = parts;
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
-        let keys = plan.changes.into_iter().map(|change| change.key).collect();
-        Ok(Decision::Write(write, ApplyOutcome { revision: None, keys, notes: plan.notes, confirm_until }))
+        let warnings = self.trial.map(|_| plan.rollback_warnings()).unwrap_or_default();
+        let (keys, notes) =
+            (plan.changes.into_iter().map(|change| change.key).collect(), [plan.notes, warnings].concat());
+        Ok(Decision::Write(write, ApplyOutcome { revision: None, keys, notes, confirm_until }))
     }
 }
 

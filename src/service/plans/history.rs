@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::apply::{ApplyOptions, ApplyOutcome, commit_plan};
+use super::apply::{ApplyOutcome, ApplyTerms, commit_on_trial};
 use super::make::rng_of;
 use crate::error::store_failed;
 use crate::events::rfc3339;
@@ -40,13 +40,13 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
 }
 
 /// Reverts to a revision.
-pub async fn apply(
+pub(super) async fn apply(
     server: &ServerCore,
     revision: Revision,
-    options: ApplyOptions<'_>,
+    terms @ (options, _): ApplyTerms<'_>,
 ) -> Result<ApplyOutcome, ApiError> {
     let why = format!("back to revision {revision}");
-    commit_plan(server, &|| planned(&server.replica, revision, options.expect), &why, options).await
+    commit_on_trial(server, &|| planned(&server.replica, revision, options.expect), &why, terms).await
 }
 
 pub fn records(replica: &Replica) -> Result<Vec<Object>, ApiError> {

@@ -16,20 +16,20 @@ pub fn split(
     plan: &Plan,
     state: &ClusterState,
     write: &Write,
-    is_confirmed_later: bool,
+    is_one_entry: bool,
 ) -> Result<Option<Vec<PlanPart>>, Box<Finding>> {
     let bytes = json_len(write);
     if bytes <= COMMAND_BYTES_MAX {
         return Ok(None);
     }
-    let parts = plan.parts(state, COMMAND_BYTES_MAX - RESERVE_BYTES).filter(|_| !is_confirmed_later);
+    let parts = plan.parts(state, COMMAND_BYTES_MAX - RESERVE_BYTES).filter(|_| !is_one_entry);
     parts.map(Some).ok_or_else(|| {
         let text = format!(
             "this apply would store {} KiB, and one log entry holds {} MiB: each value counts twice",
             bytes >> 10,
             COMMAND_BYTES_MAX >> 20
         );
-        let help = "an apply is not split within an object, or with a rename, a move, a restart, --canary or --confirm: apply a part with --target";
+        let help = "an apply is not split within an object, or with a rename, a move, a restart, --canary, --confirm or --rollback: apply a part with --target";
         Box::new(Code::ApplyTooLarge.error(text).helping(help))
     })
 }

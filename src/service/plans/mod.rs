@@ -15,3 +15,5 @@ pub mod resolve_drift;
 pub mod saved;
 pub mod saved_requests;
 pub mod sizes;
+pub mod trial;
+pub mod trial_loop;

@@ -5,10 +5,12 @@ use std::time::Duration;
 use super::apply::{self, ApplyOptions, ApplyOutcome};
 use super::large;
 use super::make::{self, PlanOptions};
+use super::trial::TrialTerms;
 use super::{adoption, confirm, history, moves, sizes};
 use crate::blocking;
 use crate::commit::{settle_applied, stamp};
 use crate::error::store_failed;
+use crate::peers::request_origin;
 use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
@@ -76,8 +78,16 @@ fn with_users(replica: &Replica, plan: Plan) -> Result<Plan, ApiError> {
     Ok(plan.with_users(&state).with_cut_offs(&state))
 }
 
-/// Plans and commits in the name of `by`. With `wait` it returns when members have done what was committed, or after
-/// that time.
+/// The time limits of an apply that its request has in the query.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ApplyTimes {
+    /// The apply returns when members have done what was committed, or after this time.
+    pub wait: Option<Duration>,
+    /// It is rolled back unless its objects are healthy within this time.
+    pub rollback: Option<Duration>,
+}
+
+/// Plans and commits in the name of `by`.
 ///
 /// # Errors
 /// Findings, a stale plan, and failures of the store.
@@ -85,10 +95,16 @@ pub async fn apply(
     server: &ServerCore,
     request: ApplyRequest,
     by: &str,
-    wait: Option<Duration>,
+    ApplyTimes { wait, rollback }: ApplyTimes,
 ) -> Result<ApplyReply, ApiError> {
     let ApplyRequest { desired, yaml, merge, selection, sync_policy, back_to, expect, confirm_ms, reason } = request;
-    let options = ApplyOptions { by, expect: expect.as_deref(), confirm: confirm::limit(confirm_ms)?, reason: &reason };
+    if confirm_ms.is_some() && rollback.is_some() {
+        return Err(ApiError::bad_request("an apply takes only one of `confirm_ms` and `rollback_ms`"));
+    }
+    // Only the round of a source has this origin.
+    let source = request_origin::now().map(|origin| origin.source).unwrap_or_default();
+    let (confirm, trial) = (confirm::limit(confirm_ms)?, rollback.map(|time| TrialTerms { source: &source, time }));
+    let options = ApplyOptions { by, expect: expect.as_deref(), confirm, reason: &reason };
     let (replica, sync_policy) = (&server.replica, of_selection(sync_policy, &selection));
     let desired = match yaml {
         Some(text) => blocking::plan(|| loaded(&text)).await?,
@@ -96,13 +112,13 @@ pub async fn apply(
     };
     catch_up(replica).await?;
     let outcome = if let Some(revision) = back_to {
-        history::apply(server, revision, options).await?
+        history::apply(server, revision, (options, trial)).await?
     } else {
         let selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge))).await?;
         let mut desired = selected.desired;
         make::hide_secrets(server, &mut desired).await?;
         let plan = PlanOptions { mode: mode(merge), sync_policy: &sync_policy };
-        apply::apply(server, &desired, plan, options).await?
+        apply::apply_on_trial(server, &desired, plan, (options, trial)).await?
     };
     if let Some(limit) = wait {
         let mut keys = outcome.keys.clone();

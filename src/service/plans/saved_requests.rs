@@ -80,7 +80,7 @@ pub async fn apply(
 ) -> Result<ApplyReply, ApiError> {
     let (record, saved, plan) = usable(server, name, body).await?;
     let by = caller.audit();
-    let options = ApplyOptions { by: &by, expect: None, confirm: limit, reason };
+    let options = ApplyOptions { confirm: limit, reason, ..ApplyOptions::by(&by) };
     let declared = own_address(&plan, &server.replica.node().name);
     let ports = MovedPorts::open_declared(server, declared.as_ref()).await?;
     let outcome = saved::commit(server, &plan, &record, saved, options).await;

@@ -70,7 +70,7 @@ impl WriteSet<'_> {
             return self.drop(&object.key);
         }
         object.phase = rolled_up(&object);
-        if object.assigned().all(|(_, placement)| placement.has_made(object.generation)) {
+        if object.assigned().all(|(_, placement)| placement.has_made(object.generation) && !placement.lacks_health()) {
             object.management.waves = None;
         }
         self.set(object);

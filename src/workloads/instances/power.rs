@@ -9,6 +9,7 @@ use crate::snapshots::unattended;
 use seedbed_api::{ApiError, InstanceStatePut};
 use seedbed_host::Power;
 use seedbed_kinds::instance::power::wanted;
+use seedbed_kinds::instance::service::order;
 use seedbed_kinds::instance::{PowerState, StopRequest, machine_name, start_obstacle};
 use seedbed_model::{Key, Object};
 use seedbed_service::access::caller::Caller;
@@ -106,6 +107,13 @@ pub async fn change(
     // A request that its member has not fulfilled yet can be taken back.
     if is_settled(instance) {
         action.check(now(server, &instance.key).await?)?;
+    }
+    let after: Vec<String> = order::names(&instance.spec).map(str::to_owned).collect();
+    if matches!(action, PowerAction::Start | PowerAction::Restart(_))
+        && !after.is_empty()
+        && let Some(why) = server.cluster.prerequisites.unmet(&instance.key, &after).await.map_err(failed)?
+    {
+        return Err(ApiError::conflict(format!("{} stays as it is: {why}; see: seedbed status", instance.key)));
     }
     let path = place::path(instance.key.project.clone(), &instance.key.name);
     let switch = Switch { server, caller, path: &path, handle };

@@ -232,7 +232,8 @@ async fn resume(server: &ServerCore, caller: &Caller, copy: &Key) -> Result<(), 
 
 /// What a request could say of an instance.
 fn settings_of(instance: &InstanceSpec) -> Result<Spec, ApiError> {
-    let mut spec = records::spec_of(&instance.content())?;
+    let InstanceSpec { files, health, after, .. } = instance.clone();
+    let mut spec = records::spec_of(&InstanceSpec { files, health, after, ..instance.content() })?;
     spec.0.remove(RootVolume::FIELD);
     Ok(spec)
 }

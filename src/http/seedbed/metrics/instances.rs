@@ -8,7 +8,8 @@ use super::figures::{Figures, Labels, MetricFamily, gauge, has_samples};
 use seedbed_api::ApiError;
 use seedbed_host::ContainerUsage;
 use seedbed_kinds::Resource as _;
-use seedbed_kinds::instance::{Instance, machine_name};
+use seedbed_kinds::instance::service::health::HealthCheck;
+use seedbed_kinds::instance::{Instance, PowerState, machine_name, power};
 use seedbed_kinds::project::Project;
 use seedbed_model::{Key, Object};
 use seedbed_service::blocking;
@@ -71,14 +72,29 @@ pub async fn families(server: &ServerCore, is_shown: impl Fn(&str) -> bool) -> R
     let node = server.replica.node();
     let all = blocking::block_in_place(|| node.store.list(Instance::KIND)).map_err(store_failed)?;
     let is_here = |it: &Object| it.placements.contains_key(&node.name) && is_shown(it.key.project.as_str());
-    let keys: Vec<Key> = all.into_iter().filter(is_here).map(|instance| instance.key).collect();
+    let here: Vec<Object> = all.into_iter().filter(is_here).collect();
+    let health = of_health(server, &here);
+    let keys: Vec<Key> = here.into_iter().map(|instance| instance.key).collect();
     let measured = stream::iter(keys).map(|key| measure(server, key)).buffered(PARALLEL).collect::<Vec<_>>().await;
     let measured: Vec<(Key, ContainerUsage)> = measured.into_iter().flatten().collect();
-    Ok([of_processes(&measured), of_memory(&measured), of_devices(&measured)]
+    Ok([of_processes(&measured), of_memory(&measured), of_devices(&measured), vec![health]]
         .into_iter()
         .flatten()
         .filter(has_samples)
         .collect())
+}
+
+fn of_health(server: &ServerCore, instances: &[Object]) -> MetricFamily {
+    let checked =
+        instances.iter().filter(|it| !HealthCheck::of(&it.spec).is_empty() && power::wanted(it) == PowerState::Running);
+    let sample = |it: &Object| {
+        (labels(&it.key, &[]), f64::from(u8::from(server.cluster.probes.is_healthy(&machine_name(&it.key)))))
+    };
+    gauge(
+        "seedbed_instance_healthy",
+        "Whether the health check of an instance that is to run passes.",
+        checked.map(sample).collect(),
+    )
 }
 
 async fn measure(server: &ServerCore, key: Key) -> Option<(Key, ContainerUsage)> {

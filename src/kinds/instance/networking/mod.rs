@@ -1,5 +1,6 @@
 //! The devices that connect an instance: its interfaces, their rates, and its proxies.
 
 pub mod addresses;
+pub mod filters;
 pub mod interfaces;
 pub mod traffic;

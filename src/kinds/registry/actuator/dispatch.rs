@@ -33,6 +33,14 @@ impl<'a> MemberActuator<'a> {
         }
     }
 
+    /// Makes one attempt that changes nothing.
+    pub async fn inspect(self, work: &Work) -> ActOutcome {
+        match self.actuator.built_in() {
+            Some(actuator) => actuator.inspect(self.member, work).await,
+            None => self.actuator.inspect(&self.released(), work).await,
+        }
+    }
+
     /// Checks whether the host would accept an object.
     pub async fn preflight(
         self,

@@ -7,7 +7,7 @@ use std::pin::Pin;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::{ActOutcome, Actuator, Intent, Local, Work};
+use super::{ActOutcome, Actuator, Intent, Local, Notice, Work};
 use crate::registry::inputs::{ContentInput, Inputs};
 use crate::registry::start_order::StartOrder;
 use seedbed_host::{AfterStep, HostError, Lasting, MemberServices, RejectedSetting, StepContext, released};
@@ -38,6 +38,13 @@ pub trait AnyActuator<H = released::Host>: Send + Sync {
 
     /// Observes and computes the steps without executing them. Empty when the host is as desired.
     fn dry_run<'a>(&'a self, host: &'a H, work: &'a Work) -> DryRunFuture<'a>;
+
+    /// The outcome of an attempt that must not change the host.
+    #[doc(hidden)]
+    fn inspect<'a>(&'a self, host: &'a H, work: &'a Work) -> OutcomeFuture<'a> {
+        let steps = self.dry_run(host, work);
+        Box::pin(async move { steps.await.map_or_else(ActOutcome::Failed, |steps| inspected(steps, None)) })
+    }
 
     /// Observes, computes the steps, and checks whether the host would accept them instead of the configuration in
     /// `before`. Nothing is changed.
@@ -106,6 +113,16 @@ impl<H: ActuatorHost, A: Actuator<H>> AnyActuator<H> for A {
         })
     }
 
+    fn inspect<'a>(&'a self, host: &'a H, work: &'a Work) -> OutcomeFuture<'a> {
+        let outcome = async move {
+            let local = typed::<A::Spec>(&work.local)?;
+            let have = self.observe(host, &local).await?;
+            let steps = self.steps(&local, work.intent, have.as_ref())?.iter().map(ToString::to_string).collect();
+            Ok(inspected(steps, have.and_then(|have| self.notice(&local, &have))))
+        };
+        Box::pin(async move { outcome.await.unwrap_or_else(ActOutcome::Failed) })
+    }
+
     fn preflight<'a>(
         &'a self,
         host: &'a H,
@@ -155,6 +172,14 @@ impl<H: ActuatorHost, A: Actuator<H>> AnyActuator<H> for A {
 
     fn parallel_max(&self) -> usize {
         Actuator::parallel_max(self)
+    }
+}
+
+fn inspected(steps: Vec<String>, notice: Option<Notice>) -> ActOutcome {
+    if steps.is_empty() {
+        ActOutcome::Converged { computed: Config::default(), steps, notice }
+    } else {
+        ActOutcome::Drifted { steps }
     }
 }
 

@@ -6,6 +6,7 @@
 mod bandwidth;
 mod direct;
 mod disk;
+mod filter;
 mod nat;
 mod nic;
 mod node;
@@ -44,8 +45,13 @@ impl LinuxContainers {
                     && folder.recursive_disks() == settings.recursive_disks
                     && direct::has_interfaces(folder, &settings.interfaces).await
                     && self.broken(folder, &started).await.is_empty()
+                    && self.has_filters(folder, &settings.filters).await
             }
-            Some(started) => started.devices.values().all(Device::is_of_engine) && folder.interfaces().is_empty(),
+            Some(started) => {
+                started.devices.values().all(Device::is_of_engine)
+                    && folder.interfaces().is_empty()
+                    && !folder.is_filtered()
+            }
             None => true,
         }
     }
@@ -58,6 +64,7 @@ impl LinuxContainers {
         running: Running,
     ) -> Result<(), HostError> {
         let Some(started) = folder.started() else { return Ok(()) };
+        self.set_filters(folder, &folder.settings().unwrap_or_default().filters).await?;
         let broken = self.broken(folder, &started).await;
         let DeviceChanges { detach, attach } = DeviceChanges::between(&started.devices, &desired.devices, &broken);
         self.detach_interfaces(folder, Some(running.init)).await?;
@@ -99,7 +106,8 @@ impl LinuxContainers {
         }
         node::remove_all(folder)?;
         self.detach_interfaces(folder, None).await?;
-        nic::remove_added(&self.kernel, folder).await
+        nic::remove_added(&self.kernel, folder).await?;
+        self.set_filters(folder, &[]).await
     }
 
     /// The devices that are written down and do not work.

@@ -7,8 +7,9 @@ use tempfile::TempDir;
 use tokio::task::JoinHandle;
 
 use super::WatchArgs;
+use seedbed_manifest::included::IncludeScope;
 use seedbed_model::Finding;
-use seedbed_sync::git::{self, GitAccess, GitRemote};
+use seedbed_sync::git::{self, Checkout, GitAccess, GitRemote};
 use seedbed_sync::round::retry_delay;
 use seedbed_sync::{Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
 use seedbed_terminal::exit::Exit;
@@ -17,7 +18,7 @@ use seedbed_terminal::input::plural;
 use seedbed_terminal::screen::Screen;
 
 /// A commit, its manifests, and the warning about a reference that is both a branch and a tag.
-type FetchedSet = (String, Tree, Option<Finding>);
+type FetchedSet = (Checkout, Tree, Option<Finding>);
 
 pub enum SetFeed {
     Files(Box<Follower>),
@@ -39,6 +40,8 @@ pub struct RepositoryFeed {
     failures: u32,
     /// The newest commit.
     commit: String,
+    /// Its directory.
+    dir: PathBuf,
     /// The commit that was applied or refused last, and need not be loaded again.
     settled: Option<String>,
     /// Why the last fetch has failed. The same error is reported once.
@@ -75,6 +78,7 @@ impl SetFeed {
             pause,
             failures: 0,
             commit: String::new(),
+            dir: PathBuf::new(),
             settled: None,
             error: None,
         };
@@ -114,6 +118,14 @@ impl SetFeed {
         if let Self::Repository(feed) = self { feed.commit.clone() } else { String::new() }
     }
 
+    /// Where the files are that the last set may name.
+    pub fn scope(&self, args: &WatchArgs) -> IncludeScope {
+        match self {
+            Self::Files(_) => IncludeScope::of_paths(args.paths.iter().chain(&args.layers.overlays)),
+            Self::Repository(feed) => IncludeScope { base: feed.dir.clone(), roots: vec![feed.dir.clone()] },
+        }
+    }
+
     /// How often files were read, as a sentence after a blank.
     pub fn counts(&self) -> String {
         let Self::Files(follower) = self else { return String::new() };
@@ -147,9 +159,9 @@ impl RepositoryFeed {
                 usable => Ok(usable),
             });
             match fetched {
-                Ok((commit, tree, ambiguity)) if self.settled.as_ref() != Some(&commit) => {
+                Ok((Checkout { commit, dir, .. }, tree, ambiguity)) if self.settled.as_ref() != Some(&commit) => {
                     ambiguity.into_iter().for_each(|warning| self.screen.say(&warning.to_string()));
-                    (self.commit, self.error) = (commit, None);
+                    (self.commit, self.dir, self.error) = (commit, dir, None);
                     return FollowerEvent::Load(tree);
                 }
                 Ok((_, tree, _)) if self.error.take().is_some() => return FollowerEvent::Unchanged(tree.digest),
@@ -173,7 +185,7 @@ async fn newest(pause: Duration, remote: GitRemote, home: PathBuf, paths: Vec<Pa
     match roots.scan().await.map(|read| read.outcome) {
         Some(ReadOutcome::Whole(mut tree)) => {
             tree.roots.iter_mut().flatten().for_each(|file| file.path = inside(&file.path));
-            Ok((checkout.commit, tree, ambiguity))
+            Ok((checkout.clone(), tree, ambiguity))
         }
         Some(ReadOutcome::Moving(why) | ReadOutcome::Nothing(why)) => Err(inside(&why)),
         None => Err(format!("commit {} could not be read", checkout.commit)),

@@ -136,17 +136,24 @@ async fn follow(
     feed: &mut SetFeed,
     mut hints: Option<DriftHints<'_>>,
 ) -> Result<Option<Exit>, Failure> {
+    let mut poll = tokio::time::interval(watch.args.interval());
     loop {
         let due = watch.rounds.due();
         let event = tokio::select! {
             biased;
             event = feed.next() => event,
+            _ = poll.tick() => {
+                if watch.stamps.refresh() {
+                    feed.request_round();
+                }
+                continue;
+            }
             Some(changes) = async { Some(hints.as_mut()?.next(due).await) } => {
                 repair::run(watch, &changes).await?;
                 continue;
             }
         };
-        match watch.round(event, &feed.commit()).await? {
+        match watch.round(event, &feed.commit(), feed.scope(watch.args)).await? {
             RoundOutcome::Ended => return Ok(None),
             RoundOutcome::Round(_, exit) | RoundOutcome::NoSet(exit) if watch.args.once => return Ok(Some(exit)),
             // The repairs of a controller finish the set, with a backoff for each object.

@@ -14,12 +14,13 @@ use crate::follow::Ended;
 use crate::session::{Session, cause_of, failure_in};
 use crate::status_view::DisplayTime;
 use seedbed_api::PlanRequest;
+use seedbed_manifest::included::{FileStamps, IncludeScope};
 use seedbed_manifest::{self as manifest, Loaded, Source};
 use seedbed_model::{Desired, Finding, Severity, SyncPolicy};
 use seedbed_plan::Plan;
 use seedbed_sync::child_protocol::LoadedSet;
-use seedbed_sync::round::{RoundRules, RoundState, Unfit, prepare, set_name};
-use seedbed_sync::{Digest, FollowerEvent, RawSource, Recipe, TargetError, Tree, Verdict, load};
+use seedbed_sync::round::{RoundRules, RoundState, SetInputs, Unfit, prepare, set_name};
+use seedbed_sync::{Digest, FollowerEvent, RawSource, Recipe, SopsKeys, TargetError, Tree, Verdict, load};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::{Input, count, plural};
@@ -46,6 +47,8 @@ pub struct Watcher<'a> {
     pub session: &'a Session,
     /// The set in force, with unresolved secrets, and the backoff of its repairs.
     pub rounds: RoundState<Invocation>,
+    /// The files that the last set has named.
+    pub stamps: FileStamps,
     /// The set that is tried again, and the digest of its plan. Its findings and that plan were shown.
     retried: Option<(Digest, String)>,
 }
@@ -53,7 +56,15 @@ pub struct Watcher<'a> {
 impl<'a> Watcher<'a> {
     pub fn new(args: &'a WatchArgs, session: &'a Session) -> Self {
         let (log, rounds) = (WatchLog::new(session.screen), RoundState::new(args.interval()));
-        Self { args, health: WatchHealth::default(), log, session, rounds, retried: None }
+        Self {
+            args,
+            health: WatchHealth::default(),
+            log,
+            session,
+            rounds,
+            stamps: FileStamps::default(),
+            retried: None,
+        }
     }
 
     /// The owner of the applied objects.
@@ -61,9 +72,14 @@ impl<'a> Watcher<'a> {
         self.args.how.source.clone().or_else(|| self.session.lxd().map(|_| USUAL_SOURCE.to_owned()))
     }
 
-    /// `commit` is that of the set; empty for a directory.
-    pub async fn round(&mut self, event: FollowerEvent, commit: &str) -> Result<RoundOutcome, Failure> {
-        let outcome = self.outcome(event, commit).await?;
+    /// `commit` is that of the set; empty for a directory. `scope` has the files that the set may name.
+    pub async fn round(
+        &mut self,
+        event: FollowerEvent,
+        commit: &str,
+        scope: IncludeScope,
+    ) -> Result<RoundOutcome, Failure> {
+        let outcome = self.outcome(event, commit, scope).await?;
         match outcome {
             RoundOutcome::Round(Verdict::Later, _) => self.health.set_failed(),
             RoundOutcome::Round(verdict, _) => self.health.set_taken(verdict == Verdict::Good),
@@ -73,9 +89,14 @@ impl<'a> Watcher<'a> {
         Ok(outcome)
     }
 
-    async fn outcome(&mut self, event: FollowerEvent, commit: &str) -> Result<RoundOutcome, Failure> {
+    async fn outcome(
+        &mut self,
+        event: FollowerEvent,
+        commit: &str,
+        scope: IncludeScope,
+    ) -> Result<RoundOutcome, Failure> {
         match event {
-            FollowerEvent::Load(tree) => self.load(&tree, commit).await,
+            FollowerEvent::Load(tree) => self.load(&tree, commit, scope).await,
             FollowerEvent::Nothing(why) => {
                 self.rounds.superseded();
                 self.report_no_set(&why);
@@ -100,7 +121,7 @@ impl<'a> Watcher<'a> {
         self.line(&format!("nothing to load: {why}; the last applied set stays in force"));
     }
 
-    async fn load(&mut self, tree: &Tree, commit: &str) -> Result<RoundOutcome, Failure> {
+    async fn load(&mut self, tree: &Tree, commit: &str, scope: IncludeScope) -> Result<RoundOutcome, Failure> {
         let (screen, session) = (self.session.screen, self.session);
         self.rounds.superseded();
         let (variables, warnings) = match self.args.layers.variables() {
@@ -121,7 +142,8 @@ impl<'a> Watcher<'a> {
             let Loaded { desired, findings, .. } = load_for(session, tree, &recipe);
             Ok::<_, Infallible>(LoadedSet { desired, errors: count(&findings, Severity::Error), findings })
         };
-        let set = match prepare(tree.clone(), rules, parse, &apply::resolver()).await {
+        let inputs = SetInputs { resolver: apply::resolver(), keys: SopsKeys::OfUser, scope, stamps: &mut self.stamps };
+        let set = match prepare(tree.clone(), rules, parse, inputs).await {
             Ok(set) => set,
             Err(Unfit::Incomplete(why)) => {
                 self.report_no_set(&why);

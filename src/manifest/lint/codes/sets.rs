@@ -328,4 +328,30 @@ pub(super) const OF_SETS: &[Rule] = &[
         "A plan masks the value of a reference, so this note says where the value comes from. Check it before you apply a manifest of somebody else: the instance can read the value.",
     )
     .mandatory(),
+    rule(
+        Code::InvalidFile,
+        "an invalid file of an instance",
+        "A file has an absolute path and one of content, from and secret. from names a file of the set, relative to the manifest. A file has at most 64 KiB; an instance has at most 100 files, of 256 KiB together.",
+    ),
+    rule(
+        Code::InvalidHealthCheck,
+        "an invalid health check",
+        "A health check has exactly one of exec, tcp and http. Its durations are at most 1h, and failures is from 1 to 100.",
+    ),
+    rule(
+        Code::InvalidOrder,
+        "an invalid order of starts",
+        "after names at most 20 instances of the same project, which exist or are declared. In a cycle, no instance could start.",
+    ),
+    rule(
+        Code::InvalidCount,
+        "an invalid number of instances",
+        "count is a number from 0 to 100. The instances are named NAME-1, NAME-2 and so on, so they cannot share a fixed address or an earlier name.",
+    ),
+    rule(
+        Code::NoRollback,
+        "a change that a rollback cannot undo",
+        "With --rollback, a failed apply returns to the declarations before it. The data of a deleted object and the old root of a rebuilt instance do not return, and new instances and volumes stay.",
+    )
+    .mandatory(),
 ];

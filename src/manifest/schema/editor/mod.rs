@@ -12,9 +12,11 @@ mod values;
 
 use serde_json::{Map, Value, json};
 
-use super::json_schema::{allow_disk_filter, grammar};
+use super::json_schema::{allow_disk_filter, allow_encrypted, grammar};
 use super::section::{self, KindSection};
 use keys::{Definitions, Side};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
 use seedbed_kinds::tables::key_table::{KeyInfo, KeyScope};
 use seedbed_model::{PlacementPolicy, Spec};
 
@@ -36,6 +38,13 @@ pub fn schema() -> Value {
     schema["$defs"] = Value::Object(definitions.into_map());
     for driver in ["btrfs", "lvm", "zfs"] {
         allow_disk_filter(&mut schema["$defs"][format!("members.storage-{driver}")]["properties"]["source"]);
+    }
+    // Values with a form of their own are rarely secret.
+    let of_instances =
+        schema["$defs"].as_object_mut().into_iter().flatten().filter(|(name, _)| name.starts_with(Instance::KIND));
+    for (_, keys) in of_instances {
+        let maps = keys.as_object_mut().into_iter().flat_map(Map::values_mut).filter_map(Value::as_object_mut);
+        maps.flat_map(Map::values_mut).filter(|value| values::is_free(value)).for_each(allow_encrypted);
     }
     text::tidy(&mut schema);
     schema

@@ -13,6 +13,11 @@ pub fn free() -> Value {
     json!({ "type": ["string", "number", "boolean", "null"] })
 }
 
+/// Whether a schema takes any text.
+pub fn is_free(schema: &Value) -> bool {
+    schema["type"] == free()["type"]
+}
+
 /// The valid values of the key, with its description.
 pub fn value(known: &DocumentedKey) -> Value {
     let info = known.info;

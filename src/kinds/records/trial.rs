@@ -1,0 +1,71 @@
+//! Trials: applies that the leader rolls back unless their objects become healthy in time.
+//!
+//! Each source has one record, and users share one. It is written in the entry of the apply, and stays until the next trial.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::confirmation::RemainingChange;
+use seedbed_model::{Key, Timestamp, read_duration};
+
+const TIME: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(24 * 3600);
+
+/// One trial.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Trial {
+    /// The source; empty for a user.
+    pub source: String,
+    /// The reason of the last apply. That of a source names its set.
+    pub reason: String,
+    /// The names of the applies in the history, oldest first. A source may apply again before the verdict.
+    pub applies: Vec<String>,
+    /// The objects that they have changed.
+    pub keys: Vec<Key>,
+    /// When the first was committed.
+    pub begun: Timestamp,
+    /// The deadline.
+    pub until: Timestamp,
+    /// The verdict; `None` while the trial is open.
+    pub verdict: Option<TrialVerdict>,
+}
+
+/// How a trial has ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TrialVerdict {
+    /// The applies stay.
+    Passed,
+    /// They were rolled back.
+    RolledBack {
+        /// The object that has failed, with the message of its member.
+        cause: String,
+        /// The changes that remain.
+        left: Vec<RemainingChange>,
+    },
+}
+
+impl Trial {
+    /// The kind of these records.
+    pub const KIND: &'static str = "trial";
+
+    /// What a valid time is, for errors.
+    pub const TIME_RULE: &'static str = "a duration from 1s to 24h";
+
+    /// The key of the record of a source, or with an empty name that of users.
+    pub fn key(source: &str) -> Key {
+        Key::new(Self::KIND, &if source.is_empty() { "apply".to_owned() } else { format!("source-{source}") })
+    }
+
+    /// Whether a trial may take so long.
+    pub fn may_take(time: &Duration) -> bool {
+        TIME.contains(time)
+    }
+
+    /// Reads the time that a trial may take.
+    pub fn read_time(text: &str) -> Option<Duration> {
+        read_duration(text).filter(Self::may_take)
+    }
+}

@@ -1,0 +1,69 @@
+//! `--rollback`: an apply that the cluster rolls back unless its objects become healthy.
+
+use std::time::Duration;
+
+use clap::Args;
+
+use crate::session::{Session, failure};
+use seedbed_kinds::records::trial::{Trial, TrialVerdict};
+use seedbed_model::Revision;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+
+const POLL_LIMIT: Duration = Duration::from_secs(10);
+
+/// The option.
+#[derive(Args, Debug)]
+pub struct RollbackArgs {
+    /// Roll back by itself when an object fails, or is not healthy within TIME (10m by default)
+    #[arg(long, value_name = "TIME", value_parser = time, num_args = 0..=1, require_equals = true, default_missing_value = "10m")]
+    rollback: Option<Duration>,
+}
+
+fn time(text: &str) -> Result<Duration, String> {
+    Trial::read_time(text).ok_or_else(|| format!("write {}", Trial::TIME_RULE))
+}
+
+impl RollbackArgs {
+    /// The time of the trial, if one is requested.
+    ///
+    /// # Errors
+    /// On an LXD or Incus.
+    pub fn time(&self, session: &Session) -> Result<Option<Duration>, Failure> {
+        let instead = "leave it out: an apply stops at the first instance that is not healthy";
+        self.rollback.map(|time| session.needs_seedbed("--rollback", instead).map(|()| time)).transpose()
+    }
+}
+
+/// Waits until the apply with this revision has passed its trial.
+///
+/// # Errors
+/// When it was rolled back.
+pub async fn passed(revision: Revision, session: &Session) -> Result<(), Failure> {
+    let (keys, mut seen) = ([Trial::key("")], Revision(revision.0.saturating_sub(1)));
+    session.screen.say("Waiting until all objects are healthy. The cluster rolls back by itself, also after Ctrl-C.");
+    loop {
+        session.target().wait(&keys, seen, POLL_LIMIT).await.map_err(failure)?;
+        let reply = session.target().read(&keys).await.map_err(failure)?;
+        if reply.revision < revision {
+            continue;
+        }
+        let Some(trial) = reply.objects.first().and_then(|record| record.spec.read::<Trial>().ok()) else {
+            return Err(Failure::new(
+                Exit::Failed,
+                "the apply was committed, but this daemon is too old to roll it back",
+            ));
+        };
+        match trial.verdict {
+            None => seen = reply.revision,
+            Some(TrialVerdict::Passed) => return Ok(()),
+            Some(TrialVerdict::RolledBack { cause, left }) => {
+                let failure = Failure::new(Exit::Failed, format!("the apply was rolled back: {cause}"));
+                let failure = left
+                    .iter()
+                    .fold(failure, |all, it| all.detail(format!("{} was not rolled back: {}", it.key, it.why)));
+                return Err(failure.hint("to follow the rollback: seedbed status --watch"));
+            }
+        }
+    }
+}

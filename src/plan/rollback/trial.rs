@@ -1,0 +1,82 @@
+//! Trials: whether the objects of an apply have become healthy, and what a rollback cannot restore.
+
+use std::collections::BTreeSet;
+
+use crate::change::{Action, PlannedChange};
+use crate::impact::consequence::has_data;
+use crate::report::Plan;
+use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::records::confirmation::RemainingChange;
+use seedbed_kinds::records::history::PriorObjects;
+use seedbed_kinds::{self as kinds, Prune};
+use seedbed_model::{Code, ConditionState, Finding, Key, Object, Phase, ReasonCode, Timestamp};
+
+/// How far an object of a trial is. The worst one decides.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TrialProgress {
+    /// It has converged and is healthy.
+    Done,
+    /// It waits for an earlier wave.
+    Queued(String),
+    /// Its members are at work.
+    Pending(String),
+    /// It is unhealthy, or a member cannot go on with it.
+    Failed(String),
+}
+
+/// The progress of one object in a trial that has `begun` then. `lacks_inherited` says that its member has yet to take up a
+/// changed profile.
+pub fn progress(object: &Object, begun: Timestamp, lacks_inherited: bool) -> TrialProgress {
+    let key = &object.key;
+    if InstanceTurn::waits(&object.spec) {
+        return TrialProgress::Queued(format!("{key} waits for its wave"));
+    }
+    let of_members = object.assigned().map(|(member, placement)| {
+        let (condition, is_current) = (&placement.condition, placement.observed == object.generation);
+        let fails = condition.state == ConditionState::Stalled || condition.reason == ReasonCode::Unhealthy;
+        let cause = Some(condition.cause()).filter(|cause| is_current && !cause.is_empty());
+        let text = format!("{key} on {member}: {}", cause.unwrap_or("the member has not reported on the change"));
+        match () {
+            // It has failed before the apply, which has not touched it.
+            () if is_current && fails && condition.since < begun => TrialProgress::Done,
+            () if is_current && fails => TrialProgress::Failed(text),
+            () if !placement.has_made(object.generation) || placement.lacks_health() => TrialProgress::Pending(text),
+            () if FollowUp::is_open(&object.spec) || lacks_inherited => TrialProgress::Pending(text),
+            () => TrialProgress::Done,
+        }
+    });
+    of_members.filter(|_| object.phase != Phase::Deleting).max().unwrap_or(TrialProgress::Done)
+}
+
+/// The objects to restore after these applies, and the changes that remain. Objects that are `superseded` by other applies stay.
+pub fn restorable(applies: Vec<PriorObjects>, superseded: &BTreeSet<Key>) -> (PriorObjects, Vec<RemainingChange>) {
+    let mut objects: Vec<_> = applies.into_iter().flat_map(|apply| apply.objects).collect();
+    // An empty volume in the place of a deleted one would hide the loss.
+    let deleted =
+        objects.iter().filter(|it| it.action == Action::Delete.word() && it.object.as_ref().is_some_and(has_data));
+    let deleted: BTreeSet<Key> = deleted.map(|it| it.key.clone()).collect();
+    objects.retain(|it| !deleted.contains(&it.key) && !superseded.contains(&it.key));
+    let left = deleted.into_iter().map(|key| RemainingChange { key, why: "it was deleted with its data".to_owned() });
+    (PriorObjects { objects }, left.collect())
+}
+
+impl Plan {
+    /// A warning for each change that a rollback cannot undo.
+    #[doc(hidden)]
+    pub fn rollback_warnings(&self) -> Vec<Finding> {
+        let warning = |change: &PlannedChange| {
+            let kind = kinds::of(&change.key)?;
+            let may_hold_data = kind.handling().prune == Prune::UntilMade && kind.placement_policy().is_chosen();
+            let text = match change.action {
+                _ if change.is_rebuild() => {
+                    "would rebuild it from the earlier image, without the files of its present root"
+                }
+                Action::Delete if may_hold_data => "cannot bring it back",
+                Action::Create if may_hold_data => "keeps it, because it may contain data by then",
+                _ => return None,
+            };
+            Some(Code::NoRollback.warning(format!("{}: a rollback {text}", change.key)))
+        };
+        self.changes.iter().filter_map(warning).collect()
+    }
+}

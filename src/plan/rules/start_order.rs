@@ -1,0 +1,46 @@
+//! The order of starts after a plan: the names under `after` must exist, and form no cycle.
+
+use std::collections::BTreeMap;
+
+use crate::context::PlanInput;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::instance::service::{AFTER, order};
+use seedbed_model::{Code, Finding, Key, Phase, Spec};
+
+/// See [`order::depths`]. A declaration takes the place of the stored spec.
+pub fn depths(input: &PlanInput<'_>) -> Result<BTreeMap<Key, usize>, Vec<Key>> {
+    let stored = input.state.of_kind(Instance::KIND).map(|object| (&object.key, &object.spec));
+    let mut specs: BTreeMap<&Key, &Spec> = stored.collect();
+    specs.extend(input.wanted.iter().map(|(key, declared)| (key, &declared.spec)));
+    order::depths(&specs, &|key| exists(key, input))
+}
+
+/// The findings about `after` in the declared instances.
+pub fn check(input: &PlanInput<'_>) -> Vec<Finding> {
+    let ordered: Vec<_> = input.wanted.iter().filter(|(_, declared)| declared.spec.0.contains_key(AFTER)).collect();
+    if ordered.is_empty() {
+        return Vec::new();
+    }
+    let mut findings = Vec::new();
+    for (key, declared) in ordered {
+        for name in
+            order::names(&declared.spec).filter(|name| order::meant(key, name, &|it| exists(it, input)).is_empty())
+        {
+            let text = format!("{key} starts after `{name}`, which neither exists nor is declared");
+            // An instance that was deleted since must not keep every later plan from being applied.
+            let is_stored = input.state.get(key).is_some_and(|stored| order::names(&stored.spec).any(|it| it == name));
+            let finding = if is_stored { Code::InvalidOrder.warning(text) } else { Code::InvalidOrder.error(text) };
+            findings.push(finding.at(declared.place(&[AFTER])).helping("correct the name, or remove it from `after`"));
+        }
+    }
+    findings.extend(depths(input).err().and_then(|cycle| {
+        let declared = cycle.iter().find_map(|key| input.wanted.get(key))?;
+        Some(order::cycle_finding(&cycle).at(declared.place(&[AFTER])))
+    }));
+    findings
+}
+
+fn exists(key: &Key, input: &PlanInput<'_>) -> bool {
+    input.wanted.contains_key(key) || input.state.get(key).is_some_and(|stored| stored.phase != Phase::Deleting)
+}

@@ -1,0 +1,99 @@
+//! Whether the instances that another one starts after are ready. Their members are asked: after a power failure, the stored
+//! conditions are those from before it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::connections::{Channel, Peers};
+use crate::error::store_failed;
+use crate::replica::Replica;
+use seedbed_api::{ApiError, internal};
+use seedbed_host::health::Probes;
+use seedbed_host::{Containers, HostError, HostFuture, Power, Prerequisites};
+use seedbed_kinds::instance::service::health::HealthCheck;
+use seedbed_kinds::instance::service::order;
+use seedbed_kinds::instance::{PowerState, machine_name, power};
+use seedbed_model::{Key, MemberName, Phase, ReadSet, ReasonCode};
+
+const ANSWER_MAX: Duration = Duration::from_secs(2);
+
+/// The instances of all members.
+pub struct MemberInstances {
+    /// The replica, which knows their members.
+    pub replica: Arc<Replica>,
+    /// The connections to the members.
+    pub peers: Arc<Peers>,
+    /// The containers of this member.
+    pub containers: Arc<dyn Containers>,
+    /// Their health checks.
+    pub probes: Arc<Probes>,
+}
+
+impl Prerequisites for MemberInstances {
+    fn unmet<'a>(&'a self, instance: &'a Key, after: &'a [String]) -> HostFuture<'a, Option<String>> {
+        let failed =
+            |error: ApiError| HostError::transient("read what it starts after", ReasonCode::Unreadable, error.message);
+        Box::pin(async move {
+            for (member, keys) in self.awaited(instance, after).map_err(failed)? {
+                let unready = match member == self.replica.node().name {
+                    true => unready_here(&self.replica, (self.containers.as_ref(), &self.probes), &keys).await.ok(),
+                    false => self.unready_on(&member, &keys).await,
+                };
+                let why = match unready {
+                    Some(unready) => unready.first().map(|key| format!("{key}, which is not running or not healthy")),
+                    None => keys.first().map(|key| format!("{key}, whose member {member} does not answer")),
+                };
+                if let Some(why) = why {
+                    return Ok(Some(format!("it starts after {why}")));
+                }
+            }
+            Ok(None)
+        })
+    }
+}
+
+impl MemberInstances {
+    /// The named instances by member. One that is missing, lost or meant to be stopped holds nobody back.
+    fn awaited(&self, instance: &Key, after: &[String]) -> Result<BTreeMap<MemberName, Vec<Key>>, ApiError> {
+        let keys = after.iter().flat_map(|name| order::candidates(instance, name)).collect();
+        let reads = ReadSet { keys, ..ReadSet::default() };
+        let state = self.replica.store().part(&|_| reads.clone()).map_err(store_failed)?;
+        let named = after.iter().flat_map(|name| order::meant(instance, name, &|key| state.get(key).is_some()));
+        let mut awaited: BTreeMap<MemberName, Vec<Key>> = BTreeMap::new();
+        for other in named.filter(|key| key != instance).filter_map(|key| state.get(&key)) {
+            let is_to_run = other.phase != Phase::Deleting && power::wanted(other) == PowerState::Running;
+            for (member, _) in other.assigned().filter(|_| is_to_run) {
+                awaited.entry(member.clone()).or_default().push(other.key.clone());
+            }
+        }
+        Ok(awaited)
+    }
+
+    async fn unready_on(&self, member: &MemberName, keys: &[Key]) -> Option<Vec<Key>> {
+        let client = self.peers.client(self.replica.member(member).ok()?.spec.text("address"), Channel::Calls).ok()?;
+        client.with_timeout(ANSWER_MAX).post(internal::UNREADY, &json!(keys)).await.ok()
+    }
+}
+
+/// Those of the instances that do not run on this member, or whose health check does not pass.
+///
+/// # Errors
+/// When the replica cannot be read.
+pub async fn unready_here(
+    replica: &Replica,
+    (containers, probes): (&dyn Containers, &Probes),
+    keys: &[Key],
+) -> Result<Vec<Key>, ApiError> {
+    let mut unready = Vec::new();
+    for key in keys {
+        let (name, stored) = (machine_name(key), replica.store().get(key).map_err(store_failed)?);
+        let is_healthy = stored.is_some_and(|it| HealthCheck::of(&it.spec).is_empty() || probes.is_healthy(&name));
+        if !is_healthy || containers.power_of(&name).await != Ok(Power::Running) {
+            unready.push(key.clone());
+        }
+    }
+    Ok(unready)
+}

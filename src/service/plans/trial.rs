@@ -1,0 +1,78 @@
+//! Opens the [trial](seedbed_kinds::records::trial) of an apply.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::commit::level_check;
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::replica::Replica;
+use seedbed_api::ApiError;
+use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::tables::level;
+use seedbed_model::{Key, Object, Write};
+use seedbed_plan::Plan;
+
+/// The trial that an apply asks for.
+#[derive(Clone, Copy, Debug)]
+pub struct TrialTerms<'a> {
+    /// The source that applies; empty for a user.
+    pub source: &'a str,
+    /// The time in which its objects must become healthy.
+    pub time: Duration,
+}
+
+/// Validates the time of a trial.
+pub fn time(rollback_ms: Option<u64>) -> Result<Option<Duration>, ApiError> {
+    match rollback_ms.map(Duration::from_millis) {
+        Some(time) if !Trial::may_take(&time) => {
+            Err(ApiError::bad_request(format!("`rollback_ms` must be {}", Trial::TIME_RULE)))
+        }
+        time => Ok(time),
+    }
+}
+
+/// The last trial of a source, or with an empty name that of users.
+pub fn last(replica: &Replica, source: &str) -> Result<Option<(Object, Trial)>, ApiError> {
+    let found = replica.store().get(&Trial::key(source)).map_err(store_failed)?;
+    found.map(|record| records::typed(&record).map(|trial| (record, trial))).transpose()
+}
+
+/// Adds the record of a trial to the entry of a plan. An open trial of the same source continues, so that a rollback returns
+/// to the last revision that was healthy.
+///
+/// # Errors
+/// 400 below level 2; 423 while the trial of another user's apply is open.
+pub fn add(
+    replica: &Replica,
+    (plan, write): (&Plan, &mut Write),
+    terms: TrialTerms<'_>,
+    reason: &str,
+) -> Result<(), ApiError> {
+    if replica.store().level() < level::NEEDED {
+        let finding = level_check::refusal("an automatic rollback", &replica.members()?);
+        return Err(ApiError::bad_request(&finding.message).with_findings(vec![finding]));
+    }
+    let (key, last) = (Trial::key(terms.source), last(replica, terms.source)?);
+    write.expect.push(last.as_ref().map_or_else(|| records::absent(&key), |(record, _)| records::unchanged(record)));
+    let open = last.map(|(_, trial)| trial).filter(|trial| trial.verdict.is_none());
+    if open.is_some() && terms.source.is_empty() {
+        return Err(ApiError::new(
+            423,
+            "an earlier apply may still be rolled back: wait for it, or apply without --rollback",
+        ));
+    }
+    let mut trial =
+        open.unwrap_or_else(|| Trial { source: terms.source.to_owned(), begun: write.at, ..Trial::default() });
+    let keys: BTreeSet<Key> = plan.changes.iter().map(|change| change.key.clone()).chain(trial.keys).collect();
+    trial.applies.push(ApplyRecord::name(write.at, &write.request));
+    let trial = Trial {
+        keys: keys.into_iter().collect(),
+        until: write.at.after(terms.time),
+        reason: reason.to_owned(),
+        ..trial
+    };
+    write.changes.push(records::record(key, records::spec_of(&trial)?));
+    Ok(())
+}

@@ -1,0 +1,91 @@
+//! The status of a source after a round that has not put its set in force. Pure.
+
+use super::unread::Unread;
+use seedbed_kinds::records::confirmation::RemainingChange;
+use seedbed_kinds::records::trial::{Trial, TrialVerdict};
+use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
+use seedbed_model::{Code, Finding, Timestamp};
+use seedbed_service::rfc3339;
+use seedbed_sync::{TargetError, Verdict};
+
+/// The most findings in a status, which people read.
+const FINDINGS_MAX: usize = 20;
+
+/// Whether a status with this reason is about a set, and so has its findings.
+pub fn is_about_set(reason: Reason) -> bool {
+    matches!(reason, Reason::Applied | Reason::Invalid | Reason::Unread | Reason::Refused | Reason::ApplyFailed)
+}
+
+/// The status while a trial is open. It still names the last good set as applied.
+pub fn on_trial(trial: &Trial, set: &str, status: SourceStatus, now: Timestamp) -> Option<SourceStatus> {
+    let until = rfc3339(Timestamp(trial.until.0 - trial.until.0.rem_euclid(1000)));
+    let message = format!("{set} is being rolled out, and is rolled back unless it is healthy by {until}");
+    trial.verdict.is_none().then(|| status.state(SourceState::Reconciling, Reason::Progressing, &message, now))
+}
+
+/// The status for a set that was rolled back.
+pub fn rolled_back(
+    trial: &Trial,
+    set: &str,
+    status: SourceStatus,
+    now: Timestamp,
+) -> Option<(SourceStatus, Vec<Finding>)> {
+    let Some(TrialVerdict::RolledBack { cause, left }) = trial.verdict.as_ref().filter(|_| trial.reason == set) else {
+        return None;
+    };
+    let warning = |RemainingChange { key, why }: &RemainingChange| {
+        Code::NoRollback.warning(format!("{key} was not rolled back: {why}"))
+    };
+    let message = format!("{set} was rolled back, and is not tried again: {cause}");
+    Some((status.state(SourceState::Stalled, Reason::Refused, &message, now), left.iter().map(warning).collect()))
+}
+
+/// The status of a set that was not parsed. A failure of the process may pass; one that the set has caused comes again.
+pub fn not_read(unread: &Unread, what: &str, status: SourceStatus, now: Timestamp) -> (Verdict, SourceStatus) {
+    let (verdict, state) = match unread.is_passing() {
+        true => (Verdict::Later, SourceState::Reconciling),
+        false => (Verdict::Bad, SourceState::Stalled),
+    };
+    let status = status.state(state, Reason::Unread, &format!("{what} was not read: {unread}"), now);
+    (verdict, with_findings(status, vec![unread.finding()]))
+}
+
+pub fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> SourceStatus {
+    // The status is stored, and must not say where secrets are kept.
+    findings.retain(|finding| finding.code != Code::ReferenceRead);
+    // Errors come first, because they prevent the apply.
+    findings.sort_by_key(|finding| !finding.is_error());
+    findings.truncate(FINDINGS_MAX);
+    SourceStatus { findings, ..status }
+}
+
+/// The status after an error of the cluster.
+pub fn refused(status: SourceStatus, error: TargetError, now: Timestamp) -> (Verdict, SourceStatus) {
+    let verdict = error.verdict();
+    let (state, reason) = match verdict {
+        Verdict::Bad => (SourceState::Stalled, Reason::Refused),
+        Verdict::Good | Verdict::Later => (SourceState::Reconciling, Reason::ApplyFailed),
+    };
+    let status = status.state(state, reason, &error.message, now);
+    (verdict, with_findings(status, error.findings))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_error_in_the_set_itself_stalls_the_source() {
+        for (code, verdict, state) in [
+            (400, Verdict::Bad, SourceState::Stalled),
+            (412, Verdict::Later, SourceState::Reconciling),
+            (423, Verdict::Later, SourceState::Reconciling),
+            (500, Verdict::Later, SourceState::Reconciling),
+            (503, Verdict::Later, SourceState::Reconciling),
+        ] {
+            let (got, status) =
+                refused(SourceStatus::default(), seedbed_api::ApiError::new(code, "no").into(), Timestamp(1));
+            assert_eq!((got, status.state, status.message.as_str()), (verdict, state, "no"), "{code}");
+        }
+    }
+}
