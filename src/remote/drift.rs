@@ -10,14 +10,21 @@ use crate::mapping;
 use crate::records::digests::{self, digest, leaves, restored};
 use crate::records::inventory::{Inventory, declarations};
 use crate::snapshot::ServerSnapshot;
+use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::state;
+use crate::state::service::{CHANGED, known_text};
 use seedbed_api::{DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, PendingItem, UnknownMember};
 use seedbed_kinds::instance::Instance;
+use seedbed_kinds::instance::service::{FILES, files::CONTENT};
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{ApplyMode, ClusterState, Config, Declared, Key, MemberName, Object, Phase, Spec, own_of};
 
-pub fn report(request: &DriftRequest, snapshot: &ServerSnapshot, inventory: &Inventory) -> DriftReport {
+pub fn report(
+    request: &DriftRequest,
+    snapshot: &ServerSnapshot,
+    (inventory, files): (&Inventory, &GuestFiles),
+) -> DriftReport {
     let (state, desired) =
         (state::of(snapshot), request.desired.clone().map(|it| state::declared::fitted(it, snapshot)));
     let unknown =
@@ -61,6 +68,7 @@ pub fn report(request: &DriftRequest, snapshot: &ServerSnapshot, inventory: &Inv
                 report.drift.extend(
                     compared.shared().into_iter().chain(compared.own(snapshot)).chain(compared.member(*declared)),
                 );
+                report.drift.extend(compared.files(files));
             }
         }
     }
@@ -147,6 +155,23 @@ impl DriftComparison<'_> {
             }
         }
         items
+    }
+
+    /// The files that are missing or have another text. The text of a secret is not known.
+    fn files(&self, found: &GuestFiles) -> Vec<DriftItem> {
+        let key = &self.object.key;
+        let drifted = |(path, written): (&String, &Value)| {
+            let is_compared =
+                written.get(CONTENT).is_some() && written["apply"] != digest("apply", &json!("if-not-present"));
+            let now = match found.get(key, path)? {
+                GuestFile::Missing => None,
+                GuestFile::Regular { text, .. } if is_compared && known_text(text, written).is_none() => Some(CHANGED),
+                GuestFile::Other if is_compared => Some(CHANGED),
+                _ => return None,
+            };
+            Some(item(key, format!("{FILES}.{path}"), [Some("as applied"), now].map(|it| it.map(str::to_owned)), false))
+        };
+        self.digests.0.get(FILES).and_then(Value::as_object).into_iter().flatten().filter_map(drifted).collect()
     }
 
     /// An instance that is on another member than the declared one. The inventory does not record which that is.

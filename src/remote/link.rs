@@ -4,11 +4,13 @@ use std::time::{Duration, Instant};
 
 use crate::info::Info;
 use crate::records::lease::{LockName, ServerLock};
+use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::{KnownProfiles, ObjectAnswers, ReadExtent, ServerSnapshot};
 use seedbed_client::Client;
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::service::FILES;
 use seedbed_kinds::project::Project;
-use seedbed_model::{Key, ProjectName};
+use seedbed_model::{Desired, Key, ProjectName};
 use seedbed_sync::TargetError;
 
 /// The time limit of a read.
@@ -66,6 +68,12 @@ impl ServerLink {
         let inventory = earlier.inventory.clone();
         let snapshot = self.read(earlier.into_profiles_but(planned)).await?;
         if snapshot.inventory == inventory { Ok(snapshot) } else { self.snapshot().await }
+    }
+
+    /// Reads the files that the instances of a set declare.
+    pub async fn declared_files(&self, desired: &Desired, snapshot: &ServerSnapshot) -> GuestFiles {
+        let with_files = desired.objects.iter().filter(|(_, declared)| declared.spec.0.contains_key(FILES));
+        GuestFiles::read(&self.client, snapshot, with_files.map(|(key, it)| (key.clone(), &it.spec)).collect()).await
     }
 
     async fn read(&self, known: KnownProfiles) -> Result<ServerSnapshot, TargetError> {

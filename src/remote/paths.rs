@@ -56,6 +56,16 @@ pub fn below_object(key: &Key, below: &str, member: Option<&MemberName>) -> Stri
     format!("{object}{below}{}", query(&key.project, member))
 }
 
+/// A file in an instance.
+pub fn of_file(instance: &Key, path: &str) -> String {
+    format!("{}&path={}", below_object(instance, "/files", None), escape(path))
+}
+
+/// The names of a header about a file, in LXD and in Incus.
+pub fn file_headers(name: &str) -> [String; 2] {
+    ["lxd", "incus"].map(|product| format!("x-{product}-{name}"))
+}
+
 /// All objects of a kind in a project, and in the object `parent` if the kind is below another one.
 pub fn of_list(api: &ApiKind, project: &ProjectName, parent: &str) -> String {
     let list = format!("{}?recursion=1", collection(api, parent));

@@ -7,6 +7,7 @@ use crate::checks::obstacles;
 use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
 use crate::records::inventory::{Inventory, add_source};
+use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::{ServerSnapshot, users};
 use crate::{mapping, product, refusals, restarts, state};
 use seedbed_api::PlanRequest;
@@ -21,12 +22,17 @@ use seedbed_sync::TargetError;
 const AUTO: &str = "auto";
 
 /// The plan, with its errors in `barred`, and the state that it was made on.
-pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, ClusterState), TargetError> {
+pub fn plan(
+    request: &PlanRequest,
+    snapshot: &ServerSnapshot,
+    files: &GuestFiles,
+) -> Result<(Plan, ClusterState), TargetError> {
     let server = snapshot.info.display_name();
     refuse_options(request, &server)?;
     let mode = if request.merge { Mode::Merge } else { Mode::Declarative };
     let (desired, inventory) = (state::declared::fitted(request.desired.clone(), snapshot), Inventory::of(snapshot)?);
     let mut state = inventory.state(snapshot, &desired);
+    state::service::add(&mut state, &desired, (&inventory, files));
     add_virtual_features(&mut state, &snapshot.info);
     state::declared::match_image_names(&mut state, &desired);
     request.sync_policy.source.iter().for_each(|source| add_source(&mut state, source));

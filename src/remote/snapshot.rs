@@ -1,5 +1,6 @@
 //! Reads a server. What could not be read is recorded as unknown, because the API shows much of it as empty.
 
+pub(crate) mod guest_files;
 mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};

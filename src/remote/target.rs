@@ -11,6 +11,7 @@ use crate::link::{LastRead, READ_LIMIT, ServerLink};
 use crate::records::inventory::Inventory;
 use crate::records::lease::{LockName, ServerLock, remove_records};
 use crate::snapshot::ServerSnapshot;
+use crate::snapshot::guest_files::GuestFiles;
 use crate::write::commit::{commit, is_untidy, tidy};
 use crate::write::control::ApplyControl;
 use crate::{drift, planning, view};
@@ -160,7 +161,8 @@ impl Target for LxdTarget {
             if inquiry::wait_for_operations(&self.link, &open.keys, &self.control).await != Ok(false) {
                 snapshot = self.link.snapshot().await?;
             }
-            let (mut plan, state) = planning::plan(&request, &snapshot)?;
+            let files = self.link.declared_files(&request.desired, &snapshot).await;
+            let (mut plan, state) = planning::plan(&request, &snapshot, &files)?;
             plan.barred.extend(inquiry::of_roots(&self.link, &plan, &state).await?);
             if !request.whole && !plan.barred.is_empty() {
                 return Err(TargetError::barred(plan.barred));
@@ -176,7 +178,10 @@ impl Target for LxdTarget {
     fn drift<'a>(&'a self, request: &'a DriftRequest) -> TargetFuture<'a, DriftReport> {
         Box::pin(async move {
             let snapshot = self.link.snapshot().await?;
-            Ok(drift::report(request, &snapshot, &Inventory::of(&snapshot)?))
+            let inventory = Inventory::of(&snapshot)?;
+            let applied = inventory.entries().filter_map(|(key, entry)| Some((key, entry.digests.as_ref()?))).collect();
+            let files = GuestFiles::read(&self.link.client, &snapshot, applied).await;
+            Ok(drift::report(request, &snapshot, (&inventory, &files)))
         })
     }
 

@@ -110,7 +110,7 @@ fn snapshot(objects: &[(&str, Value)], inventory: Option<&str>) -> ServerSnapsho
 
 fn plan(manifest: &str, snapshot: &ServerSnapshot) -> Plan {
     let desired = load(&[Source::new("a.yaml", manifest)], &Options::default()).desired;
-    planning::plan(&PlanRequest { desired, ..PlanRequest::default() }, snapshot).expect("a plan").0
+    planning::plan(&PlanRequest { desired, ..PlanRequest::default() }, snapshot, &Default::default()).expect("a plan").0
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn an_inventory_of_format_1_is_read_whole() {
     let server = snapshot(&[("profile/web", web)], Some(text));
     let inventory = Inventory::of(&server).expect("an inventory");
     assert_eq!(serde_json::from_str::<Value>(&inventory.text()).ok(), serde_json::from_str(text).ok());
-    assert_eq!(drift::report(&DriftRequest::default(), &server, &inventory).drift, []);
+    assert_eq!(drift::report(&DriftRequest::default(), &server, (&inventory, &Default::default())).drift, []);
     let manifest = "profiles: [{name: web}]";
     assert_eq!(plan(manifest, &server).barred[0].message, "profile/web belongs to the source `site`");
 }

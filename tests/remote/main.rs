@@ -17,4 +17,5 @@ mod ownership;
 mod pitfalls;
 mod releases;
 mod server;
+mod service;
 mod versions;

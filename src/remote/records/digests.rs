@@ -63,7 +63,10 @@ pub fn restored(object: &Object, digests: &Spec, declared: Option<&Declared>) ->
     let requests = [json!(""), json!("auto"), json!("none"), json!(false), json!([])];
     map_leaves(&object.key, digests, &|path, wanted| {
         let name = path.last().copied().unwrap_or_default();
-        let mut candidates = values.get(name).into_iter().flatten().copied().chain(&requests);
+        let in_place =
+            declared.and_then(|it| path[1..].iter().try_fold(it.spec.0.get(path[0])?, |map, name| map.get(name)));
+        let mut candidates =
+            in_place.into_iter().chain(values.get(name).into_iter().flatten().copied()).chain(&requests);
         let is_secret = wanted == "" || name == TRUST_PASSWORD;
         let found = candidates.find(|value| is_secret || *wanted == digest(name, value));
         found.cloned().unwrap_or_else(|| format!("sha256:{}", wanted.as_str().unwrap_or_default()).into())

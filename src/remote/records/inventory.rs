@@ -13,6 +13,7 @@ use crate::snapshot::ServerSnapshot;
 use crate::state::{self, HIDDEN};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::hold::{self, Hold};
+use seedbed_kinds::instance::service::file_record::FileRecord;
 use seedbed_kinds::instance::{PowerState, power};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::server::TRUST_PASSWORD;
@@ -52,6 +53,9 @@ pub struct Inventory {
     /// Why the last apply of an object has failed, by the texts of the keys.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub failures: BTreeMap<String, ApplyFailure>,
+    /// What is remembered of the files and the health checks of instances, by the texts of their keys.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    services: BTreeMap<String, ServiceRecord>,
     /// What was open when the inventory was read.
     #[serde(skip)]
     pub open: OpenWork,
@@ -82,6 +86,15 @@ pub struct InventoryEntry {
     pub has_failed_turn: bool,
 }
 
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ServiceRecord {
+    #[serde(flatten)]
+    pub files: FileRecord,
+    /// Whether an apply has changed the instance, and its health check has not passed since.
+    pub awaits_health: bool,
+}
+
 impl Inventory {
     /// The inventory of a server, with its journal settled, and without the entries of objects that were replaced by hand.
     pub fn of(snapshot: &ServerSnapshot) -> Result<Self, TargetError> {
@@ -108,6 +121,7 @@ impl Inventory {
             entry.uuid.as_deref().zip(uuid(snapshot, &key)).is_none_or(|(then, now)| then == now)
                 && entry.created_at.zip(created_at(snapshot, &key)).is_none_or(|(then, now)| then == now)
         });
+        inventory.services.retain(|key, _| answer(snapshot, key).is_some());
         inventory.outdated.retain(|key, then| key.parse().is_ok_and(|key| started_at(snapshot, &key) == Some(then)));
         Ok(inventory)
     }
@@ -130,6 +144,19 @@ impl Inventory {
 
     pub fn entry(&mut self, key: &Key) -> &mut InventoryEntry {
         self.objects.entry(key.to_string()).or_default()
+    }
+
+    pub fn service(&self, instance: &Key) -> ServiceRecord {
+        self.services.get(&instance.to_string()).cloned().unwrap_or_default()
+    }
+
+    /// Returns the record that it replaces.
+    pub fn set_service(&mut self, instance: &Key, record: ServiceRecord) -> ServiceRecord {
+        let replaced = match record == ServiceRecord::default() {
+            true => self.services.remove(&instance.to_string()),
+            false => self.services.insert(instance.to_string(), record),
+        };
+        replaced.unwrap_or_default()
     }
 
     pub fn entries(&self) -> impl Iterator<Item = (Key, &InventoryEntry)> {

@@ -34,7 +34,8 @@ fn clustered(mut server: ServerSnapshot) -> ServerSnapshot {
 /// The paths and bodies of the writes of a manifest.
 fn writes(manifest: &str, server: &ServerSnapshot) -> Vec<(String, Value)> {
     let desired = load(&[Source::new("a.yaml", manifest)], &Options::default()).desired;
-    let (plan, state) = planning::plan(&PlanRequest { desired, ..PlanRequest::default() }, server).expect("a plan");
+    let (plan, state) = planning::plan(&PlanRequest { desired, ..PlanRequest::default() }, server, &Default::default())
+        .expect("a plan");
     assert_eq!(plan.barred, []);
     let calls = steps::of(&plan, &state, &server.info).into_iter().flat_map(|step| step.calls);
     let body = |request| match request {

@@ -107,7 +107,8 @@ async fn locked(
         None => link.snapshot().await?,
     };
     let snapshot = at_rest(snapshot, link, control).await?;
-    let (mut plan, state) = planning::plan(&request, &snapshot)?;
+    let files = link.declared_files(&request.desired, &snapshot).await;
+    let (mut plan, state) = planning::plan(&request, &snapshot, &files)?;
     plan.barred.extend(inquiry::of_roots(link, &plan, &state).await?);
     if !plan.barred.is_empty() {
         return Err(TargetError::barred(plan.barred));
@@ -123,7 +124,8 @@ async fn locked(
     drop(state);
     let (revision, after) =
         write_steps((link, control), (&request, &reason), (&plan, steps), snapshot, progress).await?;
-    verify(&planning::plan(&request, &after)?.0, &plan, &link.server)?;
+    let files = link.declared_files(&request.desired, &after).await;
+    verify(&planning::plan(&request, &after, &files)?.0, &plan, &link.server)?;
     Ok((ApplyReply { revision: Some(revision), notes: plan.notes, confirm_until: None }, after))
 }
 

@@ -47,6 +47,9 @@ impl FailedChanges {
     /// `is_repair` is set when the declaration of the step's object stays the same.
     pub fn holds_back(&self, step: &WriteStep<'_>, is_repair: impl FnOnce() -> bool) -> bool {
         let planned = step.planned;
+        if self.has_turn && step.changes_files() {
+            return true;
+        }
         if self.keys.is_empty() || step.calls.is_empty() || self.keys.contains(&planned.key) {
             return self.keys.contains(&planned.key);
         }

@@ -103,7 +103,7 @@ async fn pull(client: &Client, path: &str, image: &Value, mut alias: Value) -> R
 }
 
 /// Returns the metadata of the operation, if the answer has one. Which writes have one depends on the version of a server.
-async fn send(
+pub(super) async fn send(
     client: &Client,
     method: Method,
     path: &str,

@@ -10,20 +10,22 @@ use super::control::ApplyControl;
 use super::dependents::FailedChanges;
 use super::executor::{execute, execute_past_profiles, undo};
 use super::progress::ApplyProgress;
+use super::service::{InstanceService, failed};
 use super::steps::{DeviceEdit, HTTPS_ADDRESS, InstancePause, WriteStage, WriteStep};
 use super::{intent, masking, turn};
 use crate::link::ServerLink;
 use crate::mapping::instance;
 use crate::paths;
 use crate::records::history::ApplyEnding;
-use crate::records::inventory::{Inventory, InventoryEntry};
+use crate::records::inventory::{Inventory, InventoryEntry, ServiceRecord};
 use crate::records::journal::WriteIntent;
 use crate::records::storage::store;
 use crate::snapshot::ServerSnapshot;
 use seedbed_client::ClientError;
 use seedbed_kinds::instance::PowerState;
+use seedbed_kinds::instance::service::{FILES, HEALTH, order};
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{Desired, Key};
+use seedbed_model::{Change, Desired, Key};
 use seedbed_plan::Action;
 use seedbed_sync::{Outage, TargetError, TargetErrorKind};
 
@@ -89,7 +91,7 @@ fn is_announced_alone(step: &WriteStep<'_>) -> bool {
     has_data && step.planned.action == Action::Create
 }
 
-impl ApplyRun<'_> {
+impl<'a> ApplyRun<'a> {
     async fn go(&mut self, steps: &[WriteStep<'_>]) -> Result<(), TargetError> {
         for (at, step) in steps.iter().enumerate() {
             self.setting.control.check()?;
@@ -104,7 +106,9 @@ impl ApplyRun<'_> {
                     Err(StepError::Fatal(error)) => return Err(error),
                     Err(StepError::Refused(error)) => self.progress.failed.push((key.clone(), error)),
                 }
-                self.failed.add(step, was_left_stopped || matches!(step.stage, WriteStage::Turn(_)));
+                let is_unhealthy = step.planned.action != Action::Create && self.inventory.service(key).awaits_health;
+                let is_turn = matches!(step.stage, WriteStage::Turn(_)) || step.changes_files() || is_unhealthy;
+                self.failed.add(step, was_left_stopped || is_turn);
             }
             self.take_back(Some(step)).await;
         }
@@ -115,6 +119,7 @@ impl ApplyRun<'_> {
         let (ApplySetting { link, control, .. }, key) = (self.setting, &step.planned.key);
         let is_turn = matches!(step.stage, WriteStage::Turn(_));
         let needs_address = is_turn && turn::has_address(&link.client, key).await.map_err(StepError::Refused)?;
+        self.wait_for_earlier(step).await.map_err(|error| self.failure(error))?;
         let stops = self.pause(step).await?;
         if !step.calls.is_empty() {
             self.announce(step, later).await.map_err(StepError::Fatal)?;
@@ -122,8 +127,14 @@ impl ApplyRun<'_> {
         for (user, call) in &stops {
             self.call(user, call, step).await?;
         }
+        let service = self.service(step);
         for call in &step.calls {
             self.tried.insert(key.to_string());
+            if let Some(service) = service.as_ref().filter(|_| ["start", "restart"].contains(&call.verb)) {
+                let written =
+                    service.write_files((self.inventory, &mut self.stored), step.has_call(&["create", "rebuild"]));
+                written.await.map_err(|error| self.failure(error))?;
+            }
             self.call(key, call, step).await?;
             self.progress.begun.insert(key.clone());
             let edit = || DeviceEdit { key: step.planned.stored_key(), call: call.clone() };
@@ -131,13 +142,71 @@ impl ApplyRun<'_> {
         }
         if needs_address {
             let waited = turn::wait_for_address(&link.client, key, control).await;
-            waited.map_err(|error| control.check().map_or_else(StepError::Fatal, |()| StepError::Refused(error)))?;
+            waited.map_err(|error| self.failure(error))?;
+        }
+        if let Some(service) = service.filter(|_| step.is_last) {
+            self.activate(&service, step).await.map_err(|error| self.failure(error))?;
         }
         if step.is_last {
             self.finish(step);
         }
         if is_turn || step.calls.iter().any(|call| call.verb == "start") {
             self.change_entry(key, |entry| entry.awaits_restart = false);
+        }
+        Ok(())
+    }
+
+    fn failure(&self, error: TargetError) -> StepError {
+        self.setting.control.check().map_or_else(StepError::Fatal, |()| StepError::Refused(error))
+    }
+
+    /// `None` unless the object of the step is an instance with files or a health check, now or before.
+    fn service<'s>(&mut self, step: &'s WriteStep<'_>) -> Option<InstanceService<'s>>
+    where
+        'a: 's,
+    {
+        let (ApplySetting { link, control, desired, .. }, key) = (self.setting, &step.planned.key);
+        let earlier = step.planned.earlier_key().map(|old| self.inventory.set_service(&old, ServiceRecord::default()));
+        if let Some(record) = earlier.filter(|record| *record != ServiceRecord::default()) {
+            self.inventory.set_service(key, record);
+        }
+        let (spec, declared) = match &step.change {
+            Some(Change::Put(put)) => (&put.spec, put.applied.as_ref()),
+            Some(_) => return None,
+            None => desired.objects.get(key).map(|it| (&it.spec, Some(&it.spec)))?,
+        };
+        let is_service = [FILES, HEALTH].iter().any(|field| spec.0.contains_key(*field));
+        (is_service || self.inventory.service(key) != ServiceRecord::default())
+            .then(|| InstanceService::new((&link.client, control), key, spec, declared))
+    }
+
+    async fn activate(&mut self, service: &InstanceService<'_>, step: &WriteStep<'_>) -> Result<(), TargetError> {
+        let has_started = step.has_call(&["start", "restart"]);
+        // A disk may hide what was written before the start.
+        service
+            .write_files((self.inventory, &mut self.stored), !has_started && step.has_call(&["create", "rebuild"]))
+            .await?;
+        self.progress.begun.insert(step.planned.key.clone());
+        service.activate(self.inventory, has_started).await
+    }
+
+    /// Waits for the instances that the one of the step starts after.
+    async fn wait_for_earlier(&self, step: &WriteStep<'_>) -> Result<(), TargetError> {
+        let (ApplySetting { link, control, desired, .. }, key) = (self.setting, &step.planned.key);
+        let declared = desired.objects.get(key).filter(|_| step.has_call(&["start", "restart"]));
+        let names = declared.into_iter().flat_map(|declared| order::names(&declared.spec));
+        let earlier: Vec<Key> =
+            names.flat_map(|name| order::meant(key, name, &|it| desired.objects.contains_key(it))).collect();
+        for (earlier, declared) in earlier.iter().filter_map(|it| desired.objects.get_key_value(it)) {
+            if self.failed.has(earlier) {
+                return Err(failed(format!("{key} starts after {earlier}, which has failed")));
+            }
+            if self.setting.before.objects.contains_key(earlier) {
+                let service =
+                    InstanceService::new((&link.client, control), earlier, &declared.spec, Some(&declared.spec));
+                let waited = service.wait_for_health().await;
+                waited.map_err(|error| failed(format!("{key} was not started: {}", error.message)))?;
+            }
         }
         Ok(())
     }

@@ -19,6 +19,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{Instance, PowerState, power};
+use seedbed_kinds::secrets::is_of_file;
 use seedbed_model::{Change, ClusterState, Config, Key, Object, Phase, Put};
 use seedbed_plan::{Action, Plan, PlannedChange, effective};
 
@@ -41,6 +42,19 @@ pub struct WriteStep<'a> {
     pub passing: DeviceMap,
     /// What the server does to the users of a volume before it renames that, and does not undo if it fails.
     pub rewrites: Vec<DeviceEdit>,
+}
+
+impl WriteStep<'_> {
+    pub fn has_call(&self, verbs: &[&str]) -> bool {
+        self.calls.iter().any(|call| verbs.contains(&call.verb))
+    }
+
+    /// Whether it changes the files of an existing instance. Such steps take turns, like restarts.
+    pub fn changes_files(&self) -> bool {
+        self.is_last
+            && self.planned.action == Action::Update
+            && self.planned.fields.iter().any(|it| is_of_file(&it.path))
+    }
 }
 
 /// An edit of the devices of an instance or a profile.

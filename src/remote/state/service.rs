@@ -1,0 +1,80 @@
+//! The fields of instances that a server does not store: `files`, `health` and `after`.
+//!
+//! The state gets them from the declarations, except for what is still to be done. The planner then finds that as a difference.
+
+use serde_json::{Map, Value, json};
+
+use crate::records::digests::digest;
+use crate::records::inventory::{Inventory, ServiceRecord};
+use crate::snapshot::guest_files::{GuestFile, GuestFiles};
+use seedbed_kinds::instance::power;
+use seedbed_kinds::instance::service::files::{self, CONTENT, DeclaredFile};
+use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
+use seedbed_model::{ClusterState, Desired, Object, Spec};
+use seedbed_plan::effective::is_instance;
+
+/// Stands for a text that no apply has written. It could hold a secret of the guest.
+pub const CHANGED: &str = "(changed in the instance)";
+
+pub fn add(state: &mut ClusterState, desired: &Desired, (inventory, found): (&Inventory, &GuestFiles)) {
+    for (key, declared) in desired.objects.iter().filter(|(key, _)| is_instance(key)) {
+        let Some(instance) = state.objects.get_mut(key) else { continue };
+        let (record, runs) = (inventory.service(key), power::is_up(instance));
+        for field in [HEALTH, AFTER].into_iter().filter(|field| *field != HEALTH || !(runs && record.awaits_health)) {
+            instance.spec.0.extend(declared.spec.0.get(field).map(|value| (field.to_owned(), value.clone())));
+        }
+        let (wanted, mut held) = (files::of(&declared.spec), Map::new());
+        let recorded = inventory.get(key).and_then(|entry| entry.digests.as_ref());
+        for (path, file) in &wanted {
+            let file =
+                found.get(key, path).map_or(Some(file.clone()), |it| as_found(file, it, written(recorded, path)));
+            let is_due = runs && record.files.due.contains(path);
+            let file = file.map(|file| if is_due { DeclaredFile { on_change: Vec::new(), ..file } } else { file });
+            held.extend(file.map(|file| (path.clone(), json!(file))));
+        }
+        add_deletions(instance, &record, &declared.spec, &mut held);
+        instance.spec.0.extend((!held.is_empty()).then(|| (FILES.to_owned(), Value::Object(held))));
+    }
+}
+
+/// The digests of the last declaration of a file.
+pub fn written<'a>(recorded: Option<&'a Spec>, path: &str) -> Option<&'a Value> {
+    recorded?.0.get(FILES)?.get(path)
+}
+
+/// The text, if it is the `content` that these digests were made of.
+pub fn known_text<'a>(text: &'a [u8], written: &Value) -> Option<&'a str> {
+    str::from_utf8(text).ok().filter(|text| written[CONTENT] == digest(CONTENT, &json!(text)))
+}
+
+/// The declaration that would describe what was found; `None` for a file that is missing, or that no apply has written.
+fn as_found(declared: &DeclaredFile, found: &GuestFile, written: Option<&Value>) -> Option<DeclaredFile> {
+    let mut file = declared.clone();
+    if found.satisfies(declared) {
+        return Some(file);
+    }
+    let (GuestFile::Regular { text, attributes: (uid, gid, mode) }, Some(written)) = (found, written) else {
+        return None;
+    };
+    if declared.text().map(str::as_bytes) != Some(text) {
+        let shown = Some(known_text(text, written).unwrap_or(CHANGED).to_owned());
+        (file.content, file.secret) = if declared.secret.is_some() { (None, shown) } else { (shown, None) };
+    }
+    if !found.has_attributes_of(declared) {
+        let (usual_uid, usual_gid, usual_mode) = declared.attributes();
+        file.uid = if *uid == usual_uid { file.uid } else { Some(i64::from(*uid)) };
+        file.gid = if *gid == usual_gid { file.gid } else { Some(i64::from(*gid)) };
+        file.mode = if *mode == usual_mode { file.mode } else { format!("{mode:04o}") };
+    }
+    Some(file)
+}
+
+/// Adds the files that are to be deleted, to the last declaration too: the planner removes only what that has.
+fn add_deletions(instance: &mut Object, record: &ServiceRecord, declared: &Spec, held: &mut Map<String, Value>) {
+    for path in record.files.undeclared(&files::of(declared)) {
+        let file = json!({ "delete": "allow" });
+        let applied = instance.applied.get_or_insert_default().0.entry(FILES).or_insert_with(|| json!({}));
+        applied.as_object_mut().into_iter().for_each(|applied| drop(applied.insert(path.clone(), file.clone())));
+        held.insert(path.clone(), file);
+    }
+}

@@ -1,0 +1,127 @@
+//! Writes files, runs commands and makes probes in an instance, through the API of its server.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use hyper::Method;
+use serde_json::json;
+
+use super::executor::{delete, send};
+use crate::paths;
+use crate::snapshot::guest_files::{GuestFile, PERMISSIONS};
+use seedbed_client::{Client, ClientError, body};
+use seedbed_host::health::{CheckFailure, HealthProbe};
+use seedbed_kinds::instance::service::files::DeclaredFile;
+use seedbed_model::Key;
+
+/// The API cannot connect to a port of an instance, so programs of the guest do. The arguments are the port and the seconds.
+const TCP_PROBE: &str = r#"
+if command -v bash >/dev/null; then exec bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$0"' "$1"; fi
+if command -v nc >/dev/null; then exec nc -w "$2" 127.0.0.1 "$1" </dev/null >/dev/null; fi
+echo "a tcp check needs bash or nc in the instance"; exit 1"#;
+
+/// The arguments are the URL and the seconds.
+const HTTP_PROBE: &str = r#"
+unset http_proxy all_proxy ALL_PROXY
+if command -v curl >/dev/null; then exec curl -gfsS -o /dev/null -m "$2" "$1"; fi
+if command -v wget >/dev/null; then exec wget -q -O /dev/null "$1"; fi
+echo "an http check needs curl or wget in the instance"; exit 1"#;
+
+/// One instance.
+#[derive(Clone, Copy)]
+pub struct GuestAccess<'a> {
+    pub client: &'a Client,
+    pub instance: &'a Key,
+}
+
+impl GuestAccess<'_> {
+    pub async fn read(self, path: &str) -> GuestFile {
+        GuestFile::read(self.client, self.instance, path).await
+    }
+
+    pub async fn delete(self, path: &str) -> Result<(), ClientError> {
+        delete(self.client, &paths::of_file(self.instance, path)).await
+    }
+
+    /// A server follows a link, and keeps the owner and the mode of an existing file. Those are deleted first.
+    pub async fn write(self, path: &str, file: &DeclaredFile, found: &GuestFile) -> Result<(), ClientError> {
+        match found {
+            GuestFile::Missing => self.make_parents(path).await?,
+            GuestFile::Unreadable => {}
+            _ if found.has_attributes_of(file) => {}
+            _ => self.delete(path).await?,
+        }
+        self.post(path, "file", file.attributes(), file.text().unwrap_or_default()).await
+    }
+
+    async fn make_parents(self, path: &str) -> Result<(), ClientError> {
+        for (end, _) in path.match_indices('/').skip(1) {
+            if self.read(&path[..end]).await == GuestFile::Missing {
+                self.post(&path[..end], "directory", (0, 0, 0o755), "").await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn post(
+        self,
+        path: &str,
+        kind: &str,
+        (uid, gid, mode): (u32, u32, u32),
+        text: &str,
+    ) -> Result<(), ClientError> {
+        let mut request = hyper::Request::post(paths::of_file(self.instance, path));
+        let mode = format!("{:04o}", mode & PERMISSIONS);
+        for (name, value) in [("type", kind), ("uid", &uid.to_string()), ("gid", &gid.to_string()), ("mode", &mode)] {
+            request = paths::file_headers(name).into_iter().fold(request, |request, name| request.header(name, value));
+        }
+        let request = request.body(body(Bytes::from(text.to_owned())));
+        let invalid =
+            |cause: hyper::http::Error| ClientError::Protocol { target: path.to_owned(), cause: cause.to_string() };
+        self.client.upload(request.map_err(invalid)?).await.map(drop)
+    }
+
+    /// Runs a command as root. One that exceeds the limit goes on in the instance.
+    pub async fn run(self, command: &[String], limit: Duration) -> Result<(), CheckFailure> {
+        let program = command.first().map_or("", String::as_str);
+        let (path, request) =
+            (paths::below_object(self.instance, "/exec", None), json!({ "command": command, "record-output": true }));
+        let ended = tokio::time::timeout(limit, send(self.client, Method::POST, &path, &request, None)).await;
+        let ended = ended.map_err(|_| CheckFailure::new(format!("`{program}` did not exit within {limit:?}")))?;
+        let ended = ended.map_err(|error| CheckFailure::new(format!("cannot run `{program}`: {error}")))?;
+        let mut output = String::new();
+        for log in ["1", "2"].iter().filter_map(|stream| ended["output"][stream].as_str()) {
+            let log = format!("{}{}", log.split('?').next().unwrap_or(log), paths::query(&self.instance.project, None));
+            if ended["return"] != 0 {
+                output.extend(
+                    self.client
+                        .send(Method::GET, &log, Bytes::new())
+                        .await
+                        .iter()
+                        .map(|it| String::from_utf8_lossy(&it.body)),
+                );
+            }
+            let _the_server_expires_its_logs = delete(self.client, &log).await;
+        }
+        match ended["return"] == 0 {
+            true => Ok(()),
+            false => Err(CheckFailure { cause: format!("`{program}` exited with {}", ended["return"]), output }),
+        }
+    }
+
+    pub async fn probe(self, probe: &HealthProbe, limit: Duration) -> Result<(), CheckFailure> {
+        let (script, argument, cause) = match probe {
+            HealthProbe::Exec(command) => return self.run(command, limit).await,
+            HealthProbe::Tcp(port) => (TCP_PROBE, port.to_string(), format!("port {port} accepts no connection")),
+            HealthProbe::Http(port, path) => {
+                (HTTP_PROBE, format!("http://127.0.0.1:{port}{path}"), format!("GET {path} on port {port} failed"))
+            }
+        };
+        let command = ["sh", "-c", script, "probe", &argument, &limit.as_secs().to_string()].map(str::to_owned);
+        let reworded = |failure: CheckFailure| CheckFailure {
+            cause,
+            output: if failure.output.is_empty() { failure.cause } else { failure.output },
+        };
+        self.run(&command, limit).await.map_err(reworded)
+    }
+}

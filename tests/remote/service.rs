@@ -1,0 +1,79 @@
+//! Files, health checks, order and counts on a server.
+
+use crate::server::{assert_has, with};
+
+fn site(text: &str, more: &str) -> String {
+    format!(
+        "storage_pools: [{{name: data, driver: dir}}]
+profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}}}}}]
+instances:
+- {{name: svc-proxy, image: tiny, state: running, after: [svc-web]}}
+- name: svc-web
+  count: 2
+  image: tiny
+  state: running
+  health: {{exec: [grep, good, /etc/app/conf], failures: 1, grace: 0s}}
+  files:
+    /etc/app/conf: {{content: {text}, on_change: [sh, -c, 'cat /etc/app/conf >>/reloads']}}
+    /etc/app/key: {{secret: hush-key, uid: 7}}
+    {more}"
+    )
+}
+
+#[test]
+fn files_are_written_repaired_and_deleted() {
+    with(|server| {
+        server.import_image("tiny");
+        let (mut shown, inside) =
+            (String::new(), |script: &str| server.sh(&format!("lxc exec svc-web-1 -- sh -c '{script}'")));
+        shown += &server.apply(&site("good1", "/extra: {content: x, delete: allow}"), "");
+        assert_eq!(inside("stat -c %u:%a /etc/app/key; cat /extra; ls /reloads 2>/dev/null; true"), "7:600\nx");
+        shown += &server.apply(&site("good2", ""), "");
+        assert_has(&shown, &["good1", "good2"]);
+        assert_eq!(inside("cat /reloads /extra 2>/dev/null; true"), "good2");
+
+        inside("echo hush-guest >/etc/app/conf; chmod 644 /etc/app/key");
+        shown += &server.seedbed(2, "drift");
+        assert_has(&shown, &["files./etc/app/conf"]);
+        shown += &server.apply(&site("good2", ""), "");
+        assert_eq!(inside("stat -c %a /etc/app/key; cat /etc/app/conf"), "600\ngood2");
+        server.seedbed(0, "drift");
+        shown += &server.get("/1.0/profiles/seedbed-inventory").to_string();
+        assert!(!shown.contains("hush-"), "{shown}");
+    });
+}
+
+#[test]
+fn an_unhealthy_instance_holds_back_the_others_until_it_is_corrected() {
+    with(|server| {
+        server.import_image("tiny");
+        server.write("bad.yaml", &site("bad", ""));
+        assert_has(&server.seedbed(1, "apply bad.yaml"), &["the health check of instance/svc-web-1 fails"]);
+        assert!(!server.has("/1.0/instances/svc-proxy"));
+        server.apply(&site("good", ""), "");
+        for _ in 0..2 {
+            assert_has(&server.seedbed(1, "apply bad.yaml"), &["`grep` exited with 1"]);
+            assert_eq!(server.sh("lxc exec svc-web-2 -- cat /etc/app/conf"), "good");
+        }
+        server.apply(&site("good", ""), "");
+    });
+}
+
+#[test]
+fn ports_are_probed_from_inside() {
+    with(|server| {
+        server.import_image("tiny");
+        let with_check = |check: &str| {
+            let init =
+                r##"/sbin/init: {mode: "0755", content: "#!/bin/sh\nip link set lo up\nexec httpd -f -h /etc/app\n"}"##;
+            site("good", init)
+                .replace("exec: [grep, good, /etc/app/conf], failures: 1", &format!("{check}, failures: 3"))
+        };
+        server.apply(&with_check("http: {path: /conf}"), "");
+        server.apply(&with_check("tcp: 80"), "");
+        for (check, cause) in [("http: {path: /missing}", "404"), ("tcp: 81", "port 81 accepts no connection")] {
+            server.write("bad.yaml", &with_check(check));
+            assert_has(&server.seedbed(1, "apply bad.yaml"), &[cause]);
+        }
+    });
+}
