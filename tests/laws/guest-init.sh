@@ -8,6 +8,7 @@ fi
 trap 'exit 0' USR2 PWR
 echo "${FAULT:-none}" >>/boots
 [ "${FAULT:-}" = offline ] || udhcpc -f -i eth0 -s /sbin/init -T 1 -A 1 >/dev/null 2>&1 &
+ip link set lo up && httpd -h /etc
 [ "${FAULT:-}" != crash ] || { sleep 1; exit 1; }
 while :; do
     sleep 999 &

@@ -166,7 +166,7 @@ image() {
         echo "$1" >"$root/etc/image"
         if [ "$HOST" != fake ] && [ "$1" != hollow ]; then
             cp "$(command -v busybox)" "$root/bin/"
-            for applet in sh sleep ip udhcpc; do ln -s busybox "$root/bin/$applet"; done
+            for applet in sh sleep ip udhcpc httpd nc true wget; do ln -s busybox "$root/bin/$applet"; done
             install "$here/guest-init.sh" "$root/sbin/init"
         fi
         printf 'architecture: %s\ncreation_date: 1\n' "$(uname -m)" >"images/$1/metadata.yaml"

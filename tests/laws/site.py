@@ -72,7 +72,9 @@ class Site:
         return f"{kind}/{body.get('name', 'server')}"
 
     def declared(self, owner=None):
-        return [it for it in self.entries if owner in (None, self.owner(it)) and self.body(it)]
+        """An entry with a `count` stands for several objects. Only the laws that follow plans see those."""
+        single = [it for it in self.entries if self.entries[it].section != "counted"]
+        return [it for it in single if owner in (None, self.owner(it)) and self.body(it)]
 
     def bodies(self, owner=None):
         return {self.key(it): self.body(it) for it in self.declared(owner)}
@@ -97,6 +99,9 @@ class Site:
                 document["config"] = body["config"]
             else:
                 document.setdefault(entry.section, []).append(body)
+        for identity in self.of("counted"):
+            if self.owner(identity) == owner:
+                files.setdefault(self.entries[identity].file, {}).setdefault("instances", []).append(self.body(identity))
         return files
 
     def _resolved(self, value):

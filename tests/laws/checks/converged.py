@@ -84,6 +84,16 @@ def declarations_are_stored(bodies, view):
             yield broken(f"the apply has converged, but there is no {key}")
 
 
+def files_are_written(bodies, view):
+    for store in view.hosts.stores:
+        if store.path and view.hosts.container(store.key) and view.is_converged(store.key):
+            body = bodies.get(store.key, {})
+            for path, file in body.get("files", {}).items() if body.get("state") == "running" else []:
+                found = store.path / path.lstrip("/")
+                if not found.is_file() or file.get("content", "hush-").encode() not in found.read_bytes():
+                    yield broken(f"{store.key} is converged, but its file {path} is not as declared")
+
+
 def nothing_to_sync(claim, plan):
     found = [f"{it['code']} {it['message']}" for it in plan.refusals] or plan.effects()
     if found:

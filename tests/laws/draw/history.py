@@ -6,7 +6,7 @@ A step is a map. `do` names a function of `drive`, and the other entries are its
 import random
 
 from ..site import SERVERS, SOURCES, Site
-from . import edits, sites
+from . import edits, services, sites
 
 WAYS = ("apply", "apply", "canary", "plan file", "named plan", "watch")
 WAYS_TO_A_SERVER = ("apply", "apply", "plan file", "watch")
@@ -23,6 +23,7 @@ class Draw(random.Random):
         self.files = [f"app{number}" for number in range(self.choice([1, 1, 2]))]
         # Control groups are named after containers, and all labs of a machine share them.
         self._prefix, self._names, self._claimed = f"law{seed % 1000}", 0, set()
+        self._service_stream = random.Random(f"services {seed}")
         self.edit_weights = self.skewed(edits.WEIGHTS)
 
     def skewed(self, weights):
@@ -66,16 +67,23 @@ class Draw(random.Random):
         self.site = self.site.edited(arguments.get("edits", []))
         self.steps.append({"do": do, **arguments})
 
+    def services(self, identity):
+        """Edits of the service in the file of an object."""
+        entry = self.site.entries.get(identity)
+        return services.additions(self._service_stream, self.site, entry.file) if entry else []
+
     def edit(self, changes, **arguments):
         changes = list(changes)
         if self.site.edited(changes) != self.site:
             way = self.choice(WAYS_TO_A_SERVER if self.is_remote else WAYS)
+            changes += self.services(changes[0][1])
             self.step("edit", edits=changes, way=way, follow_hints=self.chance(0.7), **arguments)
 
 
 def found(draw, file, additions):
     draw.site = draw.site.edited(additions)
-    draw.step("found", edits=additions + [it for _ in range(3) for it in edits.any_field(draw, file)])
+    fields = [it for _ in range(3) for it in edits.any_field(draw, file)]
+    draw.step("found", edits=additions + fields + draw.services(f"{file}-web"))
 
 
 def edit(draw, file, **arguments):

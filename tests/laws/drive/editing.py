@@ -102,6 +102,7 @@ def accept(world, owner, site, plan):
     world.report(verdict.power_is_guarded(before, world.latest, plan, bodies, is_granted))
     if world.is_calm:
         world.report(converged.declarations_are_stored(bodies, world.latest))
+        world.report(converged.files_are_written(bodies, world.latest))
         if owner not in SOURCES:
             world.eventually(lambda: converged.nothing_to_sync("the apply has converged", world.plan(owner)))
 
