@@ -49,7 +49,7 @@ test: packages toolchain lint-scripts lxd incus
 	$(MAKE) laws-quick PROGRAM=target/debug/seedbed
 
 # Every target that tests, one after the other. Only `corpus` and `oracle` are left out: they need files and servers from outside.
-TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian \
+TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian service \
     deb-test test-machine check-portable reproducible soak chaos laws laws-remote
 .PHONY: test-all test-docs
 test-all:
@@ -116,6 +116,14 @@ debian: PACKAGES += mmdebstrap
 debian: packages toolchain
 	test -f target/debian-12.squashfs || tests/cluster/images/debian-root target/debian-12.squashfs
 	cargo test --test cluster images::debian -- --ignored
+
+# The tutorial with real nginx and PostgreSQL, and the tests that need the program `sops`. Some minutes.
+.PHONY: service
+service: PACKAGES += mmdebstrap age
+service: packages toolchain
+	test -x target/sops/bin/sops || command -v sops || micromamba create -y -p target/sops -c conda-forge go-sops
+	test -f target/service.squashfs || tests/cluster/images/debian-root target/service.squashfs nginx-light,postgresql,fcgiwrap,systemd-resolved
+	PATH="$(CURDIR)/target/sops/bin:$$PATH" cargo test --test cluster service:: -- --ignored --nocapture --test-threads 1
 
 # The play of examples/ansible forms a cluster.
 .PHONY: ansible
@@ -218,6 +226,11 @@ bench-growth: release
 bench-members: packages release
 	tests/bench/members.py linux 5 20 50
 	tests/bench/members.py fake 100
+
+# The processor time of 1,000 health probes in 10 s. Some minutes. Needs root.
+.PHONY: bench-probes
+bench-probes: packages release
+	tests/bench/probes
 
 # Build times beside release a5b9871b: more than an hour. ONLY is one of edit, small, release and test.
 .PHONY: bench-build

@@ -38,6 +38,7 @@ mod private_sources;
 mod recovery;
 mod releases;
 mod seed_files;
+mod service;
 mod soak;
 mod source_reader;
 mod sources;

@@ -29,3 +29,4 @@ mod setup;
 mod step;
 
 pub use page::Page;
+pub use setup::with_cluster;

@@ -15,6 +15,7 @@ mod networks;
 mod overlays;
 mod proxies;
 mod schedule;
+mod service;
 mod survival;
 mod tolerance;
 

@@ -28,7 +28,7 @@ pub fn revision(lab: &Lab) -> String {
 }
 
 /// Imports an empty image for each alias.
-fn import_images(lab: &Lab, aliases: &[&str]) {
+pub fn import_images(lab: &Lab, aliases: &[&str]) {
     for (date, alias) in aliases.iter().enumerate() {
         lab.write("metadata.yaml", &format!("architecture: {}\ncreation_date: 1{date}\n", std::env::consts::ARCH));
         let pack = "mkdir -p rootfs; tar -cf image.tar metadata.yaml rootfs";

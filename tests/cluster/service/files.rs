@@ -1,0 +1,72 @@
+//! Declared files: when they are written, what a plan shows, and their commands.
+
+use super::{pull, with_image};
+use crate::interplay::{apply, submit};
+
+fn site(files: &str) -> String {
+    format!("instances: [{{name: web, image: box, state: running, rebuild: allow, files: {{{files}}}}}]")
+}
+
+#[test]
+fn a_file_is_written_shown_as_a_diff_and_comes_back_after_a_rebuild() {
+    with_image(|lab| {
+        lab.write("motd", "one\ntwo\n");
+        let manifest = site("/etc/new/motd: {from: motd}, /etc/empty: {content: ''}");
+        let back = apply(lab, &manifest, &[]);
+        assert_eq!([pull(lab, "web/etc/new/motd"), pull(lab, "web/etc/empty")], ["one\ntwo\n", ""]);
+        submit(lab, (0, "plan"), &manifest, &[]);
+
+        lab.write("motd", "one\nthree\n");
+        submit(lab, (2, "plan"), &manifest, &["files./etc/new/motd.content", "two", "three"]);
+        apply(lab, &manifest.replace("box", "crate"), &[]);
+        assert_eq!(pull(lab, "web/etc/new/motd"), "one\nthree\n");
+        lab.sh(0, "seedbed export >export.yaml; seedbed plan export.yaml", &[]);
+        lab.sh(0, &back, &[]);
+        assert_eq!(pull(lab, "web/etc/new/motd"), "one\ntwo\n");
+    });
+}
+
+#[test]
+fn a_changed_file_is_drift_unless_it_is_written_once() {
+    with_image(|lab| {
+        apply(lab, &site("/kept: {content: a}, /once: {content: a, apply: if-not-present}"), &[]);
+        lab.sh(0, "printf b >b; seedbed file push b web/once; seedbed drift; seedbed file push b web/kept", &[]);
+        lab.until("seedbed restart web; test \"$(seedbed file pull web/kept -)\" = a");
+        assert_eq!(pull(lab, "web/once"), "b");
+    });
+}
+
+#[test]
+fn only_a_file_that_allows_it_is_deleted() {
+    with_image(|lab| {
+        apply(lab, &site("/stays: {content: a}, /goes: {content: a, delete: allow}"), &[]);
+        apply(lab, &site("/other: {content: b}"), &[]);
+        assert_eq!(pull(lab, "web/stays"), "a");
+        lab.sh(1, "seedbed file pull web/goes -", &[]);
+    });
+}
+
+#[test]
+fn a_failing_command_holds_back_the_later_waves_and_can_be_corrected() {
+    with_image(|lab| {
+        let site = |text: &str, command: &str| {
+            site(&format!("/conf: {{content: {text}, on_change: ['{command}']}}")).replace("web,", "web, count: 2,")
+        };
+        apply(lab, &site("old", "false"), &[]);
+        submit(lab, (4, "apply"), &site("new", "false"), &["web-1", "`on_change` of /conf", "`false` exited with 1"]);
+        assert_eq!([pull(lab, "web-1/conf"), pull(lab, "web-2/conf")], ["new", "old"]);
+        apply(lab, &site("new", "true"), &[]);
+        assert_eq!(pull(lab, "web-2/conf"), "new");
+    });
+}
+
+#[test]
+fn a_manifest_reads_no_file_outside_of_its_directory() {
+    with_image(|lab| {
+        lab.sh(0, "mkdir set; echo private >outside; ln -s ../outside set/link; echo hidden >set/.env", &[]);
+        for from in ["../outside", "link", ".env", "/etc/hostname", "missing"] {
+            lab.write("set/a.yaml", &site(&format!("/a: {{from: {from}}}")));
+            lab.sh(1, "seedbed validate set", &["missing, hidden, or outside"]);
+        }
+    });
+}

@@ -1,0 +1,69 @@
+//! Secret files, and values that are encrypted with SOPS.
+
+use super::{pull, with_image};
+use crate::interplay::{apply, submit};
+
+const ENCRYPTED: &str = "instances:
+- name: web
+  image: box
+  state: running
+  config: {environment.TOKEN: {sops: secrets.env, key: db}}
+  files: {/key: {secret: {sops: secrets.env, key: db}}}";
+
+#[test]
+fn a_secret_file_is_in_no_plan_export_history_or_status() {
+    with_image(|lab| {
+        let site = |secret: &str| {
+            let check = format!("health: {{exec: [echo, fine]}}, files: {{/key: {{secret: '{secret}'}}}}");
+            format!("instances: [{{name: web, image: box, state: running, {check}}}]")
+        };
+        lab.write("key", "hush-second\n");
+        let mut shown = submit(lab, (0, "apply"), &site("hush-first"), &["files./key.secret"]);
+        shown += &submit(lab, (0, "apply"), &site(&format!("file:{}/key", lab.dir.path().display())), &[]);
+        assert_eq!(pull(lab, "web/key"), "hush-second\n");
+        shown += &lab.sh(
+            0,
+            "seedbed export | tee export.yaml; seedbed plan export.yaml; seedbed status -f json; seedbed get instances -f json
+            for revision in $(seedbed history -f csv | grep -o '^[0-9]*'); do seedbed history show $revision; done",
+            &[],
+        );
+        assert!(!shown.contains("hush-"), "{shown}");
+        apply(lab, &lab.sh(0, "cat export.yaml", &[]), &[]);
+        assert_eq!(pull(lab, "web/key"), "hush-second\n");
+    });
+}
+
+#[test]
+fn validating_needs_no_key_and_a_source_needs_a_grant() {
+    with_image(|lab| {
+        let example = seedbed_test_support::repository_file("examples/service/secrets.env");
+        lab.sh(0, &format!("mkdir site; cp {} site", example.display()), &[]);
+        lab.write("site/a.yaml", ENCRYPTED);
+        lab.sh(0, "seedbed validate site; seedbed source add site --path site", &[]);
+        lab.sh(1, "seedbed source sync site", &["--age-key"]);
+    });
+}
+
+#[test]
+#[ignore = "needs sops and age: make service"]
+fn a_rotated_value_is_applied_without_a_change_of_the_manifest() {
+    with_image(|lab| {
+        let encrypt = |value: &str| {
+            let script = format!(
+                "echo db={value} >plain.env; sops -e --age $(age-keygen -y key) plain.env >new; mv new site/secrets.env"
+            );
+            lab.sh(0, &script, &[]);
+        };
+        lab.sh(0, "mkdir site; age-keygen -o key; age-keygen -o other", &[]);
+        lab.write("site/a.yaml", ENCRYPTED);
+        encrypt("hush-first");
+        lab.sh(1, "SOPS_AGE_KEY_FILE=$PWD/other seedbed apply site", &["secrets.env", "cannot decrypt"]);
+        let mut shown = lab.sh(0, "SOPS_AGE_KEY_FILE=$PWD/key seedbed apply site", &[]);
+        assert_eq!(pull(lab, "web/key"), "hush-first");
+        shown += &lab.sh(0, "seedbed source add site --path site --age-key $PWD/key; seedbed adopt instance/web --source site; seedbed source sync site", &[]);
+        encrypt("hush-second");
+        lab.until("seedbed file pull web/key - | grep hush-second");
+        shown += &lab.sh(0, "seedbed export; seedbed source show site", &[]);
+        assert!(!(shown + &lab.nodes[0].log()).contains("hush-"));
+    });
+}
