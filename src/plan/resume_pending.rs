@@ -52,12 +52,13 @@ impl PendingCreates {
 }
 
 fn is_waiting(object: &Object) -> bool {
-    object.phase == Phase::Pending && object.placement_policy == PlacementPolicy::Everywhere && object.applied.is_some()
+    object.phase == Phase::Pending && object.applied.is_some()
 }
 
 // A member that joined in the meantime gets its placement with the keys that the manifest declares for it.
 fn live(object: &Object, members: &[MemberName]) -> Put {
     let owned = DeclaredConfigs::read(object.applied.as_ref());
+    let members = if object.placement_policy == PlacementPolicy::Everywhere { members } else { &[] };
     let mut placements: BTreeMap<MemberName, Config> =
         members.iter().map(|member| (member.clone(), owned.own(member))).collect();
     placements.extend(object.member_configs());

@@ -53,7 +53,9 @@ class Promise:
                 self.may_stop.add(key)
             if "state" in paths:
                 self.may_stop.add(key)
-            if change.get("restarts") and key.startswith("instance/"):
+            if "unless" in change.get("restarts", ""):
+                self.may_restart.add(key)
+            elif change.get("restarts") and key.startswith("instance/"):
                 self.must_restart[key] = " ".join(sorted({it.split(".")[0] for it in paths})) or "another object"
             if key in plan.marked("interface_replaced") or any(re.search("hwaddr|^profiles", it) for it in paths):
                 self.rewired |= {key, *map(key_of, change.get("used_by", []))}

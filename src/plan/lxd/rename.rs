@@ -7,8 +7,8 @@ use crate::impact::consequence::has_data;
 use crate::rules::references;
 use seedbed_kinds::instance::{InstanceIdentity, RootOrigin};
 use seedbed_kinds::records::maintenance::Evacuation;
-use seedbed_kinds::{self as kinds, Rename};
-use seedbed_model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
+use seedbed_kinds::{self as kinds, Rename, secrets};
+use seedbed_model::{Change, Command, Key, Object, Phase, ProjectName, Put, Spec, Stage};
 
 /// Renames an object.
 ///
@@ -125,13 +125,16 @@ pub fn replacement(object: &Object, from: &Key, to: &Key) -> [Change; 2] {
     } else {
         key.project = ProjectName::from(to.name.as_str());
     }
+    // The declaration was for the old name. What it has marked as secret stays so.
+    let mut marks = Spec::default();
+    secrets::mark(&mut marks, object.applied.iter().flat_map(secrets::marked).map(str::to_owned));
     let put = Put {
         references: kinds::references(&key, &object.spec),
         key,
         placement_policy: object.placement_policy,
         stage: Stage::Live,
         spec: object.spec.clone(),
-        applied: None,
+        applied: (!marks.0.is_empty()).then_some(marks),
         management: Some(object.management.clone()),
         placements: object.member_configs(),
     };

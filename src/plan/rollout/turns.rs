@@ -143,7 +143,12 @@ fn assign_waves(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)
             if turn.keeps_running {
                 planned.fields.extend((waves.len() > 1).then(|| FieldChange::new(WAVE, None, Some(place))));
             } else if is_up_or_due(instance) {
-                (planned.impact, planned.restarts) = (Impact::Restart, format!("the instance in wave {place}"));
+                // Only its member knows what a frozen instance was started with.
+                let is_unsure = turn.rebuild.is_none()
+                    && input.hosts == HostedBy::Seedbed
+                    && power::wanted(instance) == PowerState::Frozen;
+                let unless = if is_unsure { ", unless it runs with these keys already" } else { "" };
+                (planned.impact, planned.restarts) = (Impact::Restart, format!("the instance in wave {place}{unless}"));
             }
             InstanceTurn { rollout: input.state.revision, wave, needs_address, ..turn }.write(&mut put.spec);
         }

@@ -15,8 +15,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::change::{FieldChange, PlannedChange};
-use super::context::PlanInput;
+use super::context::{HostedBy, PlanInput};
 use super::diff::fields;
+use super::rules::effective;
 use super::rules::ownership::with_management;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
@@ -29,6 +30,7 @@ pub use successor::{came_from, earlier_name};
 /// The successions of one plan.
 pub struct Successions<'a> {
     state: &'a ClusterState,
+    hosts: HostedBy,
     all: Vec<Succession<'a>>,
     /// Volumes that earlier applies have begun to move, each with its copy.
     moving: Vec<(&'a Object, &'a Object)>,
@@ -49,7 +51,8 @@ impl<'a> Successions<'a> {
     /// Finds the successions. Those that cannot be made are reported, and left out.
     pub fn find(input: &PlanInput<'_>, state: &'a ClusterState, findings: &mut Vec<Finding>) -> Self {
         let (cancelled, moving) = find::moving(state).partition(|(old, _)| input.wanted.contains_key(&old.key));
-        let this = Self { state, all: find::successions(input, state, findings), moving, cancelled };
+        let this =
+            Self { state, hosts: input.hosts, all: find::successions(input, state, findings), moving, cancelled };
         findings.extend(this.cancelled.iter().filter_map(|(old, copy)| find::too_late(old, copy, input)));
         this
     }
@@ -106,12 +109,16 @@ impl<'a> Successions<'a> {
             completed.changes.push(retire(it));
             completed.at_once.insert(it.new.clone());
         }
+        // A member takes a disk out of a running instance before it touches the volume. LXD and Incus get the volume first.
+        let after = (self.hosts == HostedBy::Seedbed && !self.all.is_empty())
+            .then(|| effective::after(&changes.iter().map(|(_, change)| change).collect::<Vec<_>>(), assumed));
         for it in &self.all {
             for user in users::affected(it, self.state) {
                 let key = self.all.iter().find(|it| it.old.key == user.key).map_or(&user.key, |it| &it.new);
                 let Some(now) = assumed.get(key) else { continue };
                 completed.at_once.insert(key.clone());
-                let is_interrupted = users::is_interrupted(it, user, self.state);
+                let is_interrupted = users::is_interrupted(it, user, self.state)
+                    && after.as_ref().is_none_or(|after| users::keeps(it, key, after));
                 if (is_interrupted || now.references != user.references)
                     && let Some((planned, put)) = PlannedChange::update_in(changes, now)
                 {

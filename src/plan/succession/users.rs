@@ -15,6 +15,8 @@ use seedbed_kinds::instance::{Instance, expanded, power};
 use seedbed_kinds::{self as kinds, Resource as _, effective_key};
 use seedbed_model::{Change, ClusterState, Code, Config, Declared, Finding, Key, Object, Phase, Spec};
 
+const DEVICES: &str = "devices";
+
 /// The objects that refer to the earlier one, and the instances that have it through a profile.
 pub fn affected<'a>(it: &Succession<'_>, state: &'a ClusterState) -> Vec<&'a Object> {
     let direct = direct(&it.old.key, state);
@@ -27,11 +29,31 @@ pub fn is_interrupted(it: &Succession<'_>, user: &Object, state: &ClusterState) 
     power::is_up(user) && has_volume(user, &user.spec, &it.old.key, state)
 }
 
-/// Gives the users that no manifest declares the new name.
+/// Whether an instance has the volume after the plan, under either name and on whichever member.
+pub fn keeps(it: &Succession<'_>, user: &Key, after: &ClusterState) -> bool {
+    let is_it = |device: &Config| {
+        let named = VolumeName::attached(|key| device.value(key)).map(|named| named.key(&user.project));
+        named.is_some_and(|named| [&it.old.key, &it.new].iter().any(|volume| is_meant(&named, volume, after)))
+    };
+    let spec = after.get(user).and_then(|user| user.spec.read().ok());
+    spec.is_none_or(|spec| expanded(user, &spec, after).devices.values().any(is_it))
+}
+
+/// Gives the users that no manifest declares the new name, and so the undeclared devices of the others.
 pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut ClusterState, wanted: &BTreeMap<Key, Declared>) {
-    for key in direct(&it.old.key, state).iter().filter(|key| !wanted.contains_key(key)) {
-        let Some(user) = assumed.objects.get_mut(key).filter(|user| user.applied.is_none()) else { continue };
-        user.spec = rename_in(key, std::mem::take(&mut user.spec), it, state);
+    for key in &direct(&it.old.key, state) {
+        let Some(user) = assumed.objects.get_mut(key) else { continue };
+        let declarations: Vec<&Spec> = user.applied.iter().chain(wanted.get(key).map(|it| &it.spec)).collect();
+        let mut renamed = rename_in(key, user.spec.clone(), it, state);
+        if declarations.is_empty() {
+            user.spec = renamed;
+        } else if let (Some(Value::Object(held)), Some(Value::Object(devices))) =
+            (user.spec.0.get_mut(DEVICES), renamed.0.remove(DEVICES))
+        {
+            let is_declared =
+                |name: &str| declarations.iter().any(|it| it.0.get(DEVICES).is_some_and(|all| all.get(name).is_some()));
+            held.extend(devices.into_iter().filter(|(name, _)| !is_declared(name)));
+        }
         user.references = kinds::references(key, &user.spec);
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{apply, back_up, has_backup, submit};
-use crate::lab::with_three;
+use crate::lab::{with_simulated, with_three};
 
 #[test]
 fn a_move_names_what_stays_behind_needs_its_target_and_does_not_hide_a_loss() {
@@ -101,5 +101,60 @@ fn a_move_to_another_pool_is_refused_while_an_earlier_one_is_unfinished() {
         let post = serde_json::json!({"name": "b", "migration": true, "pool": "fast"});
         assert_eq!(lab.nodes[0].request("POST", "/1.0/instances/a", Some(&post)).0, 202);
         lab.sh(0, "! seedbed move a --storage fast", &["is already being replaced by its copy instance/b"]);
+    });
+}
+
+#[test]
+fn a_device_that_was_added_by_hand_follows_the_rename_of_its_volume() {
+    with_simulated(|lab| {
+        let site = |volume: &str| format!("storage_volumes: [{{pool: data, {volume}}}]\ninstances: [{{name: a}}]\n");
+        apply(lab, &site("name: old"), &[]);
+        lab.sh(0, "seedbed storage volume attach data old a disk /srv", &[]);
+        apply(lab, &site("name: new, renamed_from: old"), &[]);
+        assert_eq!(lab.nodes[0].get("/1.0/instances/a").expect("the instance")["devices"]["disk"]["source"], "new");
+    });
+}
+
+#[test]
+fn a_secret_stays_marked_after_a_rename_by_hand() {
+    with_simulated(|lab| {
+        let secrets = "secrets: [user.licence], config: {user.licence: hush-key}, files: {/a: {secret: hush-file}}";
+        apply(lab, &format!("instances: [{{name: a, {secrets}}}]\n"), &[]);
+        let shown = lab.sh(
+            0,
+            "seedbed snapshot a; seedbed rename a b; seedbed export; seedbed status -f json",
+            &["user.licence"],
+        );
+        assert!(!shown.contains("hush-"), "{shown}");
+    });
+}
+
+#[test]
+fn what_is_declared_for_a_silent_member_is_created_when_that_returns() {
+    crate::book::with_cluster(3, "fake", |lab| {
+        let root = "profiles: [{name: default, devices: {root: {type: disk, path: /, pool: data}}}]";
+        apply(lab, &format!("storage_pools: [{{name: data, driver: dir}}]\n{root}\n"), &[]);
+        lab.nodes[2].kill9();
+        lab.until("seedbed status -f json | tr -d ' \\n' | grep '\"name\":\"node3\",\"reachable\":false'");
+        let site = "instances: [{name: a, members: {node3: {}}}]\nstorage_volumes: [{name: v, pool: data, members: {node3: {}}}]\n";
+        submit(lab, (4, "apply --timeout 2s"), site, &[]);
+        lab.nodes[2].start_with(&["--host", "fake"]);
+        lab.until("seedbed status");
+    });
+}
+
+#[test]
+fn an_instance_that_gives_up_a_volume_is_not_restarted_for_its_rename() {
+    with_simulated(|lab| {
+        super::import_images(lab, &["box"]);
+        let site = |volume: &str, devices: &str| {
+            format!(
+                "storage_volumes: [{{pool: data, {volume}}}]\ninstances: [{{name: a, image: box, state: running, devices: {{{devices}}}}}]\n"
+            )
+        };
+        apply(lab, &site("name: old", "d: {type: disk, pool: data, source: old, path: /srv}"), &[]);
+        let shown = submit(lab, (0, "apply"), &site("name: new, renamed_from: old", ""), &[]);
+        assert!(!shown.contains("restart"), "{shown}");
+        assert_eq!(lab.nodes[0].log().matches("step=start it").count(), 1);
     });
 }
