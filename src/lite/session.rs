@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::remote::{RemoteArgs, is_url};
 use super::status_view::{DisplayTime, Skew, spoken};
+use crate::remote::REMOTES;
 use seedbed_api::{ClusterTime, paths};
 use seedbed_client::{BufferedResponse, Client, ClientError};
 use seedbed_manifest::{self as manifest, Options, Source};
@@ -110,7 +111,11 @@ impl Session {
             false => "LXD is not running: start its service",
         };
         let client = self.client.socket().map_or(self.client.clone(), |it| Client::foreign_unix_with_hint(it, hint));
-        Ok(Self { lxd: Some(Arc::new(LxdTarget::new(&client, info, product, holder()))), ..self.clone() })
+        let key = REMOTES.history_key();
+        Ok(Self {
+            lxd: Some(Arc::new(LxdTarget::new(&client, info, product, holder()).with_history_key(key))),
+            ..self.clone()
+        })
     }
 
     /// The server, when [`detected`](Self::detected) has found an LXD or an Incus.

@@ -5,9 +5,11 @@ use serde_json::Value;
 
 use crate::{paths, records};
 use seedbed_api::Socket;
+use seedbed_api::paths::escape;
 use seedbed_client::{Client, ClientError};
+use seedbed_model::ProjectName;
 
-const PATH: &str = "/1.0/events?type=lifecycle&all-projects=true";
+const PATH: &str = "/1.0/events?type=lifecycle";
 
 /// How the actions end that change nothing which a manifest declares.
 const HARMLESS: [&str; 8] =
@@ -26,8 +28,11 @@ pub struct ServerChange {
 }
 
 impl ServerEvents {
-    pub(crate) async fn open(client: &Client) -> Result<Self, ClientError> {
-        client.websocket(PATH).await.map(Self)
+    /// A restricted client gets the events of one project.
+    pub(crate) async fn open(client: &Client, only: Option<ProjectName>) -> Result<Self, ClientError> {
+        let scope =
+            only.map_or("all-projects=true".to_owned(), |project| format!("project={}", escape(project.as_str())));
+        client.websocket(&format!("{PATH}&{scope}")).await.map(Self)
     }
 
     /// The next change; `None` when the connection is lost. Cancel-safe.

@@ -204,6 +204,11 @@ impl Remotes<'_> {
         Ok(remote)
     }
 
+    /// The file with the key for the histories of all remotes.
+    pub fn history_key(&self) -> Option<PathBuf> {
+        Some(self.own_dir()?.with_file_name("history.key"))
+    }
+
     fn own_dir(&self) -> Option<PathBuf> {
         let base = || (self.variable)("XDG_CONFIG_HOME").or_else(|| Some((self.variable)("HOME")?.join(".config")));
         Some((self.variable)("SEEDBED_CONF").or_else(|| Some(base()?.join("seedbed")))?.join("remotes"))

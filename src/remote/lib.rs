@@ -20,6 +20,7 @@ pub mod info;
 pub mod known;
 mod link;
 mod mapping;
+mod moves;
 mod ownership;
 mod paths;
 mod planning;

@@ -1,11 +1,17 @@
 //! The connection to a server: reads that tell "unknown" from "empty", and writes under the lock.
 
+use std::fmt::Display;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 use crate::info::Info;
 use crate::records::lease::{LockName, ServerLock};
+use crate::records::storage::store;
+use crate::snapshot::access::{ClientAccess, hides_keys, pools_of};
 use crate::snapshot::guest_files::GuestFiles;
-use crate::snapshot::{KnownProfiles, ObjectAnswers, ReadExtent, ServerSnapshot};
+use crate::snapshot::{KnownProfiles, ReadExtent, ServerSnapshot};
 use seedbed_client::Client;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::service::FILES;
@@ -42,16 +48,75 @@ pub struct ServerLink {
     pub server: String,
     /// This process, for the history and for those who wait for its lock.
     pub holder: String,
+    /// The file with the key for the undo records.
+    pub history_key: Option<PathBuf>,
+    /// Unknown until it is first needed.
+    access: Mutex<Option<ClientAccess>>,
 }
 
 impl ServerLink {
     pub fn new(client: &Client, info: &Info, holder: String) -> Self {
-        Self { client: client.with_timeout(WRITE_LIMIT), server: info.display_name(), holder }
+        Self {
+            client: client.with_timeout(WRITE_LIMIT),
+            server: info.display_name(),
+            holder,
+            history_key: None,
+            access: Mutex::new(None),
+        }
+    }
+
+    pub async fn access(&self) -> Result<ClientAccess, TargetError> {
+        let known = self.access.lock().clone();
+        match known {
+            Some(access) if !access.is_restricted() => Ok(access),
+            // The projects of a restricted client may change.
+            _ => {
+                let mut access =
+                    ClientAccess::read(&self.client.with_timeout(READ_LIMIT)).await.map_err(|it| self.unknown(&it))?;
+                access.pools = known.map(|it| it.pools).unwrap_or_default();
+                Ok(self.access.lock().insert(access).clone())
+            }
+        }
+    }
+
+    /// Lets the next reads find the pools that a set names.
+    pub async fn expect_pools(&self, desired: &Desired) -> Result<(), TargetError> {
+        if self.access().await?.is_restricted() {
+            let named = desired.objects.iter().flat_map(|(key, it)| seedbed_kinds::references(key, &it.spec));
+            let pools = named.chain(desired.objects.keys().cloned()).filter_map(|key| pools_of(&key));
+            self.access.lock().get_or_insert_default().pools.extend(pools);
+        }
+        Ok(())
+    }
+
+    /// The project with the lock and the inventory.
+    pub async fn home(&self) -> Result<ProjectName, TargetError> {
+        self.access().await?.home().ok_or_else(|| {
+            let server = &self.server;
+            TargetError::invalid(format!(
+                "this client is restricted, and has no project on {server} for Seedbed's records: give it one with `features.profiles`"
+            ))
+        })
+    }
+
+    /// Writes the text of the inventory. The caller has the lock.
+    pub async fn store(&self, text: &str) -> Result<(), TargetError> {
+        store((&self.client, &self.home().await?), text).await
+    }
+
+    fn unknown(&self, why: &dyn Display) -> TargetError {
+        TargetError::not_ready(format!("the state of {} is unknown: {why}", self.server))
     }
 
     /// Runs `work` under the lock of applies.
     pub async fn locked<T>(&self, work: impl Future<Output = Result<T, TargetError>>) -> Result<T, TargetError> {
-        ServerLock::with(&self.client.with_timeout(READ_LIMIT), LockName::of_applies(), &self.holder, work).await
+        ServerLock::with(
+            &self.client.with_timeout(READ_LIMIT),
+            LockName::of_applies(self.home().await?),
+            &self.holder,
+            work,
+        )
+        .await
     }
 
     /// Reads the server. A failure means that its state is unknown.
@@ -77,21 +142,16 @@ impl ServerLink {
     }
 
     async fn read(&self, known: KnownProfiles) -> Result<ServerSnapshot, TargetError> {
-        let server = &self.server;
-        let unknown = |why: String| TargetError::not_ready(format!("the state of {server} is unknown: {why}"));
-        let read =
-            ServerSnapshot::read_with(&self.client.with_timeout(READ_LIMIT), ReadExtent::Everything, known).await;
-        let snapshot = read.map_err(|error| unknown(error.to_string()))?;
-        // A server that answers over HTTPS has at least `core.https_address`, and every server has the default project.
-        // Everybody sees some keys, such as `user.ui.title`.
-        let is_private = |name: &String| !name.starts_with("user.") && !name.starts_with("volatile.");
-        let is_configured =
-            |it: &ObjectAnswers| it.shared["config"].as_object().is_some_and(|it| it.keys().any(is_private));
-        let hides_keys =
-            self.client.socket().is_none() && !snapshot.objects.get(&Key::server()).is_some_and(is_configured);
-        if hides_keys || !snapshot.objects.contains_key(&Project::key(ProjectName::DEFAULT)) {
-            let why = "it hides its configuration from a restricted client; use a certificate or socket that is not restricted";
-            return Err(unknown(why.to_owned()));
+        self.home().await?;
+        let (client, access) = (self.client.with_timeout(READ_LIMIT), self.access.lock().clone().unwrap_or_default());
+        let read = ServerSnapshot::read_with((&client, access), ReadExtent::Everything, known).await;
+        let snapshot = read.map_err(|error| self.unknown(&error))?;
+        let is_hidden = snapshot.objects.get(&Key::server()).is_none_or(|it| hides_keys(&client, &it.shared));
+        if is_hidden && !snapshot.access.is_restricted()
+            || !snapshot.objects.contains_key(&Project::key(ProjectName::DEFAULT))
+        {
+            *self.access.lock() = None;
+            return Err(self.unknown(&"the access of this client has changed; run the command again"));
         }
         Ok(snapshot)
     }

@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use crate::records::inventory::Inventory;
-use crate::records::storage::store;
 use crate::snapshot::ServerSnapshot;
 use crate::target::LxdTarget;
 use crate::write::commit::at_rest;
@@ -67,7 +66,7 @@ impl LxdTarget {
             let mut inventory = Inventory::of(&snapshot)?;
             change(&mut inventory, &snapshot)?;
             inventory.bind(&snapshot);
-            store(&self.link.client, &inventory.text()).await
+            self.link.store(&inventory.text()).await
         };
         self.link.locked(locked).await
     }

@@ -84,9 +84,8 @@ pub fn key_of(url: &str) -> Option<Key> {
     Some(key(api, &project, &parent, &decoded(name)))
 }
 
-/// A profile of the default project.
-pub fn profile(name: &str) -> Key {
-    Profile::key(name)
+pub fn profile(project: &ProjectName, name: &str) -> Key {
+    Key::in_project(Profile::KIND, project, name)
 }
 
 #[cfg(test)]

@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use crate::checks::obstacles;
 use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
+use crate::link::ServerLink;
 use crate::records::inventory::{Inventory, add_source};
+use crate::records::undo::HistoryKey;
 use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::{ServerSnapshot, users};
 use crate::{mapping, product, refusals, restarts, state};
@@ -14,18 +16,34 @@ use seedbed_api::PlanRequest;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
-use seedbed_model::{Change, ClusterState, Command, Desired, Finding, Key, Severity, SyncPolicy, Timestamp};
-use seedbed_plan::{Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, select};
+use seedbed_model::{Change, ClusterState, Code, Command, Desired, Finding, Key, Severity, SyncPolicy, Timestamp};
+use seedbed_plan::{
+    Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd, select,
+};
 use seedbed_sync::TargetError;
 
 /// The value with which a server chooses a subnet.
 const AUTO: &str = "auto";
 
+/// What a plan needs besides the lists of a server.
+#[derive(Default)]
+pub struct FurtherInput {
+    files: GuestFiles,
+    history_key: Option<HistoryKey>,
+}
+
+impl FurtherInput {
+    pub async fn read(link: &ServerLink, request: &PlanRequest, snapshot: &ServerSnapshot) -> Self {
+        let history_key = request.back_to.and_then(|_| HistoryKey::read(link.history_key.as_deref()?));
+        Self { files: link.declared_files(&request.desired, snapshot).await, history_key }
+    }
+}
+
 /// The plan, with its errors in `barred`, and the state that it was made on.
 pub fn plan(
     request: &PlanRequest,
     snapshot: &ServerSnapshot,
-    files: &GuestFiles,
+    FurtherInput { files, history_key }: &FurtherInput,
 ) -> Result<(Plan, ClusterState), TargetError> {
     let server = snapshot.info.display_name();
     refuse_options(request, &server)?;
@@ -41,7 +59,7 @@ pub fn plan(
     })?;
     let mut findings = Vec::new();
     selected.desired.objects.retain(|key, declared| {
-        refusals::not_applied(key, declared, &snapshot.info).map(|finding| findings.push(finding)).is_none()
+        refusals::not_applied(key, declared, snapshot).map(|finding| findings.push(finding)).is_none()
     });
     let declared = selected.desired.objects.len();
     findings.extend(state::unknown::set_aside(&mut selected.desired, &mut state, snapshot));
@@ -57,10 +75,21 @@ pub fn plan(
     let sync_policy = SyncPolicy { prune, ..request.sync_policy.clone() };
     let (here, liveness) = (snapshot.here(), state::liveness(snapshot));
     let context = Context { here: &here, liveness: &liveness, mode, sync_policy: Some(&sync_policy) };
-    let plan = without_used_deletions(desired, &state, &context, snapshot);
+    let plan = match request.back_to {
+        None => without_used_deletions(desired, &state, &context, snapshot),
+        Some(revision) => {
+            let (past, warnings) = state::past::at(revision, (&inventory, history_key.as_ref()), &state)?;
+            refusals::unknown_members(&past.desired(&state), &state, snapshot)?;
+            let plan = revert_for_lxd(&past, &state, &Context { sync_policy: None, ..context }, &mut SeededRng::new(0));
+            let used = refusals::used_deletions(&plan, snapshot).into_iter();
+            findings.extend(used.map(|(_, it)| Code::RevertCannotDelete.error(it.message)).chain(warnings));
+            plan
+        }
+    };
     let mut plan = plan.of_part(&selected).with_users(&state);
     order_networks(&mut plan);
     plan.changes.iter_mut().for_each(|change| add_effects(change, snapshot));
+    restarts::name_moves(&mut plan, &state);
     restarts::name_needed(&mut plan, &state);
     if request.selection.is_everything() {
         restarts::add_open(&mut plan, &inventory, (desired, &state));
@@ -119,8 +148,7 @@ fn without_used_deletions(
 
 fn refuse_options(request: &PlanRequest, server: &str) -> Result<(), TargetError> {
     let policy = &request.sync_policy;
-    let used =
-        [("--revision", request.back_to.is_some()), ("--canary", policy.canary.is_some()), ("--resume", policy.resume)];
+    let used = [("--canary", policy.canary.is_some()), ("--resume", policy.resume)];
     used.into_iter().find(|(_, is_used)| *is_used).map_or(Ok(()), |(option, _)| Err(needs_seedbed(option, server)))
 }
 

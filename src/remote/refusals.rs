@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::extensions::{absent, listed};
 use crate::info::Info;
 use crate::mapping::instance::STATE;
+use crate::moves::MoveTarget;
 use crate::records::inventory::declarations;
 use crate::restarts::with_renamed_volume;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
@@ -67,11 +68,15 @@ fn needed_extensions(key: &Key, declared: &Declared) -> impl Iterator<Item = (&'
 }
 
 /// The finding for a declaration that Seedbed does not apply to this server.
-pub(crate) fn not_applied(key: &Key, declared: &Declared, info: &Info) -> Option<Finding> {
+pub(crate) fn not_applied(key: &Key, declared: &Declared, snapshot: &ServerSnapshot) -> Option<Finding> {
+    let info = &snapshot.info;
     let (server, spoken) = (info.display_name(), kinds::of(key).map_or("object", |kind| kind.words().spoken));
     let refusal = |text: String| Code::NotAppliedToLxd.error(format!("{key}: {text}"));
     let finding = match mapping::of(key) {
         _ if records::is_record(key) => refusal("Seedbed keeps its records in profiles of such names".to_owned()),
+        Some(_) if !snapshot.access.may_write(key) => {
+            refusal("this client is restricted to projects, and may change only the objects in those".to_owned())
+        }
         Some(api) if api.is(Certificate::KIND) && declared.spec.text("type") == mapping::certificate::OF_MEMBER => {
             refusal("a cluster manages the certificates of its members by itself".to_owned())
         }
@@ -197,13 +202,10 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         let [old, new] = [&field.before, &field.after].map(|value| value.as_deref().unwrap_or_default());
         return Some(fixed(key, &field.path, old, new));
     }
-    let is_elsewhere = |row: &seedbed_plan::MemberRow| !stored.placements.contains_key(&row.member);
-    let is_moved = old.location != key.location
-        || paths::names(&old).0 != paths::names(key).0
-        || (key.kind.as_str() == Instance::KIND && change.members.iter().any(is_elsewhere));
+    let target = MoveTarget::of(change, stored);
     let is_used = snapshot.objects.get(&old)?.shared["used_by"].as_array().is_some_and(|users| !users.is_empty());
-    let text = if is_moved {
-        format!("Seedbed moves nothing on {server}: move it with the client of the server, and apply again")
+    let text = if let Some(obstacle) = target.obstacle(key, &snapshot.info) {
+        obstacle
     } else if snapshot.own_certificate.as_ref() == Some(key) && change.fields.iter().any(limits_access) {
         "this client would lose its own access: apply it with another certificate, or on the socket".to_owned()
     } else if stops_ephemeral(change, stored) {
@@ -216,7 +218,7 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         format!("{server} would store the new `size`, and leave the pool as it is: declare the old one")
     } else if let Some(user) = blocks_rename(change, state, &snapshot.info) {
         format!(
-            "{server} cannot rename a volume that is a device of {user} itself: remove the device in one apply, and add it again with the rename"
+            "{server} cannot rename a volume that is a device of {user} itself, or move it to another pool: remove the device in one apply, and add it again with the rename"
         )
     } else if old != *key && key.kind.as_str() == Network::KIND && (is_used || snapshot.info.is_clustered) {
         format!("{server} renames no network that is in use or in a cluster")
@@ -229,7 +231,11 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
 /// Incus updates such an instance inside a transaction, and so blocks its own database until that times out.
 fn blocks_rename<'a>(change: &PlannedChange, state: &'a ClusterState, info: &Info) -> Option<&'a Key> {
     let users = with_renamed_volume(change, state, |user| user.spec.read().unwrap_or_default());
-    users.first().copied().filter(|_| info.product == "incus").map(|user| &user.key)
+    users
+        .first()
+        .copied()
+        .filter(|_| info.product == "incus" && change.stored_key().name != change.key.name)
+        .map(|user| &user.key)
 }
 
 fn resizes_pool(change: &PlannedChange) -> bool {
@@ -243,12 +249,15 @@ fn limits_access(field: &FieldChange) -> bool {
     field.path == "restricted" && field.after.as_deref() == Some("true")
 }
 
-/// Whether a change stops an instance that is ephemeral, or that it makes so. A rename and a rebuild stop it too.
+/// Whether a change stops an instance that is ephemeral, or that it makes so. A rename, a move and a rebuild stop it too.
 fn stops_ephemeral(change: &PlannedChange, stored: &Object) -> bool {
     let becomes =
         |path: &str, value: &str| change.fields.iter().any(|it| it.path == path && it.after.as_deref() == Some(value));
     let is_ephemeral = stored.spec.0.get("ephemeral").is_some_and(|it| it == true) || becomes("ephemeral", "true");
-    let stops = change.earlier_key().is_some() || change.is_rebuild() || becomes(STATE, PowerState::Stopped.word());
+    let stops = change.earlier_key().is_some()
+        || MoveTarget::of(change, stored).is_move()
+        || change.is_rebuild()
+        || becomes(STATE, PowerState::Stopped.word());
     is_ephemeral && stops && power::is_up(stored)
 }
 

@@ -5,12 +5,24 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use crate::mapping::instance::STATE;
+use crate::moves::MoveTarget;
 use crate::records::inventory::Inventory;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{Expanded, PowerState, expanded, is_read_at_start_on_lxd, needs_restart, power};
 use seedbed_kinds::profile::is_heritable;
 use seedbed_model::{ClusterState, Config, Desired, Key, Object, ReasonCode};
 use seedbed_plan::{Action, Impact, Plan, PlannedChange, effective};
+
+/// Names the restart of a running instance whose root moves to another pool.
+pub fn name_moves(plan: &mut Plan, state: &ClusterState) {
+    for change in plan.changes.iter_mut().filter(|it| it.action == Action::Update && it.restarts.is_empty()) {
+        let running = state.get(&change.stored_key()).filter(|it| effective::is_instance(&it.key) && power::is_up(it));
+        if let Some(pool) = running.and_then(|stored| MoveTarget::of(change, stored).pool) {
+            (change.impact, change.restarts) =
+                (Impact::Restart, format!("the instance, to move it to the pool {pool}"));
+        }
+    }
+}
 
 /// Names for each change the running instances that take it up only with a restart, and get none from the plan.
 pub fn name_needed(plan: &mut Plan, state: &ClusterState) {

@@ -1,5 +1,6 @@
 //! Reads a server. What could not be read is recorded as unknown, because the API shows much of it as empty.
 
+pub(crate) mod access;
 pub(crate) mod guest_files;
 mod unread;
 
@@ -19,11 +20,13 @@ use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::remote_image::DeclaredImage;
+use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::tables::shared;
 use seedbed_kinds::zone_record::ZoneRecord;
 use seedbed_kinds::{self as kinds, Resource as _, Routes, Scope};
 use seedbed_model::{Key, MemberName, PlacementPolicy, ProjectName, Timestamp, read_bool};
 
+use access::ClientAccess;
 pub use unread::UnreadList;
 
 /// Each member has one connection to its database, so more requests at once only wait there.
@@ -69,6 +72,7 @@ pub struct ServerSnapshot {
     pub inventory: Option<String>,
     /// The entry of the trust store by which the server knows this client.
     pub own_certificate: Option<Key>,
+    pub(crate) access: ClientAccess,
 }
 
 /// The answers about one object.
@@ -86,18 +90,18 @@ impl ServerSnapshot {
     /// # Errors
     /// When it does not answer, or refuses a list without which nothing can be planned.
     pub async fn read(client: &Client, extent: ReadExtent) -> Result<Self, ClientError> {
-        Self::read_with(client, extent, KnownProfiles::default()).await
+        Self::read_with((client, ClientAccess::default()), extent, KnownProfiles::default()).await
     }
 
     pub(crate) async fn read_with(
-        client: &Client,
+        (client, access): (&Client, ClientAccess),
         extent: ReadExtent,
         mut known: KnownProfiles,
     ) -> Result<Self, ClientError> {
         let server: Value = client.get(SERVER).await?;
         let at = Timestamp(jiff::Timestamp::now().as_millisecond());
         let own_certificate = client.fingerprint().map(Certificate::key);
-        let mut snapshot = Self { info: Info::read(&server), at, own_certificate, ..Self::default() };
+        let mut snapshot = Self { info: Info::read(&server), at, own_certificate, access, ..Self::default() };
         snapshot.members.extend((!snapshot.info.is_clustered).then(|| snapshot.here()));
         snapshot.add(Key::server(), server);
         for api in mapping::ALL.iter().filter(|api| is_listed(api, extent)) {
@@ -202,7 +206,15 @@ impl ServerSnapshot {
             let images = self.of_kind(Image::KIND).filter(|(key, _)| key.project == *project);
             return Ok(images.flat_map(|(_, it)| image::declarations(&it.shared)).collect());
         }
-        Ok(client.get::<Option<Vec<Value>>>(&paths::of_list(api, project, parent)).await?.unwrap_or_default())
+        let Some(through) = self.access.through(api, project, self.feature(api)) else { return Ok(Vec::new()) };
+        let mut items = match client.get::<Option<Vec<Value>>>(&paths::of_list(api, &through, parent)).await {
+            Err(error) if error.status().is_some() && api.is(StoragePool::KIND) && self.access.is_restricted() => {
+                self.access.named_pools(client).await?
+            }
+            items => items?.unwrap_or_default(),
+        };
+        items.extend(self.access.unseen_default().filter(|_| api.is(Project::KIND)));
+        Ok(items)
     }
 
     async fn slow_profiles(
@@ -256,7 +268,7 @@ impl ServerSnapshot {
     fn add(&mut self, key: Key, item: Value) {
         if item["managed"] == false {
             self.interfaces.insert(key.name);
-        } else if key == paths::profile(records::INVENTORY) {
+        } else if Some(&key) == self.access.home().map(|home| paths::profile(&home, records::INVENTORY)).as_ref() {
             self.inventory = Some(records::text(&item).to_owned());
         } else if key.name.contains(Key::SEPARATORS) {
             self.unnamed.push(key);
@@ -270,7 +282,8 @@ impl ServerSnapshot {
         for (key, answers) in self.objects.iter_mut().filter(|(key, _)| is_on_all_members(key)) {
             for member in &self.members {
                 // The configuration of the server includes the keys of the member that answers.
-                if !self.info.is_clustered || (*key == Key::server() && *member == here) {
+                if !self.info.is_clustered || self.access.is_restricted() || (*key == Key::server() && *member == here)
+                {
                     answers.own.insert(member.clone(), answers.shared.clone());
                 } else if !self.unknown.contains_key(member) {
                     match client.get::<Value>(&paths::of_object(key, Some(member))).await {

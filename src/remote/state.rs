@@ -1,6 +1,7 @@
 //! Converts the answers of a server to the state that the planner reads.
 
 pub mod declared;
+pub(crate) mod past;
 pub(crate) mod service;
 pub mod unknown;
 

@@ -1,5 +1,6 @@
 //! An LXD or Incus as a [`Target`].
 
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -8,6 +9,7 @@ use crate::checks::inquiry;
 use crate::events::ServerEvents;
 use crate::info::Info;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
+use crate::planning::FurtherInput;
 use crate::records::inventory::Inventory;
 use crate::records::lease::{LockName, ServerLock, remove_records};
 use crate::snapshot::ServerSnapshot;
@@ -47,6 +49,13 @@ impl LxdTarget {
         }
     }
 
+    /// Names the file whose key encrypts what `apply --revision` needs. The first apply creates it.
+    #[must_use]
+    pub fn with_history_key(mut self, file: Option<PathBuf>) -> Self {
+        self.link.history_key = file;
+        self
+    }
+
     /// Sets the function that gets one line for each wait of a plan or an apply.
     pub fn on_wait(&self, listener: impl Fn(&str) + Send + 'static) {
         self.control.listen(Box::new(listener));
@@ -76,7 +85,7 @@ impl LxdTarget {
     /// # Errors
     /// When another apply has the lock, or the server refuses.
     pub async fn release(&self) -> Result<(), TargetError> {
-        remove_records(&self.link.client, &self.link.holder).await
+        remove_records((&self.link.client, &self.link.home().await?), &self.link.holder).await
     }
 
     /// Makes this process the controller of a source, or names the process that is.
@@ -86,7 +95,7 @@ impl LxdTarget {
     pub async fn lead(&self, source: &str) -> Result<Result<ServerLock, String>, TargetError> {
         ServerLock::try_acquire(
             &self.link.client.with_timeout(READ_LIMIT),
-            LockName::of_controller(source),
+            LockName::of_controller(source, self.link.home().await?),
             &self.link.holder,
         )
         .await
@@ -97,7 +106,8 @@ impl LxdTarget {
     /// # Errors
     /// When the server does not answer.
     pub async fn events(&self) -> Result<ServerEvents, TargetError> {
-        Ok(ServerEvents::open(&self.link.client).await?)
+        let access = self.link.access().await?;
+        Ok(ServerEvents::open(&self.link.client, access.home().filter(|_| access.is_restricted())).await?)
     }
 
     /// Fits the export of the last read to this server, and returns the objects whose names no manifest can have.
@@ -155,14 +165,15 @@ impl Target for LxdTarget {
 
     fn plan(&self, request: PlanRequest, secrets: SecretsInPlan) -> TargetFuture<'_, Plan> {
         Box::pin(async move {
+            self.link.expect_pools(&request.desired).await?;
             let mut snapshot = self.link.snapshot().await?;
             let open = Inventory::of(&snapshot)?.open;
             // A plan can be shown while an operation goes on. The commit insists on its end.
             if inquiry::wait_for_operations(&self.link, &open.keys, &self.control).await != Ok(false) {
                 snapshot = self.link.snapshot().await?;
             }
-            let files = self.link.declared_files(&request.desired, &snapshot).await;
-            let (mut plan, state) = planning::plan(&request, &snapshot, &files)?;
+            let further = FurtherInput::read(&self.link, &request, &snapshot).await;
+            let (mut plan, state) = planning::plan(&request, &snapshot, &further)?;
             plan.barred.extend(inquiry::of_roots(&self.link, &plan, &state).await?);
             if !request.whole && !plan.barred.is_empty() {
                 return Err(TargetError::barred(plan.barred));

@@ -113,6 +113,7 @@ fn remembered(object: &Object, snapshot: &ServerSnapshot) -> Spec {
 
 /// Removes from an export what the server would refuse, and returns the objects whose names no manifest can have.
 pub fn finish_export(desired: &mut Desired, snapshot: &ServerSnapshot) -> Result<Vec<Key>, TargetError> {
+    desired.objects.retain(|key, _| snapshot.access.may_write(key));
     let inventory = Inventory::of(snapshot)?;
     let failed = inventory.failures.keys().filter_map(|key| key.parse().ok()).chain(inventory.open.unwritten);
     for key in failed.filter(|key: &Key| !snapshot.objects.contains_key(key)) {

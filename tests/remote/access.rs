@@ -97,14 +97,50 @@ fn a_certificate_of_an_authority_is_not_pinned() {
 }
 
 #[test]
-fn a_restricted_certificate_sees_an_unknown_server_not_an_empty_one() {
+fn a_restricted_certificate_manages_its_projects_and_nothing_else() {
     with(|server| {
-        // Incus shows this key to everybody.
-        server.sh("lxc project create shop; lxc config set user.ui.title=Ours");
-        server.sh(&format!(
-            "seedbed remote add tenant {URL} --token {}",
-            token(server, "--restricted --projects shop,default")
-        ));
-        fails(server, "seedbed export --remote tenant", 4, &["is unknown"]);
+        server.import_image("tiny");
+        let shared = "config: {user.ui.title: Ours}
+storage_pools: [{name: data, driver: dir}]
+networks: [{name: br0, config: {ipv4.address: 10.9.0.1/24, ipv6.address: none}}]
+projects: [{name: shop, config: {restricted: true, features.images: false}}, {name: other}]";
+        server.apply(shared, "");
+        let token = token(server, "--restricted --projects shop");
+        server.sh(&format!("seedbed remote add tenant {URL} --token {token}"));
+        let inventory = server.get("/1.0/profiles/seedbed-inventory");
+        server.write(
+            "shop.yaml",
+            "profiles:
+- name: default
+  project: shop
+  devices: {root: {type: disk, path: /, pool: data}, eth0: {type: nic, network: br0}}
+storage_volumes: [{name: v, project: shop, pool: data, delete: allow}]
+instances: [{name: tenant1, project: shop, image: tiny, state: running, delete: allow, files: {/a: {content: b}}}]",
+        );
+        let tenant = |code, command: &str, parts: &[&str]| {
+            fails(server, &format!("seedbed --remote tenant {command}"), code, parts)
+        };
+        tenant(0, "apply shop.yaml --source shop --prune", &[]);
+        assert_eq!(server.sh("lxc exec tenant1 --project shop -- cat /a"), "b");
+        for command in ["plan shop.yaml --source shop", "drift", "status", "watch shop.yaml --source shop --once"] {
+            tenant(0, command, &[]);
+        }
+        let export = server.sh("seedbed --remote tenant export --with-sources");
+        assert!(
+            export.contains("tenant1") && !export.contains("storage_pools") && !export.contains("projects:"),
+            "{export}"
+        );
+        assert!(server.has("/1.0/profiles/seedbed-inventory?project=shop"));
+        assert_eq!(server.get("/1.0/profiles/seedbed-inventory"), inventory);
+        assert!(!server.seedbed(0, "export").contains("seedbed-"));
+
+        for foreign in ["config: {user.a: b}", "profiles: [{name: p, project: other}]", "networks: [{name: br1}]"] {
+            server.write("foreign.yaml", foreign);
+            tenant(1, "apply foreign.yaml", &["restricted to projects"]);
+        }
+        server.write("shop.yaml", "profiles: [{name: kept, project: shop}]");
+        tenant(0, "apply shop.yaml --source shop --prune", &["2 to delete"]);
+        tenant(0, "remote release tenant", &[]);
+        assert!(!server.sh("lxc profile list --project shop").contains("seedbed-"));
     });
 }

@@ -82,12 +82,7 @@ fn a_saved_plan_is_applied_once_and_only_as_it_was_shown() {
         server.seedbed(2, "plan site.yaml --out plan.json");
         server.sh("lxc profile set web user.theirs=1");
         assert_has(&server.seedbed(7, "apply plan.json"), &["has changed since the plan was made"]);
-        for option in [
-            "apply site.yaml --confirm 1m",
-            "apply --revision 1",
-            "plan site.yaml --save name",
-            "drift --put-back profile/web",
-        ] {
+        for option in ["apply site.yaml --confirm 1m", "plan site.yaml --save name", "drift --put-back profile/web"] {
             assert_has(&server.seedbed(64, option), &["needs a Seedbed cluster"]);
         }
     });

@@ -64,11 +64,7 @@ enum Subject {
 /// Findings in the manifest, a stale plan, or an error of the daemon.
 pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     let screen = session.screen;
-    for (option, is_given) in [
-        ("--confirm", args.confirm.is_some()),
-        ("--plan", args.plan.is_some()),
-        ("--revision", args.revision.is_some()),
-    ] {
+    for (option, is_given) in [("--confirm", args.confirm.is_some()), ("--plan", args.plan.is_some())] {
         is_given
             .then(|| session.needs_seedbed(option, "apply manifests, or a file of `seedbed plan --out`"))
             .transpose()?;

@@ -64,9 +64,10 @@ async fn list(session: &Session) -> Result<(), Failure> {
         ]);
     }
     session.screen.write_table(&table, &value)?;
-    let rollback = if session.lxd().is_some() { "" } else { ". To roll back to it: seedbed apply --revision REVISION" };
     if session.screen.format == Format::Table {
-        session.screen.say(&format!("To see its changes: seedbed history show REVISION{rollback}"));
+        session.screen.say(
+            "To see its changes: seedbed history show REVISION. To roll back to it: seedbed apply --revision REVISION",
+        );
     }
     Ok(())
 }

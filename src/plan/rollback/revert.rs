@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::renames;
 use crate::change::{Action, MemberRow, PlannedChange};
-use crate::compute::plan_with_subjects;
+use crate::compute::{plan_with_subjects, preview_for_lxd};
 use crate::context::{Context, Mode};
 use crate::diff::subject::{ObjectFinding, PlanFindings};
 use crate::export::declare;
@@ -192,7 +192,25 @@ pub(super) fn revert_with_subjects(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, PlanFindings> {
-    let mut plan = plan_with_subjects(&past.desired(state), state, context, rng)?;
+    complete(plan_with_subjects(&past.desired(state), state, context, rng)?, past, state, context)
+}
+
+/// [`revert`] for LXD or Incus. Its errors are in [`Plan::barred`].
+pub fn revert_for_lxd(past: &PriorState, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
+    let plan = preview_for_lxd(&past.desired(state), state, context, rng);
+    if !plan.barred.is_empty() {
+        return plan;
+    }
+    complete(plan.clone(), past, state, context).unwrap_or_else(|findings| Plan { barred: findings.all, ..plan })
+}
+
+/// Adds the earlier declarations and the deletions to the plan for the earlier objects.
+fn complete(
+    mut plan: Plan,
+    past: &PriorState,
+    state: &ClusterState,
+    context: &Context<'_>,
+) -> Result<Plan, PlanFindings> {
     plan.restore_declarations(past, state);
     // A revert affects all members at once.
     plan.waves = None;

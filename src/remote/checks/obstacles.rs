@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use crate::mapping::instance::STATE;
+use crate::moves::MoveTarget;
 use crate::restarts::stopped_for;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{Expanded, Instance, PowerState, expanded, power};
@@ -37,7 +38,8 @@ pub fn of_instances(plan: &Plan, writes: &BTreeMap<Key, Change>, state: &Cluster
         let own = planned.get(key).copied();
         let (stored, instance) =
             (state.get(&own.map_or_else(|| key.clone(), PlannedChange::stored_key)), after.get(key));
-        let found = stored.and_then(|stored| other_root((stored, state), (instance, &after)));
+        let keeps_pool = |stored: &&Object| own.is_none_or(|own| MoveTarget::of(own, stored).pool.is_none());
+        let found = stored.filter(keeps_pool).and_then(|stored| other_root((stored, state), (instance, &after)));
         let found = found.or_else(|| protected_start(own?, (stored, instance?), &after)).or_else(|| {
             let held = stored.map(|stored| addresses(stored, state, writes)).unwrap_or_default();
             let mut new = addresses(instance?, &after, writes).into_iter().filter(|address| !held.contains(address));
@@ -72,7 +74,7 @@ fn other_root(
             .helping("change or delete the instance first, and the profile in a second apply"),
         Some(to) => Code::CannotStart
             .error(format!("{key} could not start: a root disk cannot move to `{to}` from the storage pool `{from}`"))
-            .helping("move the instance to that pool with the client of the server, and apply again"),
+            .helping(format!("to move it: give the instance a root disk of its own in `{from}`, and change its pool in a second apply")),
         None => Code::CannotStart
             .error(format!("{key} could not start: it would lose its root disk in the storage pool `{from}`"))
             .helping("keep the disk in the instance, or in one of its profiles"),

@@ -19,6 +19,9 @@ use seedbed_model::{Declared, Key, Object, Spec};
 /// The bytes of SHA-256 that a digest keeps.
 const DIGEST_BYTES: usize = 8;
 
+/// How a value begins of which only the digest is known.
+const UNKNOWN: &str = "sha256:";
+
 /// The digest of the value of a key or field.
 pub fn digest(name: &str, value: &Value) -> String {
     HEXLOWER.encode(&Sha256::digest(json!([name, value]).to_string())[..DIGEST_BYTES])
@@ -43,6 +46,10 @@ pub fn of(key: &Key, declaration: &Spec, salt: &str) -> Spec {
         match value.as_str() {
             Some(password) if name == TRUST_PASSWORD => password_hash(password, salt).into(),
             Some(_) if is_secret(key, declaration, path) => json!(""),
+            // A rollback declares again what `restored` could not find.
+            Some(text) if text.strip_prefix(UNKNOWN).is_some_and(|it| it.len() == 2 * DIGEST_BYTES) => {
+                text[UNKNOWN.len()..].into()
+            }
             _ => digest(name, value).into(),
         }
     })
@@ -69,7 +76,7 @@ pub fn restored(object: &Object, digests: &Spec, declared: Option<&Declared>) ->
             in_place.into_iter().chain(values.get(name).into_iter().flatten().copied()).chain(&requests);
         let is_secret = wanted == "" || name == TRUST_PASSWORD;
         let found = candidates.find(|value| is_secret || *wanted == digest(name, value));
-        found.cloned().unwrap_or_else(|| format!("sha256:{}", wanted.as_str().unwrap_or_default()).into())
+        found.cloned().unwrap_or_else(|| format!("{UNKNOWN}{}", wanted.as_str().unwrap_or_default()).into())
     })
 }
 

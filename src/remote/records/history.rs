@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::undo::UNDO_BYTES_MAX;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX};
 use seedbed_model::{Key, Revision, Timestamp};
 use seedbed_plan::{AppliedChange, FieldChange, PlannedChange};
@@ -38,6 +39,9 @@ pub struct PastApply {
     times: Option<u64>,
     counts: BTreeMap<String, usize>,
     changes: Vec<PastChange>,
+    /// The objects before it, see [`undo`](super::undo). A repair needs none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undo: Option<String>,
 }
 
 /// How an apply has ended.
@@ -66,6 +70,7 @@ impl PastChange {
 
 /// Adds an apply to a history, which has the newest first. Repairs have a limit of their own, so they displace no other apply.
 pub fn add(history: &mut Vec<PastApply>, mut apply: PastApply) {
+    apply.undo = apply.undo.take().filter(|_| !apply.is_repair);
     let same = history.iter().take_while(|it| it.is_repair).position(|it| apply.repeats(it));
     if let Some(earlier) = same.map(|at| history.remove(at)) {
         apply.times = Some(earlier.times.unwrap_or(1).saturating_add(1));
@@ -73,6 +78,17 @@ pub fn add(history: &mut Vec<PastApply>, mut apply: PastApply) {
     history.insert(0, apply);
     let (mut applies, mut repairs) = (0..APPLIES_MAX, 0..REPAIRS_MAX);
     history.retain(|it| if it.is_repair { repairs.next() } else { applies.next() }.is_some());
+    let mut bytes = 0;
+    for apply in history {
+        bytes += apply.undo.as_ref().map_or(0, String::len);
+        apply.undo.take_if(|_| bytes > UNDO_BYTES_MAX);
+    }
+}
+
+/// The applies after a revision that have changed a declaration, oldest first; `None` unless the history has them all.
+pub fn since(history: &[PastApply], revision: Revision) -> Option<Vec<&PastApply>> {
+    let later: Vec<&PastApply> = history.iter().rev().filter(|it| it.revision > revision && !it.is_repair).collect();
+    (history.iter().any(|it| it.revision == revision) && later.len() < APPLIES_MAX).then_some(later)
 }
 
 impl PastApply {

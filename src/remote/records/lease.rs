@@ -34,9 +34,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long an apply waits for another.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// The name of a lock, without its number.
+/// The name of a lock without its number, and its project.
 #[derive(Clone, Debug)]
-pub struct LockName(String);
+pub struct LockName(String, ProjectName);
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct LockRecord {
@@ -63,16 +63,16 @@ struct RecordList {
 }
 
 impl LockName {
-    pub fn of_applies() -> Self {
-        Self(LOCK_PREFIX.to_owned())
+    pub fn of_applies(home: ProjectName) -> Self {
+        Self(LOCK_PREFIX.to_owned(), home)
     }
 
-    pub fn of_controller(source: &str) -> Self {
-        Self(format!("{LOCK_PREFIX}watch-{source}-"))
+    pub fn of_controller(source: &str, home: ProjectName) -> Self {
+        Self(format!("{LOCK_PREFIX}watch-{source}-"), home)
     }
 
     fn key(&self, number: u64) -> Key {
-        paths::profile(&format!("{}{number}", self.0))
+        paths::profile(&self.1, &format!("{}{number}", self.0))
     }
 
     /// The numbers of this lock, in ascending order.
@@ -146,7 +146,7 @@ impl ServerLock {
         name: LockName,
         holder: &str,
     ) -> Result<Result<Self, String>, TargetError> {
-        let list = RecordList::read(client).await?;
+        let list = RecordList::read(client, &name.1).await?;
         let highest = name.numbers(&list).last().copied();
         let record = match highest {
             Some(number) => record(client, &name.key(number)).await?,
@@ -163,7 +163,7 @@ impl ServerLock {
     async fn claim(&self, now: u64) -> Result<bool, TargetError> {
         let path = paths::of_collection(&self.name.key(self.number), None);
         let created = write(&self.client, Method::POST, &path, &self.profile(now + LEASE.as_secs())).await;
-        let numbers = self.name.numbers(&RecordList::read(&self.client).await?);
+        let numbers = self.name.numbers(&RecordList::read(&self.client, &self.name.1).await?);
         match created {
             // The loser of a create gets 500, like any other failure.
             Err(_) if numbers.last() >= Some(&self.number) => return Ok(false),
@@ -195,7 +195,7 @@ impl ServerLock {
 
     /// The next deadline; `None` when the lock is lost.
     async fn renew(&self) -> Result<Option<Instant>, TargetError> {
-        let list = RecordList::read(&self.client).await?;
+        let list = RecordList::read(&self.client, &self.name.1).await?;
         if self.name.numbers(&list).last() != Some(&self.number) {
             return Ok(None);
         }
@@ -220,9 +220,10 @@ impl ServerLock {
 }
 
 /// Deletes all records of a server, unless a controller is at work there.
-pub async fn remove_records(client: &Client, holder: &str) -> Result<(), TargetError> {
-    let lease = ServerLock::acquire(client, LockName::of_applies(), holder, &ApplyControl::default()).await?;
-    let (list, own) = (RecordList::read(client).await?, lease.name.key(lease.number));
+pub async fn remove_records((client, home): (&Client, &ProjectName), holder: &str) -> Result<(), TargetError> {
+    let lease =
+        ServerLock::acquire(client, LockName::of_applies(home.clone()), holder, &ApplyControl::default()).await?;
+    let (list, own) = (RecordList::read(client, home).await?, lease.name.key(lease.number));
     let others = || list.keys.iter().filter(|key| **key != own);
     for key in others() {
         let LockRecord { holder, until } = record(client, key).await?;
@@ -242,8 +243,8 @@ pub async fn remove_records(client: &Client, holder: &str) -> Result<(), TargetE
 
 impl RecordList {
     /// The project names its profiles much faster than LXD 5.0 lists them.
-    async fn read(client: &Client) -> Result<Self, TargetError> {
-        let (read_at, path) = (Instant::now(), paths::of_object(&Project::key(ProjectName::DEFAULT), None));
+    async fn read(client: &Client, home: &ProjectName) -> Result<Self, TargetError> {
+        let (read_at, path) = (Instant::now(), paths::of_object(&Project::key(home.as_str()), None));
         let answer = client.send(Method::GET, &path, Bytes::new()).await?;
         let date = answer.header("date").and_then(|date| jiff::fmt::rfc2822::parse(date).ok());
         let now = date.and_then(|date| u64::try_from(date.timestamp().as_second()).ok());

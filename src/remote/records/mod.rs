@@ -1,5 +1,5 @@
-//! Seedbed's own records on a server. Each is one key of a profile in the default project that no instance uses: a key on the
-//! objects of users would reach their guests and their copies.
+//! Seedbed's own records on a server. Each is one key of a profile that no instance uses: a key on the objects of users would reach
+//! their guests and their copies. They are in the default project, or in one of those to which the client is restricted.
 
 pub mod digests;
 pub mod history;
@@ -9,6 +9,7 @@ pub mod lease;
 mod parts;
 mod settle;
 pub mod storage;
+pub mod undo;
 
 use serde_json::{Value, json};
 
@@ -24,9 +25,7 @@ pub const LOCK_PREFIX: &str = "seedbed-lock-";
 const CONFIG_KEY: &str = "user.seedbed.record";
 
 pub fn is_record(key: &Key) -> bool {
-    key.kind.as_str() == Profile::KIND
-        && key.project.is_default()
-        && (key.name == INVENTORY || key.name.starts_with(LOCK_PREFIX))
+    key.kind.as_str() == Profile::KIND && (key.name == INVENTORY || key.name.starts_with(LOCK_PREFIX))
 }
 
 /// The profile that holds a record, for `POST` and `PUT`.

@@ -7,21 +7,22 @@ use super::{CONFIG_KEY, INVENTORY, parts, profile};
 use crate::paths;
 use crate::write::executor::write;
 use seedbed_client::{Client, ClientError};
+use seedbed_model::{Key, ProjectName};
 use seedbed_sync::TargetError;
 
 /// Writes the text of an inventory. The caller has the lock.
-pub async fn store(client: &Client, text: &str) -> Result<(), TargetError> {
-    let written = write_record(client, text).await;
-    written.map_err(|error| TargetError::not_ready(format!("cannot write {}: {error}", paths::profile(INVENTORY))))
+pub async fn store((client, home): (&Client, &ProjectName), text: &str) -> Result<(), TargetError> {
+    let key = paths::profile(home, INVENTORY);
+    let written = write_record(client, &key, text).await;
+    written.map_err(|error| TargetError::not_ready(format!("cannot write {key}: {error}")))
 }
 
-async fn write_record(client: &Client, text: &str) -> Result<(), ClientError> {
-    let (key, (head, parts)) = (paths::profile(INVENTORY), parts::split(text));
-    let path = paths::of_object(&key, None);
+async fn write_record(client: &Client, key: &Key, text: &str) -> Result<(), ClientError> {
+    let (path, (head, parts)) = (paths::of_object(key, None), parts::split(text));
     let held = match client.get::<Value>(&path).await {
         Err(error) if error.status() == Some(404) => {
             let first = profile(INVENTORY, if parts.is_empty() { &head } else { r#"{"format":1}"# });
-            write(client, Method::POST, &paths::of_collection(&key, None), &first).await?;
+            write(client, Method::POST, &paths::of_collection(key, None), &first).await?;
             if parts.is_empty() {
                 return Ok(());
             }

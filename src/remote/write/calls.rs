@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 
 use crate::mapping::instance::{self, STATE};
 use crate::mapping::{self, cluster, image};
+use crate::moves::MoveTarget;
 use crate::paths;
 use crate::snapshot::is_on_all_members;
 use seedbed_kinds::Resource as _;
@@ -113,6 +114,37 @@ impl CallSubject<'_> {
         let request = WriteRequest::Post(json!({ "name": paths::names(new).1 }));
         calls.push(self.call("rename", paths::of_object(self.key, self.location()), request));
         calls
+    }
+
+    /// The calls that move an instance. It is stopped for that.
+    pub fn move_instance(self, stored: &mut ObjectContent, target: &MoveTarget) -> Vec<ApiCall> {
+        let mut calls = self.power(stored.spec.text(STATE), PowerState::Stopped.word());
+        stored.spec.0.remove(STATE);
+        let request = |member: Option<&MemberName>, pool: &str| {
+            let body = json!({ "name": self.key.name, "migration": true, "pool": pool });
+            self.call("move", paths::of_object(self.key, member), WriteRequest::Post(body))
+        };
+        calls.extend(target.member.iter().map(|member| request(Some(member), "")));
+        calls.extend(target.pool.iter().map(|pool| request(None, pool)));
+        calls
+    }
+
+    /// The calls that take a volume to the member of `new`, and there give it the pool and the name of `new`.
+    pub fn move_volume(self, stored: &mut ObjectContent, new: &Key, target: &MoveTarget) -> Vec<ApiCall> {
+        // Incus 6.0.4 leaves these behind on the old member, so the next edit has to write them again.
+        stored
+            .spec
+            .0
+            .retain(|field, _| target.member.is_none() || !["config", "description"].contains(&field.as_str()));
+        let ((pool, name), (new_pool, new_name)) = (paths::names(self.key), paths::names(new));
+        let to_member = target.member.as_ref().map(|member| {
+            let body =
+                json!({ "name": name, "pool": pool, "migration": true, "source": { "location": self.key.location } });
+            self.call("move", paths::of_object(self.key, Some(member)), WriteRequest::Post(body))
+        });
+        let there = paths::of_object(self.key, target.member.as_ref().or(self.location()));
+        let rename = || self.call("rename", there, WriteRequest::Post(json!({ "name": new_name, "pool": new_pool })));
+        to_member.into_iter().chain((self.key.name != new.name).then(rename)).collect()
     }
 
     /// The calls that lead from one power of an instance to another.

@@ -10,14 +10,16 @@ use super::steps::{self, WriteStep};
 use crate::checks::inquiry;
 use crate::extensions::listed;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
+use crate::planning::FurtherInput;
 use crate::records::history::{ApplyEnding, PastApply};
 use crate::records::inventory::Inventory;
 use crate::records::journal::{ApplyFailure, ApplyJournal};
 use crate::records::lease::{LockName, ServerLock};
-use crate::records::storage::store;
+use crate::records::undo::{self, HistoryKey};
 use crate::snapshot::ServerSnapshot;
 use crate::{planning, state};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
+use seedbed_kinds::records::history::PriorObjects;
 use seedbed_model::{ClusterState, Revision};
 use seedbed_plan::{Action, Plan, PlannedChange};
 use seedbed_sync::{TargetError, TargetErrorKind};
@@ -58,7 +60,13 @@ pub async fn tidy(link: &ServerLink, control: &ApplyControl, request: &PlanReque
 }
 
 async fn lock(link: &ServerLink, control: &ApplyControl) -> Result<ServerLock, TargetError> {
-    ServerLock::acquire(&link.client.with_timeout(READ_LIMIT), LockName::of_applies(), &link.holder, control).await
+    ServerLock::acquire(
+        &link.client.with_timeout(READ_LIMIT),
+        LockName::of_applies(link.home().await?),
+        &link.holder,
+        control,
+    )
+    .await
 }
 
 /// The server once it has finished what a killed apply has begun.
@@ -89,7 +97,7 @@ async fn store_tidied(
     if is_untidy(&inventory, request) {
         inventory.failures.retain(|key, failure| !is_superseded(key, failure, request));
         inventory.bind(&snapshot);
-        store(&link.client, snapshot.inventory.insert(inventory.text())).await?;
+        link.store(snapshot.inventory.insert(inventory.text())).await?;
     }
     Ok(snapshot)
 }
@@ -102,13 +110,14 @@ async fn locked(
 ) -> Result<(ApplyReply, ServerSnapshot), TargetError> {
     let ApplyRequest { desired, merge, selection, sync_policy, back_to, expect, reason, .. } = request.clone();
     let request = PlanRequest { desired, merge, selection, sync_policy, back_to, whole: false };
+    link.expect_pools(&request.desired).await?;
     let snapshot = match last.filter(LastRead::is_recent) {
         Some(last) => link.snapshot_after(last.snapshot, &last.planned).await?,
         None => link.snapshot().await?,
     };
     let snapshot = at_rest(snapshot, link, control).await?;
-    let files = link.declared_files(&request.desired, &snapshot).await;
-    let (mut plan, state) = planning::plan(&request, &snapshot, &files)?;
+    let further = FurtherInput::read(link, &request, &snapshot).await;
+    let (mut plan, state) = planning::plan(&request, &snapshot, &further)?;
     plan.barred.extend(inquiry::of_roots(link, &plan, &state).await?);
     if !plan.barred.is_empty() {
         return Err(TargetError::barred(plan.barred));
@@ -121,11 +130,12 @@ async fn locked(
         return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
     }
     let steps = steps::of(&plan, &state, &snapshot.info);
+    let prior = undo::prior_objects(&plan, &state);
     drop(state);
     let (revision, after) =
-        write_steps((link, control), (&request, &reason), (&plan, steps), snapshot, progress).await?;
-    let files = link.declared_files(&request.desired, &after).await;
-    verify(&planning::plan(&request, &after, &files)?.0, &plan, &link.server)?;
+        write_steps((link, control), (&request, &reason), (&plan, prior, steps), snapshot, progress).await?;
+    let further = FurtherInput::read(link, &request, &after).await;
+    verify(&planning::plan(&request, &after, &further)?.0, &plan, &link.server)?;
     Ok((ApplyReply { revision: Some(revision), notes: plan.notes, confirm_until: None }, after))
 }
 
@@ -133,15 +143,18 @@ async fn locked(
 async fn write_steps(
     (link, control): (&ServerLink, &ApplyControl),
     (request, reason): (&PlanRequest, &str),
-    (plan, steps): (&Plan, Vec<WriteStep<'_>>),
+    (plan, prior, steps): (&Plan, PriorObjects, Vec<WriteStep<'_>>),
     before: ServerSnapshot,
     progress: &mut ApplyProgress,
 ) -> Result<(Revision, ServerSnapshot), TargetError> {
     let (at, mut inventory) = (before.at, Inventory::of(&before)?);
     let revision = Revision(inventory.revision.0 + 1);
     inventory.bind(&before);
-    inventory.journal =
-        Some(ApplyJournal { apply: PastApply::begin(revision, at, (&link.holder, reason)), ..ApplyJournal::default() });
+    let mut apply = PastApply::begin(revision, at, (&link.holder, reason));
+    apply.undo =
+        link.history_key.as_deref().and_then(HistoryKey::read_or_create).and_then(|it| it.encrypt(revision, &prior));
+    drop(prior);
+    inventory.journal = Some(ApplyJournal { apply, ..ApplyJournal::default() });
     progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
     let setting = ApplySetting { link, control, desired: &request.desired, before: &before };
     let (stored, ended) = run::all(&steps, setting, &mut inventory, progress).await;
@@ -166,7 +179,7 @@ async fn write_steps(
         }
     }
     let text = inventory.text();
-    let stored = store(&link.client, &text).await;
+    let stored = link.store(&text).await;
     let refused = progress.failed.first().map_or(Ok(()), |(_, error)| Err(error.clone()));
     Ok((
         revision,

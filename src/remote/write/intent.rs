@@ -46,7 +46,7 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         },
         passing: (!step.passing.is_empty()).then(|| inventory.digests(key, &passing)),
         outdated: planned.restart_needed.iter().filter_map(started).collect(),
-        is_copied: planned.earlier_key().is_some_and(|old| seedbed_kinds::is_local(&old)),
+        is_copied: planned.earlier_key().is_some_and(|old| seedbed_kinds::is_local(&old)) || step.moves,
         management,
         digests,
     }

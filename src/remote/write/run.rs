@@ -19,7 +19,6 @@ use crate::paths;
 use crate::records::history::ApplyEnding;
 use crate::records::inventory::{Inventory, InventoryEntry, ServiceRecord};
 use crate::records::journal::WriteIntent;
-use crate::records::storage::store;
 use crate::snapshot::ServerSnapshot;
 use seedbed_client::ClientError;
 use seedbed_kinds::instance::PowerState;
@@ -171,13 +170,15 @@ impl<'a> ApplyRun<'a> {
             self.inventory.set_service(key, record);
         }
         let (spec, declared) = match &step.change {
+            // A rollback has no declarations, and leaves the files alone.
+            _ if desired.objects.is_empty() => return None,
             Some(Change::Put(put)) => (&put.spec, put.applied.as_ref()),
             Some(_) => return None,
             None => desired.objects.get(key).map(|it| (&it.spec, Some(&it.spec)))?,
         };
         let is_service = [FILES, HEALTH].iter().any(|field| spec.0.contains_key(*field));
         (is_service || self.inventory.service(key) != ServiceRecord::default())
-            .then(|| InstanceService::new((&link.client, control), key, spec, declared))
+            .then(|| InstanceService::new((link, control), key, spec, declared))
     }
 
     async fn activate(&mut self, service: &InstanceService<'_>, step: &WriteStep<'_>) -> Result<(), TargetError> {
@@ -202,8 +203,7 @@ impl<'a> ApplyRun<'a> {
                 return Err(failed(format!("{key} starts after {earlier}, which has failed")));
             }
             if self.setting.before.objects.contains_key(earlier) {
-                let service =
-                    InstanceService::new((&link.client, control), earlier, &declared.spec, Some(&declared.spec));
+                let service = InstanceService::new((link, control), earlier, &declared.spec, Some(&declared.spec));
                 let waited = service.wait_for_health().await;
                 waited.map_err(|error| failed(format!("{key} was not started: {}", error.message)))?;
             }
@@ -250,7 +250,7 @@ impl<'a> ApplyRun<'a> {
             ));
         }
         let text = self.inventory.text();
-        store(&self.setting.link.client, &text).await?;
+        self.setting.link.store(&text).await?;
         self.stored = Some(text);
         Ok(())
     }

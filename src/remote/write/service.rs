@@ -9,11 +9,10 @@ use tokio::time::{Instant, sleep};
 
 use super::control::ApplyControl;
 use super::guest::GuestAccess;
+use crate::link::ServerLink;
 use crate::mapping::instance;
 use crate::paths;
 use crate::records::inventory::{Inventory, ServiceRecord};
-use crate::records::storage::store;
-use seedbed_client::Client;
 use seedbed_host::health::{CheckFailure, HealthState, HealthTracker};
 use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::instance::service::health::HealthCheck;
@@ -27,6 +26,7 @@ const BOOT_ATTEMPTS: usize = 10;
 
 /// One instance with its declaration.
 pub struct InstanceService<'a> {
+    link: &'a ServerLink,
     guest: GuestAccess<'a>,
     control: &'a ApplyControl,
     spec: &'a Spec,
@@ -38,12 +38,12 @@ pub type StoredInventory<'a> = (&'a mut Inventory, &'a mut Option<String>);
 
 impl<'a> InstanceService<'a> {
     pub fn new(
-        (client, control): (&'a Client, &'a ApplyControl),
+        (link, control): (&'a ServerLink, &'a ApplyControl),
         instance: &'a Key,
         spec: &'a Spec,
         declared: Option<&'a Spec>,
     ) -> Self {
-        Self { guest: GuestAccess { client, instance }, control, spec, declared }
+        Self { link, guest: GuestAccess { client: &link.client, instance }, control, spec, declared }
     }
 
     /// Writes and deletes files. A new root needs no commands: its programs have not read the files yet.
@@ -64,7 +64,7 @@ impl<'a> InstanceService<'a> {
         let awaits_health = !HealthCheck::of(self.spec).is_empty();
         let record = ServiceRecord { files: held.files.before_writing(&files, &written), awaits_health };
         if inventory.set_service(key, record.clone()) != record {
-            store(self.guest.client, stored.insert(inventory.text())).await?;
+            self.link.store(stored.insert(inventory.text())).await?;
         }
         for path in record.files.undeclared(&files) {
             self.guest.delete(path).await.map_err(|error| failed(format!("cannot delete {path} in {key}: {error}")))?;

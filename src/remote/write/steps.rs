@@ -13,6 +13,7 @@ use super::handover::{DeviceChange, DeviceMap, all_devices, own_devices};
 use crate::info::Info;
 use crate::mapping::instance::STATE;
 use crate::mapping::{self, ApiKind};
+use crate::moves::MoveTarget;
 use crate::planning::{chosen_subnet, virtual_feature};
 use crate::restarts::{is_left_stopped, stopped_for};
 use seedbed_kinds::Resource as _;
@@ -34,6 +35,8 @@ pub struct WriteStep<'a> {
     pub stage: WriteStage,
     /// Whether the change is complete after it.
     pub is_last: bool,
+    /// Whether its change moves the object to another member or pool.
+    pub moves: bool,
     /// The instances that are down for it, and have to run again if it fails.
     pub pauses: Vec<InstancePause>,
     /// Whether it only makes way for a later step, and is undone unless that follows.
@@ -122,14 +125,25 @@ pub fn of<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteSte
         });
         let mut users = paused_users(planned, plan, state);
         paused.extend(users.iter().map(|it| it.later.clone()));
-        let count = parts.len();
+        let (count, moves) = (parts.len(), stored.is_some_and(|stored| MoveTarget::of(planned, stored).is_move()));
         for (at, (stage, calls)) in parts.into_iter().enumerate() {
             let mut pauses = std::mem::take(&mut users);
             pauses.extend(own_pause(planned, change.as_ref(), (stage, &calls)));
             let (change, passing, is_last, is_preparation) =
                 (change.clone(), passing.clone(), at + 1 == count, at < prepared);
             let rewrites = rewrites(planned, state, info);
-            steps.push(WriteStep { planned, change, calls, stage, is_last, pauses, is_preparation, passing, rewrites });
+            steps.push(WriteStep {
+                planned,
+                change,
+                calls,
+                stage,
+                moves,
+                is_last,
+                pauses,
+                is_preparation,
+                passing,
+                rewrites,
+            });
         }
     }
     steps.sort_by_key(|step| step.stage);
@@ -156,8 +170,7 @@ fn rewrites(planned: &PlannedChange, state: &ClusterState, info: &Info) -> Vec<D
         devices
             .values_mut()
             .filter(is_it)
-            .filter_map(|device| device.0.get_mut("source"))
-            .for_each(|name| new.name.clone_into(name));
+            .for_each(|device| *device = device.overlaid(&[("pool", new.pool), ("source", new.name)].into()));
         let mut after = before.clone();
         after.spec.0.entry("devices").and_modify(|it| *it = json!(devices));
         let call = CallSubject { key: &user.key, is_clustered: info.is_clustered }.put(Some(&before), &after).pop()?;
@@ -231,11 +244,22 @@ fn put_parts(
 ) -> StepParts {
     let Some(api) = mapping::of(&put.key) else { return vec![(WriteStage::Early, Vec::new())] };
     let after = wanted(planned, put, info);
+    let target = stored.map(|stored| MoveTarget::of(planned, stored)).unwrap_or_default();
     let mut calls = match (planned.earlier_key(), &mut before) {
+        (Some(old), Some(before)) if target.is_move() && !api.is(Instance::KIND) => {
+            CallSubject { key: &old, ..subject }.move_volume(before, &put.key, &target)
+        }
         (Some(old), Some(before)) => CallSubject { key: &old, ..subject }.rename(before, &put.key),
         _ => Vec::new(),
     };
     if api.is(Instance::KIND) {
+        calls.extend(
+            before
+                .as_mut()
+                .filter(|_| target.is_move())
+                .map(|it| subject.move_instance(it, &target))
+                .unwrap_or_default(),
+        );
         calls.extend(subject.put(before.as_ref(), &after));
         let turn =
             InstanceTurn::of(&put.spec).zip(stored).map(|(turn, stored)| turn_part(subject, &turn, stored, &after));

@@ -1,0 +1,97 @@
+//! The objects as they were before each apply, for `apply --revision`.
+//!
+//! They hold values from all projects, and secrets. So the inventory has them encrypted, with a key that stays on the client.
+
+use std::fs::{self, DirBuilder};
+use std::io::{self, Write as _};
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::Path;
+
+use data_encoding::{BASE64, HEXLOWER};
+use flate2::Compression;
+use flate2::read::DeflateDecoder;
+use flate2::write::DeflateEncoder;
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use ring::rand::{SystemRandom, generate};
+
+use seedbed_kinds::records::history::{PriorObject, PriorObjects};
+use seedbed_model::{ClusterState, Key, Revision};
+use seedbed_plan::{Plan, PlannedChange, RENAMED};
+
+/// The size of all records in an inventory, which every apply writes several times. The oldest are dropped.
+pub const UNDO_BYTES_MAX: usize = 128 << 10;
+
+/// The objects that a plan changes, in the form of a Seedbed cluster's history.
+pub fn prior_objects(plan: &Plan, state: &ClusterState) -> PriorObjects {
+    let prior = |key: Key, action: String| PriorObject { object: state.get(&key).cloned(), key, action };
+    let changed = plan.changes.iter().map(|change| prior(change.key.clone(), change.action.word()));
+    let renamed = plan.changes.iter().filter_map(PlannedChange::earlier_key).map(|key| prior(key, RENAMED.to_owned()));
+    PriorObjects { objects: changed.chain(renamed).collect() }
+}
+
+pub struct HistoryKey(LessSafeKey);
+
+impl HistoryKey {
+    pub fn read(file: &Path) -> Option<Self> {
+        let bytes = HEXLOWER.decode(fs::read_to_string(file).ok()?.trim().as_bytes()).ok()?;
+        Some(Self(LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &bytes).ok()?)))
+    }
+
+    /// Creates the file first if it is missing.
+    pub fn read_or_create(file: &Path) -> Option<Self> {
+        let create = || {
+            let dir = file.parent().unwrap_or(file);
+            DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
+            let key: [u8; 32] = generate(&SystemRandom::new()).map_err(|_| io::Error::other("no randomness"))?.expose();
+            let mut new = tempfile::NamedTempFile::new_in(dir)?;
+            writeln!(new, "{}", HEXLOWER.encode(&key))?;
+            new.as_file().sync_all()?;
+            new.persist_noclobber(file).map(drop).map_err(|it| it.error)
+        };
+        if !file.exists() {
+            let _another_process_may_have_created_it: io::Result<()> = create();
+        }
+        Self::read(file)
+    }
+
+    /// `None` for a record that would be too large.
+    pub fn encrypt(&self, revision: Revision, objects: &PriorObjects) -> Option<String> {
+        let mut packer = DeflateEncoder::new(Vec::new(), Compression::default());
+        packer.write_all(&serde_json::to_vec(objects).ok()?).ok()?;
+        let (mut bytes, nonce) =
+            (packer.finish().ok()?, generate::<[u8; NONCE_LEN]>(&SystemRandom::new()).ok()?.expose());
+        self.0.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), label(revision), &mut bytes).ok()?;
+        Some(BASE64.encode(&[&nonce, bytes.as_slice()].concat())).filter(|text| text.len() <= UNDO_BYTES_MAX)
+    }
+
+    /// `None` for a record that was made with another key, or changed since.
+    pub fn decrypt(&self, revision: Revision, text: &str) -> Option<PriorObjects> {
+        let mut bytes = BASE64.decode(text.as_bytes()).ok()?;
+        let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
+        let packed = self.0.open_in_place(Nonce::assume_unique_for_key(*nonce), label(revision), rest).ok()?;
+        serde_json::from_reader(io::BufReader::new(DeflateDecoder::new(&*packed))).ok()
+    }
+}
+
+/// Binds a record to its apply.
+fn label(revision: Revision) -> Aad<[u8; 8]> {
+    Aad::from(revision.0.to_be_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_record_opens_only_with_its_key_and_its_revision() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let key = |name: &str| HistoryKey::read_or_create(&dir.path().join("new").join(name)).expect("a key");
+        let objects =
+            PriorObjects { objects: vec![PriorObject { key: Key::server(), action: "update".into(), object: None }] };
+        let text = key("one").encrypt(Revision(4), &objects).expect("a record");
+        assert_eq!(key("one").decrypt(Revision(4), &text), Some(objects));
+        assert_eq!(key("one").decrypt(Revision(5), &text), None);
+        assert_eq!(key("two").decrypt(Revision(4), &text), None);
+        assert_eq!(key("one").decrypt(Revision(4), "AAAA"), None);
+    }
+}

@@ -1,0 +1,57 @@
+//! The objects of a server as they were after an earlier apply.
+
+use crate::records::history;
+use crate::records::inventory::Inventory;
+use crate::records::undo::{HistoryKey, UNDO_BYTES_MAX};
+use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
+use seedbed_kinds::records::history::PriorObjects;
+use seedbed_model::{ClusterState, Code, Finding, Object, Revision};
+use seedbed_plan::PriorState;
+use seedbed_sync::TargetError;
+
+/// The objects that were changed after a revision, and the warnings about what does not return.
+pub fn at(
+    revision: Revision,
+    (inventory, key): (&Inventory, Option<&HistoryKey>),
+    state: &ClusterState,
+) -> Result<(PriorState, Vec<Finding>), TargetError> {
+    let unknown =
+        || TargetError::invalid(format!("the history has no revision {revision}: list them with `seedbed history`"));
+    let (mut applies, mut warnings) = (Vec::new(), Vec::new());
+    for apply in history::since(&inventory.history, revision).ok_or_else(unknown)? {
+        let failed = |why: &str| {
+            let text = format!("cannot roll back the apply {} ({}): {why}", apply.revision, apply.by);
+            TargetError::invalid(format!("{text}; apply the earlier manifests instead"))
+        };
+        let lost = || {
+            failed(&format!(
+                "its client had no history key, or the newer records fill the {} KiB for them",
+                UNDO_BYTES_MAX >> 10
+            ))
+        };
+        let text = apply.undo.as_deref().ok_or_else(lost)?;
+        let objects = key.and_then(|key| key.decrypt(apply.revision, text));
+        let mut objects: PriorObjects =
+            objects.ok_or_else(|| failed("its record needs the file `history.key` of that client"))?;
+        for object in objects.objects.iter_mut().filter_map(|it| it.object.as_mut()) {
+            warnings.extend(keep_service(object, state.get(&object.key)).filter(|it| !warnings.contains(it)));
+        }
+        applies.push(objects);
+    }
+    Ok((PriorState::before(applies), warnings))
+}
+
+/// The record has neither the texts of files nor health checks, so those stay as they are declared now.
+fn keep_service(prior: &mut Object, now: Option<&Object>) -> Option<Finding> {
+    let mut is_service = false;
+    for field in [FILES, HEALTH, AFTER] {
+        let declared = now.and_then(|it| it.applied.as_ref()?.0.get(field));
+        prior.spec.0.remove(field);
+        if let Some(applied) = &mut prior.applied {
+            is_service |= applied.0.remove(field).is_some() || declared.is_some();
+            applied.0.extend(declared.map(|value| (field.to_owned(), value.clone())));
+        }
+    }
+    let text = format!("{}: its `files`, `health` and `after` are not rolled back", prior.key);
+    is_service.then(|| Code::NoRollback.warning(text).helping("apply its earlier manifest"))
+}

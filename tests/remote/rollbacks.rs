@@ -1,0 +1,37 @@
+//! `apply --revision`.
+
+use crate::server::{assert_has, with};
+
+const BASE: &str = "storage_pools: [{name: data, driver: dir}]\n";
+
+#[test]
+fn a_rollback_restores_values_names_and_secrets_and_keeps_data() {
+    with(|server| {
+        let site =
+            |profile: &str, more: &str| format!("{BASE}profiles: [{{name: web, config: {{{profile}}}}}]\n{more}");
+        let first = site("user.v: one, user.token: hush-one", "storage_volumes: [{name: old, pool: data}]");
+        server.apply(&first, "");
+        server.sh("lxc storage volume set data old user.witness=kept");
+        let renamed = "storage_volumes: [{name: new, renamed_from: old, pool: data}]\nnetwork_acls: [{name: added}]";
+        server.apply(&site("user.v: two, user.w: x, user.token: hush-two", renamed), "");
+        let inventory = server.get("/1.0/profiles/seedbed-inventory").to_string();
+        let shown = server.seedbed(0, "apply --revision 1");
+        assert!(!inventory.contains("hush-") && !shown.contains("hush-"), "{shown}");
+        assert_eq!(
+            server.get("/1.0/profiles/web")["config"],
+            serde_json::json!({"user.v": "one", "user.token": "hush-one"})
+        );
+        assert_eq!(server.sh("lxc storage volume get data old user.witness").trim(), "kept");
+        assert!(!server.has("/1.0/network-acls/added"));
+        server.write("first.yaml", &first);
+        server.seedbed(0, "plan first.yaml");
+        server.seedbed(0, "drift");
+
+        server.apply(&format!("{BASE}storage_volumes: [{{name: later, pool: data}}]"), "");
+        assert_has(&server.seedbed(1, "apply --revision 1"), &["later", "may contain data"]);
+        assert_has(&server.seedbed(1, "apply --revision 99"), &["no revision 99"]);
+        let (code, output) = server.try_on(1, "SEEDBED_CONF=$PWD/elsewhere seedbed --remote local apply --revision 1");
+        assert_eq!(code, 1, "{output}");
+        assert_has(&output, &["history.key"]);
+    });
+}
