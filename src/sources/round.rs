@@ -13,7 +13,8 @@ use super::loader::Loader;
 use super::manifests;
 use super::outcome::{self, not_read, refused, with_findings};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
-use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::source::access::AGE_KEY;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Code, Desired, Finding, Generation, Heal, Key, MemberName, Origin, Revision, SyncPolicy, plural};
@@ -141,10 +142,10 @@ impl Round<'_> {
         };
         // The cluster has found every object that the files name without declaring it.
         findings.retain(|finding| finding.code != Code::UndeclaredReference);
-        let status = SourceStatus { applied: revision.unwrap_or(status.applied), ..status };
         if let Some(status) = self.trial().and_then(|it| outcome::on_trial(&it, &name, status.clone(), now)) {
             return (Verdict::Good, with_findings(status, notes.into_iter().chain(findings).collect()), false);
         }
+        let status = SourceStatus { applied: revision.unwrap_or(self.passed_revision().max(status.applied)), ..status };
         let count = |code: Code, words: &str| match notes.iter().filter(|note| note.code == code).count() {
             0 => String::new(),
             count => format!("; {count} {words}"),
@@ -243,6 +244,14 @@ impl Round<'_> {
         // The leader makes a plan of its own, which may choose other members and addresses.
         let request = RepairRequest { set, unresolved, reason, secrets: SecretsInPlan::Masked, is_pinned: false };
         repair(rounds, &StoreTarget { server: self.server, by: &self.author() }, request).await
+    }
+
+    /// The revision of the last apply that has passed its trial; 0 without one.
+    fn passed_revision(&self) -> Revision {
+        let name =
+            self.trial().filter(|it| it.verdict == Some(TrialVerdict::Passed)).and_then(|mut it| it.applies.pop());
+        let record = name.and_then(|name| self.server.replica.store().get(&ApplyRecord::key(&name)).ok()?);
+        record.map(|it| it.uid).unwrap_or_default()
     }
 
     fn trial(&self) -> Option<Trial> {

@@ -58,11 +58,13 @@ pub async fn passed(revision: Revision, session: &Session) -> Result<(), Failure
             None => seen = reply.revision,
             Some(TrialVerdict::Passed) => return Ok(()),
             Some(TrialVerdict::RolledBack { cause, left }) => {
-                let failure = Failure::new(Exit::Failed, format!("the apply was rolled back: {cause}"));
+                let outcome =
+                    if left.is_empty() { "was rolled back" } else { "has failed, and was rolled back where possible" };
+                let failure = Failure::new(Exit::Failed, format!("the apply {outcome}: {cause}"));
                 let failure = left
                     .iter()
                     .fold(failure, |all, it| all.detail(format!("{} was not rolled back: {}", it.key, it.why)));
-                return Err(failure.hint("to follow the rollback: seedbed status --watch"));
+                return Err(failure.hint("to see the state now: seedbed status --watch"));
             }
         }
     }

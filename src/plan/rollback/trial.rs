@@ -6,10 +6,11 @@ use crate::change::{Action, PlannedChange};
 use crate::impact::consequence::has_data;
 use crate::report::Plan;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::instance::service::files;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{Code, ConditionState, Finding, Key, Object, Phase, ReasonCode, Timestamp};
+use seedbed_model::{Code, ConditionState, Finding, Key, Object, Phase, ReasonCode, Timestamp, printable};
 
 /// How far an object of a trial is. The worst one decides.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -77,6 +78,19 @@ impl Plan {
             };
             Some(Code::NoRollback.warning(format!("{}: a rollback {text}", change.key)))
         };
-        self.changes.iter().filter_map(warning).collect()
+        let updates = self.changes.iter().filter(|change| change.action == Action::Update);
+        self.changes.iter().filter_map(warning).chain(updates.filter_map(new_files)).collect()
     }
+}
+
+/// The history has only declared texts, and an instance may have a file before it is declared.
+fn new_files(change: &PlannedChange) -> Option<Finding> {
+    let added = change.fields.iter().filter(|field| field.before.is_none() && field.after.is_some());
+    let paths: Vec<&str> = added.filter_map(|field| files::path_of_text(&field.path)).collect();
+    let text = format!(
+        "{}: a rollback cannot bring back what it may have at {} now",
+        change.key,
+        printable(&paths.join(", "))
+    );
+    (!paths.is_empty()).then(|| Code::NoRollback.warning(text).helping("declare the present text in an earlier apply"))
 }

@@ -16,6 +16,8 @@ fn an_apply_that_fails_its_first_wave_is_rolled_back() {
         submit(lab, (0, "plan"), &site(200), &[]);
         assert!(pull(lab, "web-1/ports/80").contains("200"));
         submit(lab, (0, "apply --rollback"), &site(204), &[]);
+        let new_file = site(204).replace("files: {", "files: {/own: {content: a}, ");
+        submit(lab, (2, "plan --rollback"), &new_file, &["cannot bring back what it may have at /own now"]);
         submit(
             lab,
             (2, "plan --rollback"),
@@ -30,9 +32,11 @@ fn a_source_names_the_set_that_failed_and_tries_only_a_new_one() {
     with_image(|lab| {
         lab.write("site.yaml", &site(200));
         lab.sh(0, "seedbed source add site --path site.yaml --rollback; seedbed source sync site", &[]);
+        let in_force = format!("at revision {}", revision(lab));
         lab.write("site.yaml", &site(500));
         lab.sh(1, "seedbed source sync site", &["was rolled back", "got the status 500"]);
         lab.until("seedbed file pull web-1/ports/80 - | grep 200");
+        lab.sh(0, "seedbed source show site", &[&in_force]);
         let before = revision(lab);
         lab.sh(1, "seedbed source sync site", &["was rolled back"]);
         assert_eq!(revision(lab), before);

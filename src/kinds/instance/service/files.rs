@@ -133,7 +133,13 @@ pub fn of(spec: &Spec) -> BTreeMap<String, DeclaredFile> {
 
 /// Whether a path of a plan is that of a file's text.
 pub fn is_content(path: &str) -> bool {
-    secrets::is_of_file(path) && path.rsplit('.').next() == Some(CONTENT)
+    path_of_text(path).is_some()
+}
+
+/// The file whose `content` is at this path of a plan.
+pub fn path_of_text(path: &str) -> Option<&str> {
+    let (file, field) = path.strip_prefix(FILES)?.strip_prefix('.')?.rsplit_once('.')?;
+    (field == CONTENT).then_some(file)
 }
 
 /// The problems of the files of one instance.
