@@ -12,6 +12,7 @@ use crate::records::storage::store;
 use crate::snapshot::access::{ClientAccess, hides_keys, pools_of};
 use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::{KnownProfiles, ReadExtent, ServerSnapshot};
+use crate::state::service::stored_key;
 use seedbed_client::Client;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::service::FILES;
@@ -138,7 +139,14 @@ impl ServerLink {
     /// Reads the files that the instances of a set declare.
     pub async fn declared_files(&self, desired: &Desired, snapshot: &ServerSnapshot) -> GuestFiles {
         let with_files = desired.objects.iter().filter(|(_, declared)| declared.spec.0.contains_key(FILES));
-        GuestFiles::read(&self.client, snapshot, with_files.map(|(key, it)| (key.clone(), &it.spec)).collect()).await
+        GuestFiles::read(
+            &self.client,
+            snapshot,
+            with_files
+                .map(|(key, it)| (stored_key(key, &it.spec, |key| snapshot.objects.contains_key(key)), &it.spec))
+                .collect(),
+        )
+        .await
     }
 
     async fn read(&self, known: KnownProfiles) -> Result<ServerSnapshot, TargetError> {

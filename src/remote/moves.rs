@@ -32,7 +32,14 @@ impl MoveTarget {
     }
 
     /// Why a server cannot make the move.
-    pub fn obstacle(&self, key: &Key, info: &Info) -> Option<String> {
+    pub fn obstacle(&self, change: &PlannedChange, info: &Info) -> Option<String> {
+        let key = &change.key;
+        // After an interruption between the two calls, the volume would have neither of its declared names.
+        if self.member.is_some() && change.stored_key().name != key.name {
+            return Some(
+                "move it to the other member in one apply, and change its pool or its name in the next".to_owned(),
+            );
+        }
         let (is_needed, extension, what) = match effective::is_instance(key) {
             true => (self.pool.is_some(), "instance_pool_move", "an instance to another pool"),
             false => (self.member.is_some(), "cluster_internal_custom_volume_copy", "a volume to another member"),

@@ -204,7 +204,7 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
     }
     let target = MoveTarget::of(change, stored);
     let is_used = snapshot.objects.get(&old)?.shared["used_by"].as_array().is_some_and(|users| !users.is_empty());
-    let text = if let Some(obstacle) = target.obstacle(key, &snapshot.info) {
+    let text = if let Some(obstacle) = target.obstacle(change, &snapshot.info) {
         obstacle
     } else if snapshot.own_certificate.as_ref() == Some(key) && change.fields.iter().any(limits_access) {
         "this client would lose its own access: apply it with another certificate, or on the socket".to_owned()

@@ -1,19 +1,21 @@
 //! A server as `status` and `export` see it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::mapping::image;
 use crate::planning::virtual_feature;
-use crate::records::inventory::Inventory;
+use crate::records::inventory::{Inventory, started_at};
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, refusals, state};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::directives::{self, IMAGE};
 use seedbed_kinds::image::Image;
+use seedbed_kinds::instance::service::file_record::FileRecord;
+use seedbed_kinds::instance::service::files::DeclaredFile;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{
     Assignment, Condition, ConditionState, Config, Desired, Generation, Key, Object, Phase, Placement, PlacementPhase,
-    ProjectName, ReasonCode, Spec, Timestamp,
+    Policy, ProjectName, ReasonCode, Spec, Timestamp,
 };
 use seedbed_sync::TargetError;
 
@@ -49,8 +51,12 @@ pub fn with_failures(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[K
             snapshot.at,
         )
     });
+    let unchecked = inventory.entries().map(|(key, _)| key).filter(|key| inventory.service(key).awaits_health);
+    let unchecked = unchecked.filter(|key| started_at(snapshot, key).is_some()).map(|key| {
+        (key, "its health check has not passed since an apply changed it: apply its manifest".to_owned(), snapshot.at)
+    });
     let is_requested = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
-    for (key, message, since) in unwritten.chain(failed).filter(|(key, _, _)| is_requested(key)) {
+    for (key, message, since) in unchecked.chain(unwritten).chain(failed).filter(|(key, _, _)| is_requested(key)) {
         let at = reply.objects.binary_search_by(|it| it.key.cmp(&key)).unwrap_or_else(|at| {
             reply.objects.insert(at, Object { phase: Phase::Errored, ..state::record(key, Spec::default()) });
             at
@@ -115,7 +121,7 @@ fn remembered(object: &Object, snapshot: &ServerSnapshot) -> Spec {
 pub fn finish_export(desired: &mut Desired, snapshot: &ServerSnapshot) -> Result<Vec<Key>, TargetError> {
     desired.objects.retain(|key, _| snapshot.access.may_write(key));
     let inventory = Inventory::of(snapshot)?;
-    let failed = inventory.failures.keys().filter_map(|key| key.parse().ok()).chain(inventory.open.unwritten);
+    let failed = inventory.failures.keys().filter_map(|key| key.parse().ok()).chain(inventory.open.unwritten.clone());
     for key in failed.filter(|key: &Key| !snapshot.objects.contains_key(key)) {
         desired.objects.remove(&if snapshot.info.is_clustered { key } else { key.unlocated() });
     }
@@ -129,9 +135,23 @@ pub fn finish_export(desired: &mut Desired, snapshot: &ServerSnapshot) -> Result
         }
     }
     for (key, declared) in &mut desired.objects {
+        keep_files(&mut declared.spec, &inventory.service(key).files);
         virtual_feature(key, &snapshot.info)
             .into_iter()
             .for_each(|feature| drop(secrets::take(&mut declared.spec, feature)));
     }
     Ok(snapshot.unnamed.clone())
+}
+
+/// Declares the files with `delete: allow` without their texts, like secrets. Applying the export would delete them otherwise.
+fn keep_files(declared: &mut Spec, record: &FileRecord) {
+    let file = |command: &Vec<String>| DeclaredFile {
+        delete: Policy::delete_word(true).to_owned(),
+        on_change: command.clone(),
+        ..DeclaredFile::default()
+    };
+    let files: BTreeMap<&String, DeclaredFile> =
+        record.deletable.iter().map(|(path, command)| (path, file(command))).collect();
+    secrets::mark(declared, files.keys().map(|path| secrets::of_file(path)));
+    declared.0.extend((!files.is_empty()).then(|| (secrets::FILES.to_owned(), serde_json::json!(files))));
 }

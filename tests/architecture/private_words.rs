@@ -32,6 +32,7 @@ pub fn names_are_standard_terms(source: &Source) -> Vec<String> {
         let Some(name) = name_at(tokens, at) else { return };
         let replaced = |word: &str| REPLACED.iter().find(|(private, _)| private.contains(&word));
         if let Some((_, term)) = snake_case(&name).split('_').find_map(replaced)
+            && name != "seal_in_place_append_tag" // The method is ring's.
             && source.path != "src/public/old_names.rs"
             && !source.is_test_line(tokens[at].span().start().line)
         {

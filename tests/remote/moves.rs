@@ -44,14 +44,20 @@ fn an_instance_and_a_volume_move_to_another_member_with_their_data() {
         assert_eq!(server.get("/1.0/instances/moved")["location"], "node2");
         assert_has(&server.sh("lxc exec moved -- cat /witness"), &["kept"]);
 
+        server.seedbed(0, "apply --revision 1");
+        assert_eq!(server.get("/1.0/instances/moved")["location"], "node1");
+
         let both = site("moved", ("one", second), &format!("pool: two, renamed_from: one/v@node1, {second}"));
+        server.write("both.yaml", &both);
+        assert_has(&server.seedbed(1, "plan both.yaml"), &["in one apply"]);
+        let both = both.replace("pool: two, renamed_from", "pool: one, renamed_from");
         if server.is_incus {
             server.apply(&both, "");
             assert_eq!(
-                server.get("/1.0/storage-pools/two/volumes/custom/v?target=node2")["config"]["user.witness"],
+                server.get("/1.0/storage-pools/one/volumes/custom/v?target=node2")["config"]["user.witness"],
                 "kept"
             );
-            assert!(server.has("/1.0/storage-pools/two/volumes/custom/v/snapshots/s1?target=node2"));
+            assert!(server.has("/1.0/storage-pools/one/volumes/custom/v/snapshots/s1?target=node2"));
             assert!(!server.has("/1.0/storage-pools/one/volumes/custom/v?target=node1"));
         } else {
             server.write("both.yaml", &both);

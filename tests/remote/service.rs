@@ -28,6 +28,11 @@ fn files_are_written_repaired_and_deleted() {
             (String::new(), |script: &str| server.sh(&format!("lxc exec svc-web-1 -- sh -c '{script}'")));
         shown += &server.apply(&site("good1", "/extra: {content: x, delete: allow}"), "");
         assert_eq!(inside("stat -c %u:%a /etc/app/key; cat /extra; ls /reloads 2>/dev/null; true"), "7:600\nx");
+        assert!(
+            !server
+                .sh("seedbed --remote local export >all.yaml; seedbed --remote local plan all.yaml || true")
+                .contains("to change")
+        );
         shown += &server.apply(&site("good2", ""), "");
         assert_has(&shown, &["good1", "good2"]);
         assert_eq!(inside("cat /reloads /extra 2>/dev/null; true"), "good2");
@@ -38,6 +43,11 @@ fn files_are_written_repaired_and_deleted() {
         shown += &server.apply(&site("good2", ""), "");
         assert_eq!(inside("stat -c %a /etc/app/key; cat /etc/app/conf"), "600\ngood2");
         server.seedbed(0, "drift");
+        server.write(
+            "renamed.yaml",
+            &site("good2", "").replace("svc-web\n  count: 2", "svc-web\n  renamed_from: svc-web-1"),
+        );
+        assert!(!server.seedbed(2, "plan renamed.yaml").contains("files./"));
         shown += &server.get("/1.0/profiles/seedbed-inventory").to_string();
         assert!(!shown.contains("hush-"), "{shown}");
     });
@@ -55,7 +65,9 @@ fn an_unhealthy_instance_holds_back_the_others_until_it_is_corrected() {
             assert_has(&server.seedbed(1, "apply bad.yaml"), &["`grep` exited with 1"]);
             assert_eq!(server.sh("lxc exec svc-web-2 -- cat /etc/app/conf"), "good");
         }
+        server.seedbed(4, "status");
         server.apply(&site("good", ""), "");
+        server.seedbed(0, "status");
     });
 }
 

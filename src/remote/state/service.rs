@@ -7,10 +7,11 @@ use serde_json::{Map, Value, json};
 use crate::records::digests::digest;
 use crate::records::inventory::{Inventory, ServiceRecord};
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
+use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::instance::power;
 use seedbed_kinds::instance::service::files::{self, CONTENT, DeclaredFile};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
-use seedbed_model::{ClusterState, Desired, Object, Spec};
+use seedbed_model::{ClusterState, Desired, Key, Object, Spec};
 use seedbed_plan::effective::is_instance;
 
 /// Stands for a text that no apply has written. It could hold a secret of the guest.
@@ -18,6 +19,7 @@ pub const CHANGED: &str = "(changed in the instance)";
 
 pub fn add(state: &mut ClusterState, desired: &Desired, (inventory, found): (&Inventory, &GuestFiles)) {
     for (key, declared) in desired.objects.iter().filter(|(key, _)| is_instance(key)) {
+        let key = &stored_key(key, &declared.spec, |it| state.get(it).is_some());
         let Some(instance) = state.objects.get_mut(key) else { continue };
         let (record, runs) = (inventory.service(key), power::is_up(instance));
         for field in [HEALTH, AFTER].into_iter().filter(|field| *field != HEALTH || !(runs && record.awaits_health)) {
@@ -35,6 +37,12 @@ pub fn add(state: &mut ClusterState, desired: &Desired, (inventory, found): (&In
         add_deletions(instance, &record, &declared.spec, &mut held);
         instance.spec.0.extend((!held.is_empty()).then(|| (FILES.to_owned(), Value::Object(held))));
     }
+}
+
+/// The key under which the server has a declared instance: before a rename, that is the earlier one.
+pub fn stored_key(key: &Key, declared: &Spec, exists: impl Fn(&Key) -> bool) -> Key {
+    let earlier = Key { name: declared.text(RENAMED_FROM).to_owned(), ..key.clone() };
+    if !exists(key) && exists(&earlier) { earlier } else { key.clone() }
 }
 
 /// The digests of the last declaration of a file.

@@ -45,6 +45,11 @@ pub enum WriteRequest {
     Delete,
     /// Asks an instance to shut down with this body, and ends it by force if it does not.
     End(Value),
+    /// Moves the volume at the path `source` to another member with this body. Incus answers before it has copied the volume.
+    Migrate {
+        body: Value,
+        source: String,
+    },
     /// Pulls an image, and points an alias at it. The alias keeps its old image until the new one is there.
     Pull {
         image: Value,
@@ -129,22 +134,17 @@ impl CallSubject<'_> {
         calls
     }
 
-    /// The calls that take a volume to the member of `new`, and there give it the pool and the name of `new`.
-    pub fn move_volume(self, stored: &mut ObjectContent, new: &Key, target: &MoveTarget) -> Vec<ApiCall> {
-        // Incus 6.0.4 leaves these behind on the old member, so the next edit has to write them again.
-        stored
-            .spec
-            .0
-            .retain(|field, _| target.member.is_none() || !["config", "description"].contains(&field.as_str()));
-        let ((pool, name), (new_pool, new_name)) = (paths::names(self.key), paths::names(new));
-        let to_member = target.member.as_ref().map(|member| {
-            let body =
-                json!({ "name": name, "pool": pool, "migration": true, "source": { "location": self.key.location } });
-            self.call("move", paths::of_object(self.key, Some(member)), WriteRequest::Post(body))
-        });
-        let there = paths::of_object(self.key, target.member.as_ref().or(self.location()));
-        let rename = || self.call("rename", there, WriteRequest::Post(json!({ "name": new_name, "pool": new_pool })));
-        to_member.into_iter().chain((self.key.name != new.name).then(rename)).collect()
+    /// The call that takes a volume to the member of `new`, or else gives it the pool and the name of `new`.
+    pub fn move_volume(self, stored: &mut ObjectContent, new: &Key, target: &MoveTarget) -> ApiCall {
+        let ((pool, name), source) = (paths::names(new), paths::of_object(self.key, self.location()));
+        let Some(member) = &target.member else {
+            return self.call("rename", source, WriteRequest::Post(json!({ "name": name, "pool": pool })));
+        };
+        // Incus 6.0.4 does not copy these, so the next edit has to write them again.
+        stored.spec.0.retain(|field, _| !["config", "description"].contains(&field.as_str()));
+        let body =
+            json!({ "name": name, "pool": pool, "migration": true, "source": { "location": self.key.location } });
+        self.call("move", paths::of_object(self.key, Some(member)), WriteRequest::Migrate { body, source })
     }
 
     /// The calls that lead from one power of an instance to another.

@@ -1,5 +1,7 @@
 //! Makes the calls of a plan.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use hyper::Method;
 use serde_json::{Value, json};
@@ -15,6 +17,8 @@ const EDIT_RETRIES: usize = 3;
 /// The seconds of one wait for an operation. Incus closes a connection that is idle for 30.
 const WAIT_SECONDS: u32 = 20;
 
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
 pub(super) async fn execute(client: &Client, ApiCall { path, request, .. }: &ApiCall) -> Result<(), ClientError> {
     match request {
         WriteRequest::Post(body) => write(client, Method::POST, path, body).await,
@@ -22,6 +26,7 @@ pub(super) async fn execute(client: &Client, ApiCall { path, request, .. }: &Api
         WriteRequest::Delete => delete(client, path).await,
         WriteRequest::End(body) => end(client, path, body).await,
         WriteRequest::Edit { before, after } => edit(client, path, before, after).await,
+        WriteRequest::Migrate { body, source } => migrate(client, path, body, source).await,
         WriteRequest::Pull { image, alias } => pull(client, path, image, alias.clone()).await,
     }
 }
@@ -81,6 +86,27 @@ async fn edit(client: &Client, path: &str, before: &Spec, after: &Spec) -> Resul
         match send(client, Method::PUT, path, &body, now.header("etag")).await {
             Err(error) if error.status() == Some(412) && retries < EDIT_RETRIES => retries += 1,
             outcome => return outcome.map(drop),
+        }
+    }
+}
+
+/// The server deletes the source when the copy is whole, in an operation of its own.
+async fn migrate(client: &Client, path: &str, body: &Value, source: &str) -> Result<(), ClientError> {
+    write(client, Method::POST, path, body).await?;
+    let (volume, query) = source.split_once('?').unwrap_or((source, ""));
+    let operations = format!("{SERVER}/operations?recursion=1&{}", query.split('&').next().unwrap_or_default());
+    loop {
+        let is_at_work = client.get::<Value>(&operations).await?["running"].to_string().contains(volume);
+        match client.get::<Value>(source).await {
+            Err(error) if error.status() == Some(404) => return Ok(()),
+            Ok(_) if is_at_work => tokio::time::sleep(POLL_INTERVAL).await,
+            Ok(_) => {
+                return Err(reported(
+                    &Value::Null,
+                    "the copy has failed, and the volume is still on its member: see the log of the server",
+                ));
+            }
+            Err(error) => return Err(error),
         }
     }
 }

@@ -37,6 +37,7 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
     WriteIntent {
         change: PastChange::of(planned),
         is_repair: planned.earlier_key().is_none()
+            && !step.moves
             && recorded.is_some_and(|it| it.digests == digests && Some(&it.management) == management.as_ref()),
         generation: planned.precondition.filter(|_| planned.action != Action::Create),
         from: planned.earlier_key().map(|old| old.to_string()),

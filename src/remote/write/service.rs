@@ -80,7 +80,7 @@ impl<'a> InstanceService<'a> {
     pub async fn activate(&self, inventory: &mut Inventory, has_started: bool) -> Result<(), TargetError> {
         let (key, files, held) = (self.guest.instance, files::of(self.spec), inventory.service(self.guest.instance));
         let Some(secrets) = self.secrets_if_running().await? else {
-            let mut record = held;
+            let mut record = ServiceRecord { awaits_health: false, ..held };
             record.files.deletable.retain(|path, _| files.contains_key(path));
             inventory.set_service(key, record);
             return Ok(());

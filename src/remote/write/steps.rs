@@ -246,8 +246,8 @@ fn put_parts(
     let after = wanted(planned, put, info);
     let target = stored.map(|stored| MoveTarget::of(planned, stored)).unwrap_or_default();
     let mut calls = match (planned.earlier_key(), &mut before) {
-        (Some(old), Some(before)) if target.is_move() && !api.is(Instance::KIND) => {
-            CallSubject { key: &old, ..subject }.move_volume(before, &put.key, &target)
+        (Some(old), Some(before)) if target.is_move() && !effective::is_instance(&old) => {
+            vec![CallSubject { key: &old, ..subject }.move_volume(before, &put.key, &target)]
         }
         (Some(old), Some(before)) => CallSubject { key: &old, ..subject }.rename(before, &put.key),
         _ => Vec::new(),
