@@ -50,7 +50,7 @@ test: packages toolchain lint-scripts lxd incus
 
 # Every target that tests, one after the other. Only `corpus` and `oracle` are left out: they need files and servers from outside.
 TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian service \
-    deb-test test-machine check-portable reproducible soak chaos laws laws-remote
+    deb-test test-machine check-portable reproducible soak chaos laws-members laws-remote
 .PHONY: test-all test-docs
 test-all:
 	@failed=; for target in $(TEST_TARGETS); do $(MAKE) $$target || failed="$$failed $$target"; done; \

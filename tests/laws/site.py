@@ -101,7 +101,8 @@ class Site:
                 document.setdefault(entry.section, []).append(body)
         for identity in self.of("counted"):
             if self.owner(identity) == owner:
-                files.setdefault(self.entries[identity].file, {}).setdefault("instances", []).append(self.body(identity))
+                document = files.setdefault(self.entries[identity].file, {})
+                document.setdefault("instances", []).append(self.body(identity))
         return files
 
     def _resolved(self, value):

@@ -29,9 +29,12 @@ def spares_kept_data(refusal, kept):
             yield broken(f"{refusal['code']} advises to delete {key}, whose data the manifests keep")
 
 
-def names_the_server(refusal, command):
-    if "--remote" not in command:
-        yield broken(f"the hint of {refusal['code']}, `{command}`, lacks --remote")
+def name_the_server(text):
+    """Hints in JSON, and below quoted lines of a manifest, are documented to lack the option."""
+    for line in text.splitlines():
+        for command in [] if line.lstrip().startswith("=") else COMMAND.findall(line):
+            if "--remote" not in command:
+                yield broken(f"the hint `{command}` lacks --remote")
 
 
 def works(refusal, command, result):

@@ -9,7 +9,8 @@ from ..site import SERVERS, SOURCES, Site
 from . import edits, services, sites
 
 WAYS = ("apply", "apply", "canary", "plan file", "named plan", "watch")
-WAYS_TO_A_SERVER = ("apply", "apply", "plan file", "watch")
+# There `watch` always owns what it applies, so only the sources use it.
+WAYS_TO_A_SERVER = ("apply", "apply", "plan file", "apply")
 INSTANCE_ACTS = ("snapshot", "backup", "restore", "restart", "stop", "annotate", "tamper", "delete")
 
 

@@ -35,7 +35,8 @@ def count(stream, site, file):
     if instance := site.entries.get(f"{file}-web"):
         name = f"{instance.body['name'].partition('-')[0]}-9{file[-1]}"
         body = {"name": name, "image": "box", "state": "running", "delete": "allow", "count": stream.randrange(3)}
-        yield ["add", f"{file}-counted", "counted", file, body | {"spread": stream.choice(["member", "failure_domain"])}]
+        body["spread"] = stream.choice(["member", "failure_domain"])
+        yield ["add", f"{file}-counted", "counted", file, body]
 
 
 def additions(stream, site, file):

@@ -50,6 +50,8 @@ def deliver(world, owner, site, origins=None, way="apply", follow_hints=False, k
     if skips_an_edit(plan, world.site, site):
         world.lab.write(owner, world.site.manifests(owner))
         return []
+    if plan.refusals and world.is_remote:
+        world.report(hints.name_the_server(world.lab.ask("plan", *draft_of(owner)).text))
     if follow_hints and world.is_calm:
         plan = obey(world, plan, site, lambda: world.plan(owner))
     if owner in SOURCES:
@@ -116,7 +118,6 @@ def obey(world, plan, site, plan_again):
             break
         command = hints.command_of(refusal)
         tried.add(command)
-        world.report(hints.names_the_server(refusal, command) if world.is_remote else [])
         result = world.lab.do(command)
         if world.report(hints.works(refusal, command, result)):
             break
