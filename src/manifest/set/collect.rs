@@ -206,7 +206,7 @@ impl<'d> Reader<'_, 'd> {
         match (node.text(), node.get("find")) {
             (Some(text), _) => Some(text.to_owned()),
             (None, Some(filter)) => Some(format!("{FIND}{}", filter.text()?)),
-            (None, None) => included::encrypted(&node.text_json(), &self.document.file),
+            (None, None) => included::encrypted(&node.text_json(), self.document.file),
         }
     }
 
@@ -224,7 +224,7 @@ impl<'d> Reader<'_, 'd> {
         let json = filled(self.validation.usable(node, path), schema);
         let mut json = typed(json, schema);
         if field == FILES {
-            included::locate(&mut json, &self.document.file);
+            included::locate(&mut json, self.document.file);
         }
         spec.0.insert(field.to_owned(), json);
     }

@@ -14,7 +14,9 @@ const UNIQUE_KEYS: [&str; 4] = ["ipv4.address", "ipv6.address", "hwaddr", "host_
 
 /// Replaces each declaration with a `count` by its instances, which may take `bytes_max` together.
 pub fn expand(set: &mut ObjectSet<'_>, bytes_max: usize) {
-    let counted: Vec<_> = set.objects.extract_if(.., |_, found| found.declared.spec.0.contains_key(COUNT)).collect();
+    let with_count = set.objects.iter().filter(|(_, found)| found.declared.spec.0.contains_key(COUNT));
+    let keys: Vec<_> = with_count.map(|(key, _)| key.clone()).collect();
+    let counted: Vec<_> = keys.iter().filter_map(|key| set.objects.remove_entry(key)).collect();
     let mut bytes = 0;
     for (key, mut found) in counted {
         let count = take_count(&mut found.declared.spec).and_then(|count| {
