@@ -24,6 +24,12 @@ pub fn expand(set: &mut ObjectSet<'_>, bytes_max: usize) {
             let text = format!("the instances of all counts take more than {} MiB", bytes_max >> 20);
             if bytes <= bytes_max { Ok(count) } else { Err(invalid(&[COUNT], text)) }
         });
+        // A second declaration of the name is one of each instance, as it is when the set is read in batches.
+        let last = count.as_ref().map_or(1, |count| *count);
+        let again: Vec<_> = set.duplicates.extract_if(.., |(twice, _)| *twice == key && last > 0).collect();
+        for (_, place) in again {
+            set.duplicates.extend((1..=last).map(|number| (numbered(&key, number), place.clone())));
+        }
         match count {
             Ok(count) => (1..=count).for_each(|number| set.insert(numbered(&key, number), found.clone())),
             Err(problem) => {
