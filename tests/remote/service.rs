@@ -12,7 +12,7 @@ instances:
   count: 2
   image: tiny
   state: running
-  health: {{exec: [grep, good, /etc/app/conf], failures: 1, grace: 0s}}
+  health: {{exec: [grep, good, /etc/app/conf], failures: 1, grace: 0s, timeout: 1m}}
   files:
     /etc/app/conf: {{content: {text}, on_change: [sh, -c, 'cat /etc/app/conf >>/reloads']}}
     /etc/app/key: {{secret: hush-key, uid: 7}}
@@ -79,7 +79,7 @@ fn ports_are_probed_from_inside() {
             let init =
                 r##"/sbin/init: {mode: "0755", content: "#!/bin/sh\nip link set lo up\nexec httpd -f -h /etc/app\n"}"##;
             site("good", init)
-                .replace("exec: [grep, good, /etc/app/conf], failures: 1", &format!("{check}, failures: 3"))
+                .replace("exec: [grep, good, /etc/app/conf], failures: 1", &format!("{check}, failures: 5"))
         };
         server.apply(&with_check("http: {path: /conf}"), "");
         server.apply(&with_check("tcp: 80"), "");

@@ -167,10 +167,10 @@ fn rewrites(planned: &PlannedChange, state: &ClusterState, info: &Info) -> Vec<D
         let is_it = |it: &&mut Config| {
             VolumeName::attached(|key| it.value(key)).is_some_and(|it| (it.pool, it.name) == (old.pool, old.name))
         };
-        devices
-            .values_mut()
-            .filter(is_it)
-            .for_each(|device| *device = device.overlaid(&[("pool", new.pool), ("source", new.name)].into()));
+        for device in devices.values_mut().filter(is_it) {
+            device.0.get_mut("pool").into_iter().for_each(|pool| new.pool.clone_into(pool));
+            device.0.get_mut("source").into_iter().for_each(|name| new.name.clone_into(name));
+        }
         let mut after = before.clone();
         after.spec.0.entry("devices").and_modify(|it| *it = json!(devices));
         let call = CallSubject { key: &user.key, is_clustered: info.is_clustered }.put(Some(&before), &after).pop()?;

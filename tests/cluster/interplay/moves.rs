@@ -137,7 +137,8 @@ fn what_is_declared_for_a_silent_member_is_created_when_that_returns() {
         lab.nodes[2].kill9();
         lab.until("seedbed status -f json | tr -d ' \\n' | grep '\"name\":\"node3\",\"reachable\":false'");
         let site = "instances: [{name: a, members: {node3: {}}}]\nstorage_volumes: [{name: v, pool: data, members: {node3: {}}}]\n";
-        submit(lab, (4, "apply --timeout 2s"), site, &[]);
+        lab.write("site.yaml", site);
+        lab.sh(0, "! seedbed apply site.yaml --timeout 2s; seedbed status instance/a || true", &["Pending"]);
         lab.nodes[2].start_with(&["--host", "fake"]);
         lab.until("seedbed status");
     });
