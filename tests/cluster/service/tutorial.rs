@@ -43,10 +43,9 @@ fn failed_requests(lab: &Lab, commit: &str, work: impl FnOnce()) -> usize {
 fn a_service_is_changed_by_commits_alone() {
     with_cluster(3, "linux", |lab| {
         let (mut page, dir) = (Page::read("docs/first-service.md"), lab.dir.path().display());
-        lab.write("metadata.yaml", &format!("architecture: {}\ncreation_date: 1\n", std::env::consts::ARCH));
-        lab.sh(0, &format!("tar -cf shop.tar metadata.yaml; ln -s {ROOT} shop.squashfs"), &[]);
+        lab.sh(0, &format!("ln -s {ROOT} shop.squashfs; git init -q --bare -b main shop.git"), &[]);
         page.replace("/etc/seedbed-age.key", &format!("{dir}/age.key"));
-        page.replace("https://git.example.org/shop.git", &format!("file://{dir}/shop"));
+        page.replace("https://git.example.org/shop.git", &format!("file://{dir}/shop.git"));
         page.replace("git -C shop", "git -c user.name=ops -c user.email=ops@example.org -C shop");
         page.replace("curl -s", "curl -s --noproxy '*'");
         page.run_until(lab, "sed -i s/Hello");
