@@ -1,4 +1,4 @@
-//! An existing LXD or Incus as a target, through its REST API. Nothing is installed there, and no state is kept here.
+//! An existing LXD or Incus as a target, through its REST API. Nothing is installed there, and the client keeps only the key of the history.
 //!
 //! | step | module | from | to |
 //! |---|---|---|---|

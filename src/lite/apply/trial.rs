@@ -30,7 +30,7 @@ impl RollbackArgs {
     /// # Errors
     /// On an LXD or Incus.
     pub fn time(&self, session: &Session) -> Result<Option<Duration>, Failure> {
-        let instead = "leave it out: an apply stops at the first instance that is not healthy";
+        let instead = "leave it out: there an unhealthy instance holds back later restarts and files, and `apply --revision` rolls back";
         self.rollback.map(|time| session.needs_seedbed("--rollback", instead).map(|()| time)).transpose()
     }
 }
