@@ -6,9 +6,10 @@ use clap::Args;
 
 use super::exit::Exit;
 use super::failure::Failure;
-use super::{dotenv, vars_file};
+use super::vars_file;
 use seedbed_manifest::{self as manifest, Variables};
 use seedbed_model::Finding;
+use seedbed_model::dotenv;
 
 /// The limit for a file of variables.
 const VARS_BYTES_MAX: u64 = 16 << 20;

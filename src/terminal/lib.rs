@@ -1,6 +1,5 @@
 //! What both programs share of their command lines: screens, tables, failures, exit codes, and manifests as the user names them.
 
-mod dotenv;
 pub mod exit;
 pub mod failure;
 pub mod input;

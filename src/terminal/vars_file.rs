@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use super::dotenv::{self, VariableLine};
 use seedbed_manifest::Variables;
+use seedbed_model::dotenv::{self, VariableLine};
 use seedbed_model::{Code, Finding};
 
 /// The variables, and a warning wherever the two readings differ. A file that is not valid dotenv is read literally.
