@@ -18,6 +18,7 @@
 //! clients.
 
 pub mod connections;
+pub mod follow;
 pub mod handle;
 pub mod id;
 
