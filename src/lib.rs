@@ -31,7 +31,8 @@
 //! | `service` | what all features share (`ServerCore`): commit, objects, plans, peers, access, events; the store as a `Target` |
 //! | `ui` | the web page: templates over what the API answers, in the name of the visitor |
 //! | `http` | ports, authentication, the envelope, streaming, and the routes that all kinds share |
-//! | `workloads` | feature: instances, images, volumes, snapshots, backups |
+//! | `workloads` | feature: instances, images, volumes, snapshots, backup files |
+//! | `backups` | feature: backups in restic repositories, and restores from them |
 //! | `sources` | feature: the directories and repositories that a cluster follows |
 //! | `webhooks` | feature: events to HTTP receivers |
 //! | `membership` | feature: forming, joining, leaving, liveness, maintenance; the state directory |

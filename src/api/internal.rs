@@ -13,6 +13,9 @@ pub const LIVENESS: &str = "/internal/liveness";
 /// The measurements from which the leader derives the conditions of a member.
 pub const HEALTH: &str = "/internal/health";
 
+/// Has the leader create the repository of a backup target, unless it exists.
+pub const BACKUP_REPOSITORY: &str = "/internal/backup-repository";
+
 /// The challenge for a joiner: whether there is a cluster, and the parameters of its trust password.
 pub const JOIN_CHALLENGE: &str = "/internal/cluster/challenge";
 /// The mutual authentication of a joiner and the cluster.

@@ -27,6 +27,7 @@ mod warning;
 mod websocket;
 
 pub use audit::{AuditOfMember, AuditRecord, AuditVerdict};
+pub use backup::targets as backup_targets;
 pub use backup::{
     Backup, BackupsPost, EpochStatus, MemberAddressPut, PublishPost, PublishSource, RecoveryReport, RestoreOptions,
 };

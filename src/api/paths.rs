@@ -64,6 +64,18 @@ pub const PROBLEMS: &str = "/1.0/seedbed/problems";
 pub const LOGS: &str = "/1.0/seedbed/logs";
 /// The database as a backup.
 pub const DATABASE: &str = "/1.0/seedbed/database";
+/// The backups in backup targets.
+pub const BACKUPS: &str = "/1.0/seedbed/backups";
+/// A file of such a backup.
+pub const BACKUP_FILE: &str = "/1.0/seedbed/backups/file";
+/// Verifies one.
+pub const BACKUP_VERIFY: &str = "/1.0/seedbed/backups/verify";
+/// Restores one.
+pub const BACKUP_RESTORE: &str = "/1.0/seedbed/backups/restore";
+/// Gives up a restore.
+pub const BACKUP_CANCEL: &str = "/1.0/seedbed/backups/cancel";
+/// Restores the objects of the next apply.
+pub const BACKUP_SITE: &str = "/1.0/seedbed/backups/site";
 /// Who runs what, and the rolling restart.
 pub const UPGRADE: &str = "/1.0/seedbed/upgrade";
 /// Raises the level of the cluster.

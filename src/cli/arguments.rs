@@ -104,7 +104,7 @@ pub enum Verb {
     Move(copy::MoveArgs),
     /// Give an instance or a snapshot another name
     Rename(copy::RenameArgs),
-    /// Back up the database or an instance, or make an instance of a backup
+    /// Back up and restore instances, volumes and the database
     Backup(backup::BackupArgs),
     /// Make an image of an instance or a snapshot
     Publish(publish::PublishArgs),

@@ -19,13 +19,14 @@ const GROUPS: [(&str, &str); 6] = [
 ];
 
 /// Command lines without the name of the program, by their first word.
-const EXAMPLES: [&str; 20] = [
+const EXAMPLES: [&str; 25] = [
     "validate site/",
     "validate --dialect lxd preseed.yaml",
     "plan site/",
     "plan site/ --remote lxd",
     "apply site/",
     "apply site/ --confirm 60s",
+    "apply site/ --from-backups --timeout 1h",
     "export --remote lxd",
     "watch site/ --source site --prune",
     "source add site --git https://git.example.org/ops/site.git --ref main",
@@ -36,6 +37,10 @@ const EXAMPLES: [&str; 20] = [
     "exec web -- ps",
     "file push notes.txt web/root/",
     "snapshot web before-upgrade",
+    "backup status",
+    "backup create db",
+    "backup restore db --as db-copy",
+    "backup pull db --path /etc/hosts",
     "status",
     "cluster add node4",
     "explain SB014",

@@ -7,6 +7,7 @@ use tokio::sync::watch;
 
 use crate::loops;
 use crate::options::{DaemonOptions, HostChoice};
+use seedbed_backups::{BackupService, StoredTargets};
 use seedbed_fake::FakeHost;
 use seedbed_host::{ClusterClock, ClusterServices, Host};
 use seedbed_http::connection::limits::ConnectionLimits;
@@ -73,13 +74,14 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
         connections: ConnectionLimits::new(limits::files_max()),
         bodies: Arc::default(),
         peer_runtime: stores.peer_runtime.handle().clone(),
-        metrics: vec![seedbed_sources::metrics],
+        metrics: vec![seedbed_sources::metrics, seedbed_backups::metrics],
     });
     let (recordings, backup_locks) = Default::default();
     let workloads = Arc::new(Workloads { server: Arc::clone(&server), recordings, backup_locks, image_queue });
-    let start_loops = loops::of_features(Arc::clone(&workloads), loader);
+    let backups = Arc::new(BackupService::new(Arc::clone(&server)));
+    let start_loops = loops::of_features(Arc::clone(&workloads), Arc::clone(&backups), loader);
     let membership = Arc::new(Membership::new(server, dir, stores, start_loops));
-    let router = seedbed_http::router(&frontend, routes(&membership, &workloads));
+    let router = seedbed_http::router(&frontend, routes(&membership, &workloads, backups));
     ports.serve(&frontend, router.clone());
     Ok(Assembly { membership, workloads, frontend, router })
 }
@@ -103,16 +105,18 @@ fn cluster_services(
             probes: Arc::clone(&probes),
         }),
         probes,
+        backup_catalog: Arc::new(StoredTargets(Arc::clone(replica))),
     }
 }
 
-fn routes(membership: &Arc<Membership>, workloads: &Arc<Workloads>) -> Router {
+fn routes(membership: &Arc<Membership>, workloads: &Arc<Workloads>, backups: Arc<BackupService>) -> Router {
     seedbed_sources::routes()
         .merge(seedbed_webhooks::routes())
         .with_state(Arc::clone(&membership.server))
         .merge(seedbed_membership::routes(membership))
         .merge(seedbed_recovery::routes(membership))
         .merge(seedbed_workloads::routes(workloads))
+        .merge(seedbed_backups::routes(backups, loops::database_of(membership)))
 }
 
 fn host(options: &DaemonOptions, dir: &StateDir) -> Host {

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use seedbed_backups::{BackupLoop, BackupService, DatabaseSource, TargetLoop};
 use seedbed_host::Clock;
-use seedbed_membership::state::StartLoops;
+use seedbed_membership::state::{Membership, StartLoops};
 use seedbed_reconcile::background::LoopDriver;
 use seedbed_reconcile::{Activity, run_leader, run_member};
 use seedbed_service::SystemRng;
@@ -15,7 +16,7 @@ use seedbed_webhooks::WebhookLoop;
 use seedbed_workloads::Workloads;
 
 /// The function that starts the controllers and the loops of all features.
-pub fn of_features(workloads: Arc<Workloads>, loader: Arc<Loader>) -> StartLoops {
+pub fn of_features(workloads: Arc<Workloads>, backups: Arc<BackupService>, loader: Arc<Loader>) -> StartLoops {
     Box::new(move |membership, context, me| {
         let (server, store) = (&context.server, || context.node.store.clone());
         let mut driver = LoopDriver::new(store().leadership(), server.replica.loops.clone());
@@ -29,7 +30,18 @@ pub fn of_features(workloads: Arc<Workloads>, loader: Arc<Loader>) -> StartLoops
         driver.start(SourceLoop::new(context.clone(), Arc::clone(&loader), membership.dir.sources()));
         driver.start(TrialLoop(context.clone()));
         driver.start(WebhookLoop::new(context.clone()));
+        driver.start(BackupLoop::new(Arc::clone(&backups)));
+        driver.start(TargetLoop::new(Arc::clone(&backups), database_of(membership)));
         seedbed_workloads::start_loops(&workloads, context, &mut driver);
         driver
+    })
+}
+
+/// The backups of this member's database, for the backup targets.
+pub fn database_of(membership: &Arc<Membership>) -> DatabaseSource {
+    let membership = Arc::clone(membership);
+    Arc::new(move || {
+        let membership = Arc::clone(&membership);
+        Box::pin(async move { seedbed_recovery::backup(&membership).await })
     })
 }

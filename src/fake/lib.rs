@@ -109,6 +109,7 @@ impl FakeHost {
             storage: Arc::clone(&self.storage) as _,
             volumes: Arc::clone(&self.volumes) as _,
             metadata: Arc::clone(&self.volumes.metadata) as _,
+            backups: Arc::new(seedbed_host::backups::NoBackups),
             images: Arc::clone(&self.images) as _,
             image_locks: Arc::clone(&self.image_locks),
             containers: Arc::clone(&self.containers) as _,

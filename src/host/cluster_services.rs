@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::backups::BackupCatalog;
 use super::health::Probes;
 use super::transfer::VolumePeers;
 use super::{DesiredVolume, Host, HostError, HostFuture, ImageCatalog, ImageSource, NoSource, ObservedVolume};
@@ -31,6 +32,8 @@ pub struct ClusterServices {
     pub probes: Arc<Probes>,
     /// The instances that others start after.
     pub prerequisites: Arc<dyn Prerequisites>,
+    /// The backup targets, and the objects that wait for a restore.
+    pub backup_catalog: Arc<dyn BackupCatalog>,
 }
 
 /// The instances that others name under `after`, on whichever member they are.
@@ -66,6 +69,7 @@ impl Default for ClusterServices {
             forgotten_snapshots: Arc::new(NoSource),
             probes: Arc::default(),
             prerequisites: Arc::new(NoSource),
+            backup_catalog: Arc::new(NoSource),
         }
     }
 }

@@ -2,6 +2,7 @@
 //! The kinds decide which of them run. No method has a default, so a host cannot skip one by accident.
 
 pub mod archive;
+pub mod backups;
 mod bridge_part;
 mod cidr;
 mod clock;
@@ -103,6 +104,8 @@ pub struct Host {
     pub volumes: Arc<dyn Volumes>,
     /// The metadata and templates beside the roots of containers.
     pub metadata: Arc<dyn MetadataFiles>,
+    /// The backups of the volumes.
+    pub backups: Arc<dyn backups::Backups>,
     /// The image files.
     pub images: Arc<dyn Images>,
     /// One lock for each fingerprint, held while the files of that image are fetched, imported or removed.

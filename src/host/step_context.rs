@@ -46,6 +46,13 @@ impl StepContext {
         Self::new(Key::new("", ""), watch::Sender::default(), watch::Sender::new(false).subscribe())
     }
 
+    /// A context that reports to the same place, and the sender that cancels it alone.
+    #[doc(hidden)]
+    pub fn branch(&self) -> (Self, watch::Sender<bool>) {
+        let (cancel, cancelled) = watch::channel(false);
+        (Self::new(self.key.clone(), self.under_way.clone(), cancelled), cancel)
+    }
+
     /// Reports the progress. It is cheap enough for a loop over blocks, because most reports are not passed on.
     pub fn report(&self, text: &str, done: u64, total: Option<u64>) {
         let mut reported_at = self.reported_at.lock();

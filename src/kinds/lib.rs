@@ -1,6 +1,8 @@
 //! The registry of resource kinds. Each built-in kind has a folder and a line in this file.
 
 mod acl_rule;
+pub mod backup_target;
+pub mod backups;
 pub mod certificate;
 pub mod cluster_group;
 pub mod custom_volume;
@@ -68,6 +70,7 @@ static BUILT_IN: &[&dyn Kind] = &[
     &cluster_group::ClusterGroup,
     &server::ServerKind,
     &project::Project,
+    &backup_target::BackupTarget,
     &storage_pool::StoragePool,
     &storage_volume::StorageVolume,
     &storage_bucket::StorageBucket,

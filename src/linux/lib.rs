@@ -54,9 +54,11 @@ pub fn host_with(state_dir: &Path, runner: Arc<dyn Runner>) -> Host {
     let kernel = Arc::<network::Kernel>::default();
     let drivers = Arc::new(volumes::Drivers::new(state_dir, Arc::clone(&runner)));
     let users = Arc::new(containers::RunningContainers { state: state_dir.to_owned(), runner: Arc::clone(&runner) });
+    let volumes = Arc::new(volumes::LinuxVolumes::new(state_dir, Arc::clone(&drivers), users));
     Host {
         storage: Arc::new(storage::LinuxStorage::new(state_dir, Arc::clone(&runner))),
-        volumes: Arc::new(volumes::LinuxVolumes::new(state_dir, Arc::clone(&drivers), users)),
+        backups: Arc::new(volumes::LinuxBackups(Arc::clone(&volumes))),
+        volumes,
         metadata: Arc::new(volumes::LinuxMetadata::new(state_dir)),
         images: Arc::new(images::LinuxImages::new(state_dir)),
         image_locks: Arc::default(),

@@ -237,6 +237,7 @@ pub fn debian_package(program: &str) -> Option<&'static str> {
         "unsquashfs" | "mksquashfs" => "squashfs-tools",
         "lxc-start" | "lxc-attach" | "lxc-freeze" | "lxc-unfreeze" | "lxc-console" => "lxc",
         "git" => "git",
+        "restic" => "restic",
         _ => return None,
     })
 }

@@ -1,6 +1,7 @@
 //! The summary line of a plan.
 
 use super::impact::consequence::ConsequenceKind;
+use super::impact::lost_files::AWAITS_RESTORE;
 use super::report::Plan;
 use seedbed_kinds::directives;
 use seedbed_model::Code;
@@ -20,9 +21,10 @@ impl Plan {
             changed().filter(|it| !it.restarts.is_empty() && directives::has(&it.key, directives::RESTART));
         let rebuilt = changed().filter(|it| it.is_rebuild()).count();
         let replaced = self.consequences.iter().filter(|it| it.kind == ConsequenceKind::RootReplaced).count();
+        let waiting = self.consequences.iter().filter(|it| it.message == AWAITS_RESTORE).count();
         let effects = [
             (rebuilt, "rebuilt"),
-            (replaced.saturating_sub(rebuilt), "made anew without data"),
+            (replaced.saturating_sub(rebuilt + waiting), "made anew without data"),
             (of_instances.count(), "restarted"),
         ];
         let effects: Vec<String> =

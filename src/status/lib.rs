@@ -1,5 +1,6 @@
 //! The status of every object on every member, as a value that `status`, `apply` and the web page show.
 
+pub mod backups;
 mod cell;
 mod notice;
 pub mod problems;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Row, State, StatusView, is_listed_kind};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::backups::BackupStatus;
 use seedbed_kinds::hold::Hold;
 use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
 use seedbed_kinds::source::{SourceKind, SourceStatus};
@@ -14,7 +15,8 @@ use seedbed_model::{Key, KindName, ReadSet};
 /// All objects that may have a problem, and those that notices are made of. Converged records, which may be most objects,
 /// are not among them.
 pub fn read_set() -> ReadSet {
-    let kinds = [Key::MEMBER, SourceKind::KIND, SourceStatus::KIND, Hold::KIND, WebhookStatus::KIND];
+    let kinds =
+        [Key::MEMBER, SourceKind::KIND, SourceStatus::KIND, Hold::KIND, WebhookStatus::KIND, BackupStatus::KIND];
     ReadSet {
         kinds: kinds.map(KindName::from).into(),
         keys: [PendingConfirmation::key(), IncompleteRollback::key()].into(),

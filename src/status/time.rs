@@ -55,6 +55,16 @@ impl DisplayTime {
         format!("{} (since {})", spoken(self.now.since_ms(then)), self.when(then))
     }
 
+    /// The moment of the screen, on the clock of the cluster.
+    pub(crate) fn moment(&self) -> Timestamp {
+        self.now
+    }
+
+    /// How long ago a moment is: `38 s`.
+    pub(crate) fn age(&self, then: Timestamp) -> String {
+        spoken(self.now.since_ms(then))
+    }
+
     /// The moment after this duration.
     pub fn after(&self, time: Duration) -> Timestamp {
         self.now.after(time)

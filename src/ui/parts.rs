@@ -25,10 +25,10 @@ impl Tone {
     pub fn of(word: &str) -> Self {
         match word.to_lowercase().as_str() {
             "ready" | "created" | "online" | "running" | "good" | "done" => Self::Good,
-            "stalled" | "offline" | "errored" | "error" | "failed" | "blocked" => Self::Bad,
+            "stalled" | "offline" | "errored" | "error" | "failed" | "failing" | "blocked" => Self::Bad,
             "?" | "unknown" => Self::Unknown,
             "defined" | "waiting" | "reconciling" | "pending" | "deleting" | "evacuating" | "restoring" => Self::Busy,
-            "stopped" | "frozen" | "used" | "expired" | "evacuated" => Self::Idle,
+            "stopped" | "off" | "frozen" | "used" | "expired" | "evacuated" => Self::Idle,
             _ => Self::Warning,
         }
     }

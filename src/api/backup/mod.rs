@@ -2,6 +2,7 @@
 
 mod database;
 mod publish;
+pub mod targets;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,8 @@
-//! `seedbed backup`: instances as LXD's backup files. `seedbed storage volume` does the same for volumes.
+//! `seedbed backup`, and instances as LXD's backup files. `seedbed storage volume` does the same for volumes.
+
+mod selection;
+mod stored;
+mod target;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -9,7 +13,7 @@ use hyper::{Method, Request};
 use serde_json::{Value, json};
 use tokio::fs::{File, OpenOptions};
 
-use super::database::backup::{self as database, DatabaseVerb};
+use super::database::backup as database;
 use crate::instance::{InProject, follow_operation, operate};
 use crate::session::{Session, failure};
 use seedbed_api::{BackupsPost, paths};
@@ -30,7 +34,18 @@ pub struct BackupArgs {
 #[derive(Subcommand, Debug)]
 enum BackupVerb {
     #[command(flatten)]
-    Database(DatabaseVerb),
+    Stored(stored::StoredVerb),
+    /// Manage the backup targets
+    #[command(subcommand)]
+    Target(target::TargetVerb),
+    /// Write the database of the cluster to a file, while the cluster runs
+    ///
+    /// The file has all objects with their secrets, but not the files of instances, volumes and images. To bring it back:
+    /// seedbed restore --database FILE
+    Database {
+        /// The file, which must not exist
+        file: PathBuf,
+    },
     /// Write an instance with its snapshots to a file
     Export {
         /// The instance
@@ -83,7 +98,9 @@ pub struct FromFile {
 /// An error of the daemon, or of the file.
 pub async fn run(args: &BackupArgs, session: &Session) -> Result<Exit, Failure> {
     match &args.verb {
-        BackupVerb::Database(verb) => return database::run(verb, session).await,
+        BackupVerb::Stored(verb) => return stored::run(verb, session).await,
+        BackupVerb::Target(verb) => target::run(verb, session).await?,
+        BackupVerb::Database { file } => database::write(file, session).await?,
         BackupVerb::Export { name, to, place } => to.export(|below| place.one(name, below, &[]), session).await?,
         BackupVerb::Import { from, storage, target, place } => {
             let query = Vec::from_iter(target.iter().map(|target| format!("target={}", paths::escape(target))));

@@ -26,6 +26,8 @@ pub struct Probes {
     running: Mutex<BTreeMap<String, Arc<RunningCheck>>>,
     changed: Mutex<BTreeSet<Key>>,
     has_changed: Notify,
+    /// The containers that are frozen on purpose, each for as long as its token lives.
+    suspended: Mutex<BTreeMap<String, Weak<()>>>,
 }
 
 /// A check ends when this is dropped.
@@ -65,6 +67,19 @@ impl Probes {
         self.running.lock().remove(name);
     }
 
+    /// Ignores the failures of a container's check until the token is dropped.
+    pub fn suspend(&self, name: &str) -> Arc<()> {
+        let mut suspended = self.suspended.lock();
+        suspended.retain(|_, token| token.strong_count() > 0);
+        let token = suspended.get(name).and_then(Weak::upgrade).unwrap_or_default();
+        suspended.insert(name.to_owned(), Arc::downgrade(&token));
+        token
+    }
+
+    fn is_suspended(&self, name: &str) -> bool {
+        self.suspended.lock().get(name).is_some_and(|token| token.strong_count() > 0)
+    }
+
     /// Records that a container is restarted because its check fails.
     pub fn record_restart(&self, name: &str) {
         self.get(name).into_iter().for_each(|check| check.tracker.lock().record_restart(Instant::now()));
@@ -91,7 +106,8 @@ async fn repeat(
     while let Some(policy) = check.upgrade().map(|check| check.tracker.lock().policy().clone()) {
         let result = policy.probe.run(containers.as_ref(), &name, policy.timeout).await;
         let Some((probes, check)) = probes.upgrade().zip(check.upgrade()) else { return };
-        let has_changed = check.tracker.lock().record(result, Instant::now());
+        let counts = result.is_ok() || !probes.is_suspended(&name);
+        let has_changed = counts && check.tracker.lock().record(result, Instant::now());
         let is_awaited = first.take().is_some_and(|first| first.send(()).is_ok());
         if has_changed && !is_awaited {
             probes.changed.lock().insert(check.instance.clone());

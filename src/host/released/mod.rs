@@ -83,6 +83,7 @@ impl From<Host> for MemberServices {
             storage: released.storage.into_current(),
             volumes: released.volumes.into_current(),
             metadata: released.metadata,
+            backups: Arc::new(crate::backups::NoBackups),
             images: released.images,
             image_locks: released.image_locks,
             containers: released.containers.into_current(),

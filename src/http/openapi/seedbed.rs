@@ -2,12 +2,35 @@
 
 use super::endpoint::{Endpoint, InlineObject, at};
 use seedbed_api as api;
+use seedbed_api::backup_targets as targets;
 use seedbed_api::maintenance::{PublicAccessPost, UnconfirmedAccess, UpgradePost, UpgradeStatus};
 use seedbed_model::Key;
 
 /// All of them.
 pub fn endpoints() -> Vec<Endpoint> {
-    [changes(), upgrades(), observations()].concat()
+    [changes(), upgrades(), backups(), observations()].concat()
+}
+
+fn backups() -> Vec<Endpoint> {
+    let all = at("/seedbed/backups");
+    let object = ("object", "string", "The instance or volume as a key, or cluster/database.");
+    let (backup, from) = (("backup", "string", "The id of a backup."), ("from", "string", "The backup target."));
+    vec![
+        all.get("List the backups in backup targets").query(&[object, from]).returns::<Vec<targets::TargetBackup>>(),
+        all.post("Make a backup").takes::<targets::BackupSelector>().operation(),
+        all.delete("Delete a backup, and free its data").query(&[backup, from]).operation(),
+        all.join("file")
+            .get("Read a file of a backup, or a directory as a tar archive")
+            .query(&[object, backup, from, ("path", "string", "The path in the instance or volume.")])
+            .media("application/octet-stream"),
+        all.join("verify").post("Verify a backup in a scratch volume").takes::<targets::BackupVerifyPost>().operation(),
+        all.join("restore").post("Restore a backup").takes::<targets::BackupRestorePost>().operation(),
+        all.join("cancel").post("Give up a restore").takes::<targets::RestoreCancelPost>().done(),
+        all.join("site")
+            .post("Restore the objects that the next apply creates")
+            .takes::<targets::SiteRestorePost>()
+            .returns::<Vec<targets::SiteRestoreItem>>(),
+    ]
 }
 
 fn changes() -> Vec<Endpoint> {

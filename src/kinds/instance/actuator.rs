@@ -13,6 +13,8 @@ use super::service::file_sync::FileSync;
 use super::service::probing;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
 use super::{grants, host_paths, readiness, templates, volumes};
+use crate::backups::BackupRestore;
+use crate::custom_volume::VolumeName;
 use crate::device::unsupported::without_effect;
 use crate::never_created::observe_volume;
 use crate::registry::actuator::typed;
@@ -136,6 +138,9 @@ impl Actuator<MemberServices> for InstanceActuator {
         if matches!(step, Step::Container(_) | Step::Files(_)) {
             cluster.probes.forget(&machine_name(&local.key));
         }
+        if !local.known && step.prepares_empty_root() {
+            cluster.backup_catalog.allow_empty(&local.key, local.uid)?;
+        }
         match step {
             Step::Resolve => {
                 let next = local.spec.due_turn().and_then(|turn| turn.rebuild);
@@ -150,6 +155,7 @@ impl Actuator<MemberServices> for InstanceActuator {
                 host.volumes.act(volume, step, context).await.map_err(failed)
             }
             Step::Receive(volume, transfer) => receive_volume(member, &local.key, volume, transfer, context).await,
+            Step::Recover(volume, from) => from.run(member, volume, context).await,
             Step::Root(volume, step) => host.volumes.act(volume, step, context).await,
             Step::StillRoot(volume, step) => {
                 let container = findable(local);
@@ -207,6 +213,7 @@ impl Actuator<MemberServices> for InstanceActuator {
                 | Step::AwaitReady
                 | Step::Fetch(_)
                 | Step::Receive(..)
+                | Step::Recover(..)
                 | Step::Root(_, VolumeStep::Make(_) | VolumeStep::Rebuild { .. })
                 | Step::Container(ContainerStep::Stop { .. })
         )
@@ -244,6 +251,7 @@ impl Actuator<MemberServices> for InstanceActuator {
 async fn start(host: &Host, local: &Local<InstanceSpec>) -> Result<(), HostError> {
     let config = expand(&local.spec, &local.inputs).config;
     check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
+    await_restored_volumes(host, local).await?;
     let container = findable(local);
     let files = FileSync::new(host, local, &container.root);
     templates::apply(host, local, &container).await?;
@@ -251,6 +259,24 @@ async fn start(host: &Host, local: &Local<InstanceSpec>) -> Result<(), HostError
     host.containers.act(&container, &ContainerStep::Start).await?;
     // The files on its disks can be reached only now.
     files.while_running().await
+}
+
+/// Fails while a volume of the instance is being restored: the files of one backup belong together.
+async fn await_restored_volumes(host: &Host, local: &Local<InstanceSpec>) -> Result<(), HostError> {
+    for ContentInput { key, content } in local.inputs.iter() {
+        let from = content.as_ref().and_then(|content| BackupRestore::of(&content.spec));
+        let Some((from, name)) = from.zip(VolumeName::of(key)) else { continue };
+        // Only the mark matters here, not whose the volume is.
+        let volume = DesiredVolume { id: name.id(&key.project), uid: local.uid, size: None };
+        if !host.volumes.observe(&volume).await?.is_some_and(|volume| from.is_fulfilled_by(&volume)) {
+            return Err(HostError::transient(
+                "start it",
+                ReasonCode::AwaitsOthers,
+                format!("{key} is not restored yet"),
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Tells of keys that do nothing, also those of profiles: LXD's clients are shown no warnings when they set one.

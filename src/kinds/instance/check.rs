@@ -36,6 +36,7 @@ pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
     problems.extend(refused_field("instance-field", TYPE, spec.instance_type()));
     problems.extend(service::check(&spec.files, &spec.health, &spec.after));
     problems.extend(device::check(&spec.devices));
+    problems.extend(crate::backups::check(&spec.config));
     problems.extend(unsupported(&spec.config, &spec.devices));
     add_without_effect(&mut problems, &spec.config, &spec.devices);
     problems

@@ -59,6 +59,7 @@ use serde_json::json;
 use self::service::files::DeclaredFile;
 use self::service::health::HealthCheck;
 use self::service::{AFTER, FILES, HEALTH};
+use super::backups::{self, BackupRestore, FROM_BACKUP};
 use super::declared_object::DeclaredObject;
 use super::device;
 use super::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
@@ -183,6 +184,10 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(skip)]
     pub lineage: Vec<Predecessor>,
+    /// The latest request to restore its files from a backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub from_backup: Option<BackupRestore>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -257,7 +262,8 @@ impl Resource for Instance {
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::One;
     const SCOPE: Scope = Scope::OWN_PROJECT;
     // No image: as in LXD it can be deleted once the root is made.
-    const NAMES: &'static [&'static str] = &["profile", "storage-pool", "storage-volume", "network", "network-acl"];
+    const NAMES: &'static [&'static str] =
+        &["profile", "storage-pool", "storage-volume", "network", "network-acl", backups::TARGET_KIND];
     const READS: &'static [&'static str] = &["image", "remote-image", "storage-volume"];
     const HANDLING: Handling = Handling {
         // What is in it may be nowhere else.
@@ -283,6 +289,7 @@ impl Resource for Instance {
             "origin",
             "transfer",
             FOLLOW_UP,
+            FROM_BACKUP,
             LINEAGE,
             InstanceIdentity::FIELD,
             RootVolume::FIELD,
@@ -328,7 +335,7 @@ impl Resource for Instance {
             Need::required(key, &["profiles", &place.to_string()])
         };
         let profiles = spec.profiles.iter().enumerate().map(profile);
-        profiles.chain(device::needs(&key.project, &spec.devices)).collect()
+        profiles.chain(device::needs(&key.project, &spec.devices)).chain(backups::need(&spec.config)).collect()
     }
 
     fn complete(&self, spec: &mut InstanceSpec, with: &mut Completion<'_>) {

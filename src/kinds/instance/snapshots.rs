@@ -40,6 +40,7 @@ impl InstanceSpec {
             identity: None,
             follow_up: None,
             lineage: Vec::new(),
+            from_backup: None,
             ..self.clone()
         }
     }
@@ -66,6 +67,7 @@ impl InstanceSpec {
             root_volume: self.root_volume.clone(),
             follow_up: self.follow_up.clone(),
             lineage: self.lineage.clone(),
+            from_backup: self.from_backup.clone(),
             unknown: self.unknown.clone(),
             ..snapshot.instance.clone()
         }

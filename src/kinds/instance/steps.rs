@@ -14,6 +14,7 @@ use super::expand::expand;
 use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
 use super::{readiness, snapshots};
+use crate::backups::BackupRestore;
 use crate::registry::{Local, Notice};
 use seedbed_host::health::CheckReport;
 use seedbed_host::transfer::Transfer;
@@ -61,6 +62,8 @@ pub enum Step {
     Fetch(Fingerprint),
     /// Makes the root of files that are in no pool of the machine.
     Receive(DesiredVolume, Transfer),
+    /// Restores the root from a backup.
+    Recover(DesiredVolume, BackupRestore),
     /// Changes the root.
     Root(DesiredVolume, VolumeStep),
     /// The same while the container is frozen.
@@ -93,6 +96,7 @@ impl fmt::Display for Step {
             Self::Resolve => f.write_str("find its image"),
             Self::Fetch(image) => write!(f, "get the image {image:.12}"),
             Self::Receive(_, transfer) => write!(f, "root: {transfer}"),
+            Self::Recover(_, from) => write!(f, "root: restore the backup {}", from.backup),
             Self::Root(_, step) => write!(f, "root: {step}"),
             Self::StillRoot(_, step) => write!(f, "root: {step} while it stands still"),
             Self::Reserve(all) if all.is_empty() => f.write_str("release its addresses"),
@@ -111,6 +115,12 @@ impl fmt::Display for Step {
 }
 
 impl Step {
+    /// Whether it leads to a root that has nothing but an image.
+    pub fn prepares_empty_root(&self) -> bool {
+        let is_made = matches!(self, Self::Root(_, VolumeStep::Make(VolumeSource::Empty | VolumeSource::Image(_))));
+        is_made || matches!(self, Self::Resolve | Self::Fetch(_))
+    }
+
     fn starts_or_ends(&self) -> bool {
         matches!(self, Self::Container(ContainerStep::Start | ContainerStep::Stop { .. } | ContainerStep::Kill))
             || *self == Self::ShutDown
@@ -276,6 +286,11 @@ fn snapshot_steps(
         steps.push(Step::Container(ContainerStep::Unfreeze));
         power = Power::Running;
     }
+    if let Some(from) = open_restore(local).filter(|from| !from.is_fulfilled_by(root)) {
+        // The kill also resets the count of its crashes.
+        steps.extend([Step::ShutDown, Step::Container(ContainerStep::Kill), Step::Recover(wanted.clone(), from)]);
+        return Ok((Power::Stopped, Some(Ending::Halt)));
+    }
     for step in snapshots::steps(&local.spec, root, &doing(local))? {
         let is_back = matches!(step, VolumeStep::Restore { .. } | VolumeStep::Rebuild { .. });
         if is_back && power != Power::Stopped {
@@ -306,6 +321,10 @@ fn snapshot_steps(
     Ok((power, ended))
 }
 
+fn open_restore(local: &Local<InstanceSpec>) -> Option<BackupRestore> {
+    local.spec.from_backup.clone().filter(|_| local.inputs.is_restoring && !local.inputs.is_moving())
+}
+
 fn root_steps(
     local: &Local<InstanceSpec>,
     wanted: DesiredVolume,
@@ -315,6 +334,9 @@ fn root_steps(
         have.medium.refuse(doing(local))?;
         let is_resized = have.size != wanted.size;
         return Ok(is_resized.then_some(Step::Root(wanted, VolumeStep::Resize)).into_iter().collect());
+    }
+    if let Some(from) = open_restore(local) {
+        return Ok(vec![Step::Recover(wanted, from)]);
     }
     if local.known {
         let cause = format!("its root `{}` was there, and is gone", wanted.id);

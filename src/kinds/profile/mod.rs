@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::backups;
 use super::declared_object::DeclaredObject;
 use super::device;
 use super::registry::{
@@ -52,7 +53,8 @@ impl Resource for Profile {
         KindNames { kind: "profile", section: "profiles", collection: "profiles", noun: "profile", spoken: "profile" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const SCOPE: Scope = Scope::Project { feature: "features.profiles" };
-    const NAMES: &'static [&'static str] = &["network", "network-acl", "storage-pool", "storage-volume"];
+    const NAMES: &'static [&'static str] =
+        &["network", "network-acl", "storage-pool", "storage-volume", backups::TARGET_KIND];
     const HANDLING: Handling = Handling { rename: Rename::Always, ..Handling::USUAL };
     const TEXTS: Texts = Texts {
         undeletable: "The \"default\" profile cannot be deleted",
@@ -79,6 +81,7 @@ impl Resource for Profile {
             Problem::in_key(Code::VolatileInProfile, &["config", name], text)
         }));
         problems.extend(device::check(&spec.devices));
+        problems.extend(backups::check(&spec.config));
         device::unsupported::add_profile_warnings(&mut problems, &spec.config, &spec.devices);
         problems
     }
@@ -88,7 +91,7 @@ impl Resource for Profile {
     }
 
     fn needs(&self, key: &Key, spec: &ProfileSpec) -> Vec<Need> {
-        device::needs(&key.project, &spec.devices)
+        device::needs(&key.project, &spec.devices).into_iter().chain(backups::need(&spec.config)).collect()
     }
 
     // Each project with profiles of its own has one.

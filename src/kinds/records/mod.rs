@@ -8,6 +8,7 @@ pub mod trial;
 pub mod vacancy;
 pub mod warning_marks;
 
+use super::backups::{AwaitedRestore, BackupStatus};
 use super::source::SourceStatus;
 use super::webhook::WebhookStatus;
 use confirmation::{AppliedObjects, PendingConfirmation};
@@ -41,6 +42,8 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: Finalization::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: PublicAccessReview::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: WebhookStatus::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: BackupStatus::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: AwaitedRestore::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: RECOVERY, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: WarningMarks::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: vacancy::Vacancy::KIND, is_secret: false, is_auxiliary: false },

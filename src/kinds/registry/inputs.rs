@@ -18,6 +18,8 @@ pub(crate) const PUBLISHED_KEY: &str = "volatile.network.ipv4.address";
 pub struct Inputs {
     named: BTreeMap<Key, ContentInput>,
     is_moving: bool,
+    /// Whether a restore from a backup is requested, and not yet reported as done.
+    pub(crate) is_restoring: bool,
     pub(crate) grants: GrantCheck,
 }
 
@@ -86,6 +88,13 @@ impl Inputs {
     #[must_use]
     pub fn moving(self, is_moving: bool) -> Self {
         Self { is_moving, ..self }
+    }
+
+    /// The same inputs, which note whether the object has an open request to restore a backup.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn restoring(self, object: &Object) -> Self {
+        Self { is_restoring: crate::backups::BackupRestore::is_open(object), ..self }
     }
 
     /// Whether another member may have the object, too. Its data then comes from there, and it must not run.

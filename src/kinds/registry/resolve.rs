@@ -21,7 +21,7 @@ pub fn local_of<E>(
         None => Inputs::default(),
     };
     let has_data = crate::of(&object.key).is_some_and(|kind| !kind.handling().moves);
-    Ok(Some(Local { inputs: inputs.moving(has_data && object.is_moving()), ..local }))
+    Ok(Some(Local { inputs: inputs.moving(has_data && object.is_moving()).restoring(object), ..local }))
 }
 
 /// All inputs of an object on `member`.

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::{StorageVolumeSpec, VolumeOrigin};
+use crate::backups::BackupRestore;
 use crate::custom_volume::VolumeName;
 use crate::follow_up::FollowUp;
 use crate::never_created::observe_volume;
@@ -35,7 +36,9 @@ pub enum StepOn {
     Local(DesiredVolume, VolumeStep),
     /// Makes it of files that are in none of them.
     Receive(DesiredVolume, Transfer),
-    /// Shuts down the containers that run with the volume whose place it takes.
+    /// Restores its files from a backup.
+    Recover(DesiredVolume, BackupRestore),
+    /// Shuts down the containers that run with the volume whose files it takes or replaces.
     ShutDownUsers(VolumeId),
 }
 
@@ -44,6 +47,7 @@ impl fmt::Display for StepOn {
         match self {
             Self::Local(_, step) => step.fmt(f),
             Self::Receive(_, transfer) => transfer.fmt(f),
+            Self::Recover(_, from) => write!(f, "restore the backup {}", from.backup),
             Self::ShutDownUsers(volume) => write!(f, "shut down the users of `{volume}`"),
         }
     }
@@ -77,6 +81,10 @@ impl Actuator<MemberServices> for VolumeActuator {
         let is_new = intent == Intent::Present && !local.known && have.own.as_ref().is_none_or(|own| !own.is_made);
         if let Some(transfer) = local.spec.transfer.clone().filter(|_| is_new) {
             return Ok(vec![StepOn::Receive(wanted, transfer)]);
+        }
+        if let Some(from) = open_restore(local, have.own.as_ref()).filter(|_| intent == Intent::Present) {
+            have.own.iter().try_for_each(|own| own.medium.refuse(doing(local)))?;
+            return Ok(vec![StepOn::ShutDownUsers(wanted.id.clone()), StepOn::Recover(wanted, from)]);
         }
         match intent {
             Intent::Present => {
@@ -113,8 +121,12 @@ impl Actuator<MemberServices> for VolumeActuator {
         step: &StepOn,
         context: &StepContext,
     ) -> Result<(), HostError> {
+        if matches!(step, StepOn::Local(_, VolumeStep::Make(VolumeSource::Empty))) {
+            member.cluster.backup_catalog.allow_empty(&local.key, local.uid)?;
+        }
         match step {
             StepOn::Local(volume, step) => host.volumes.act(volume, step, context).await,
+            StepOn::Recover(volume, from) => from.run(member, volume, context).await,
             StepOn::Receive(volume, transfer) => receive_volume(member, &local.key, volume, transfer, context).await,
             StepOn::ShutDownUsers(volume) => shut_down_users(host, volume).await,
         }
@@ -124,7 +136,7 @@ impl Actuator<MemberServices> for VolumeActuator {
     fn is_cancellable(&self, step: &StepOn) -> bool {
         match step {
             StepOn::Local(_, step) => matches!(step, VolumeStep::Make(source) if *source != VolumeSource::Empty),
-            StepOn::Receive(..) => true,
+            StepOn::Receive(..) | StepOn::Recover(..) => true,
             StepOn::ShutDownUsers(_) => false,
         }
     }
@@ -134,6 +146,12 @@ impl Actuator<MemberServices> for VolumeActuator {
         let lost = local.spec.snapshots.iter().filter(|(_, snapshot)| snapshots::is_lost(snapshot.request, own));
         snapshots::lost_notice(&lost.map(|(name, _)| name.as_str()).collect::<Vec<_>>())
     }
+}
+
+/// The restore from a backup that is still to be done.
+fn open_restore(local: &Local<StorageVolumeSpec>, own: Option<&ObservedVolume>) -> Option<BackupRestore> {
+    let from = local.spec.from_backup.as_ref().filter(|_| local.inputs.is_restoring)?;
+    (!own.is_some_and(|own| from.is_fulfilled_by(own))).then(|| from.clone())
 }
 
 /// Whether the volume that its files come from is renamed or moved. What is written to that one afterwards would be lost.

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::backups::{self, BackupRestore, FROM_BACKUP};
 use super::custom_volume::VolumeName;
 use super::follow_up::{FOLLOW_UP, FollowUp};
 use super::lineage::{LINEAGE, Predecessor};
@@ -50,7 +51,7 @@ pub struct StorageVolumeSpec {
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
     pub source: BTreeMap<String, String>,
     /// Its snapshots by name.
-    // These six are in no schema, so that nobody but the requests for them can write them.
+    // These seven are in no schema, so that nobody but the requests for them can write them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub snapshots: BTreeMap<String, SnapshotRecord>,
@@ -74,6 +75,10 @@ pub struct StorageVolumeSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(skip)]
     pub lineage: Vec<Predecessor>,
+    /// The latest request to restore its files from a backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub from_backup: Option<BackupRestore>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -101,7 +106,7 @@ impl Resource for StorageVolume {
     };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Fixed;
     const SCOPE: Scope = Scope::Project { feature: "features.storage.volumes" };
-    const NAMES: &'static [&'static str] = &["storage-pool"];
+    const NAMES: &'static [&'static str] = &["storage-pool", backups::TARGET_KIND];
     const READS: &'static [&'static str] = &["storage-pool"];
     const HANDLING: Handling = Handling {
         // What is in it may be nowhere else.
@@ -109,7 +114,7 @@ impl Resource for StorageVolume {
         declared_fields: &["description", "content_type", "config"],
         parent: Some(Parent { field: "pool", separator: "/custom/" }),
         moves: false,
-        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP, LINEAGE],
+        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP, FROM_BACKUP, LINEAGE],
         routes: Routes::Own,
         ..Handling::USUAL
     };
@@ -129,12 +134,13 @@ impl Resource for StorageVolume {
         let problem = |fault| {
             Problem::in_value(Code::InvalidName, &["name"], format!("`{name}` cannot name a storage volume: {fault}"))
         };
-        fault.map(problem).into_iter().chain(unsupported(spec)).collect()
+        fault.map(problem).into_iter().chain(unsupported(spec)).chain(backups::check(&spec.config)).collect()
     }
 
-    fn needs(&self, key: &Key, _: &StorageVolumeSpec) -> Vec<Need> {
+    fn needs(&self, key: &Key, spec: &StorageVolumeSpec) -> Vec<Need> {
         let volume = VolumeName::of(key).into_iter();
-        volume.map(|volume| Need::required(Key::new("storage-pool", volume.pool), &["pool"])).collect()
+        let pool = volume.map(|volume| Need::required(Key::new("storage-pool", volume.pool), &["pool"]));
+        pool.chain(backups::need(&spec.config)).collect()
     }
 
     /// A new volume takes over the defaults of its pool, as in LXD. Later changes of the pool do not change it.

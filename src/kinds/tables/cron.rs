@@ -7,6 +7,11 @@ use seedbed_model::Timestamp;
 const MONTHS: [&str; 12] = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 const DAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
+const MINUTE_MS: i64 = 60_000;
+const DAY_MINUTES: i64 = 24 * 60;
+/// Every date falls on every weekday within this time.
+const CYCLE_DAYS: i64 = 41 * 366;
+
 /// One schedule. Each field has a bit for each of its values.
 #[derive(Clone, Copy, Debug)]
 pub struct Cron {
@@ -46,13 +51,34 @@ impl Cron {
 
     /// Whether it names the minute of this moment.
     pub fn names(&self, moment: Timestamp) -> bool {
+        self.names_day(moment) && self.names_time(moment.0.div_euclid(MINUTE_MS))
+    }
+
+    /// The first minute after this moment that it names; `None` if it names a day that does not exist.
+    pub fn next_after(&self, moment: Timestamp) -> Option<Timestamp> {
+        let first = moment.0.div_euclid(MINUTE_MS) + 1;
+        let starts = (0..CYCLE_DAYS).map(|days| (first.div_euclid(DAY_MINUTES) + days) * DAY_MINUTES);
+        let starts = starts.filter(|start| self.names_day(Timestamp(start * MINUTE_MS)));
+        let mut minutes = starts.flat_map(|start| start.max(first)..start + DAY_MINUTES);
+        minutes.find(|minute| self.names_time(*minute)).map(|minute| Timestamp(minute * MINUTE_MS))
+    }
+
+    fn names_day(&self, moment: Timestamp) -> bool {
         let Ok(moment) = jiff::Timestamp::from_millisecond(moment.0) else { return false };
         let at = TimeZone::UTC.to_datetime(moment);
-        let has = |bits: u64, value: i8| bits & (1 << value) != 0;
         let (day, weekday) = (has(self.days, at.day()), has(self.weekdays, at.weekday().to_sunday_zero_offset()));
         let is_the_day = if self.is_either { day || weekday } else { day && weekday };
-        is_the_day && has(self.months, at.month()) && has(self.hours, at.hour()) && has(self.minutes, at.minute())
+        is_the_day && has(self.months, at.month())
     }
+
+    /// `minute` counts from 1970.
+    fn names_time(&self, minute: i64) -> bool {
+        has(self.hours, minute.rem_euclid(DAY_MINUTES) / 60) && has(self.minutes, minute.rem_euclid(60))
+    }
+}
+
+fn has(bits: u64, value: impl Into<i64>) -> bool {
+    bits & (1 << value.into()) != 0
 }
 
 // Names are numbered from the lowest value.

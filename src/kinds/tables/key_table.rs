@@ -110,7 +110,8 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| Table::of(include_str!("keys.ts
 pub fn lookup(entity: &str, key: &str) -> Option<&'static KeyInfo> {
     let direct = TABLE.keys(entity).and_then(|keys| keys.exact(key).or_else(|| keys.pattern(key)));
     direct.or_else(|| {
-        let key = key.strip_prefix("volume.")?;
+        // A target is a reference, which a pool does not hand down.
+        let key = key.strip_prefix("volume.").filter(|key| !key.starts_with("backups."))?;
         let driver = entity.strip_prefix("storage-").filter(|driver| !driver.starts_with("volume-"))?;
         TABLE.keys(&format!("storage-volume-{driver}"))?.exact(key)
     })

@@ -1,6 +1,7 @@
 //! The settings that need a level of the cluster, because a member of an older release would ignore or reject them.
 
 use super::grant;
+use crate::backups;
 use crate::device::unsupported::filter_key;
 use crate::directives::SPREAD;
 use crate::instance::service::{AFTER, FILES, HEALTH};
@@ -32,6 +33,13 @@ pub fn unavailable(key: &Key, spec: &Spec, level: Level) -> Vec<Vec<String>> {
     let keys =
         KEYS.into_iter().filter(|(kind, name)| *kind == key.kind.as_str() && spec.config().value(name).is_some());
     let mut paths: Vec<_> = keys.map(|(_, name)| path(&["config", name])).collect();
+    if key.kind.as_str() == backups::TARGET_KIND {
+        paths.push(path(&["repository"]));
+    }
+    if ["instance", "profile", "storage-volume"].contains(&key.kind.as_str()) {
+        let names = spec.0.get("config").and_then(|config| config.as_object()).into_iter().flat_map(|it| it.keys());
+        paths.extend(names.filter(|name| name.starts_with("backups.")).map(|name| path(&["config", name])));
+    }
     if key.kind.as_str() == "instance" {
         paths.extend(
             FIELDS_OF_INSTANCES.into_iter().filter(|field| spec.0.contains_key(*field)).map(|field| path(&[field])),

@@ -160,6 +160,7 @@ impl Restrictions<'_> {
             "security.nesting" if is_on && !self.allows("containers.nesting") => {
                 forbidden("Container nesting is forbidden")
             }
+            crate::backups::TARGET if !self.allows("backups") => forbidden("Backups are forbidden"),
             "security.privileged" if is_on && privilege != "allow" => forbidden("Privileged containers are forbidden"),
             "security.idmap.isolated" if !is_on && privilege == "isolated" => {
                 forbidden("Non-isolated containers are forbidden")

@@ -105,6 +105,14 @@ pub fn path_name_fault(name: &str) -> Option<&'static str> {
         .then_some("it contains a character that is not allowed in names")
 }
 
+/// Where the password of the first URL in a text is, as in `https://user:password@host`.
+pub fn url_password(text: &str) -> Option<std::ops::Range<usize>> {
+    let start = text.find("://")? + "://".len();
+    let authority = text[start..].split(|it: char| it == '/' || it.is_whitespace()).next()?;
+    let (user, _) = authority.rsplit_once('@')?;
+    Some(start + user.find(':')? + 1..start + user.len())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

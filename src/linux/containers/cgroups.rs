@@ -159,6 +159,12 @@ impl Cgroups {
         read("freezer.state").trim() == "FROZEN" || read("cgroup.events").lines().any(|line| line == "frozen 1")
     }
 
+    /// Begins to freeze the programs of a container. Returns false on version 2 of control groups.
+    pub fn begin_freeze_v1(&self, pid: i32) -> bool {
+        let state = self.group(pid, "freezer").map(|group| group.join("freezer.state")).filter(|it| it.exists());
+        state.is_some_and(|state| std::fs::write(state, "FROZEN").is_ok())
+    }
+
     /// The memory of a container.
     pub fn memory_of(&self, pid: i32) -> MemoryUse {
         let Some(group) = self.group(pid, "memory") else { return MemoryUse::default() };

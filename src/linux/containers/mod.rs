@@ -255,11 +255,15 @@ impl Containers for LinuxContainers {
     }
 
     fn power_of<'a>(&'a self, name: &'a str) -> HostFuture<'a, Power> {
-        Box::pin(async { Ok(self.power(Folder::of(&self.state, name)?.running().filter(|it| it.init.runs()))) })
+        Box::pin(async {
+            let folder = Folder::of(&self.state, name)?;
+            Ok(self.power_beside_pause(&folder, folder.running().filter(|it| it.init.runs())))
+        })
     }
 
     fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution> {
         Box::pin(async move {
+            pause::until_resumed(&Folder::of(&self.state, name)?).await;
             let (folder, _) = self.running(name, "run a program in")?;
             let environment = folder.desired().map(|recorded| recorded.environment).unwrap_or_default();
             exec::exec(&folder, program, &environment)

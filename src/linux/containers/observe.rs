@@ -11,6 +11,14 @@ use seedbed_host::{
 use seedbed_model::ReasonCode;
 
 impl LinuxContainers {
+    /// The power of a container, for which a pause of this daemon does not count.
+    pub(super) fn power_beside_pause(&self, folder: &Folder, running: Option<Running>) -> Power {
+        match self.power(running) {
+            Power::Frozen if pause::is_paused(folder) => Power::Running,
+            power => power,
+        }
+    }
+
     pub(super) fn power(&self, running: Option<Running>) -> Power {
         // An earlier daemon may have started it, and mounted them for itself alone.
         if running.is_some()
@@ -44,7 +52,7 @@ impl LinuxContainers {
         Ok(Some(ObservedContainer {
             medium: medium(desired, recorded.as_ref(), &folder),
             root: recorded.as_ref().map(|recorded| recorded.root.clone()),
-            power: if running.is_some() && pause::is_paused(&folder) { Power::Running } else { self.power(running) },
+            power: self.power_beside_pause(&folder, running),
             is_configured: recorded.as_ref() == Some(desired) && has_settings,
             is_limited: started.is_none_or(|started| started.limits == desired.limits),
             has_devices: self.has_devices(&folder, desired, settings, running.is_some()).await,

@@ -2,10 +2,13 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
 
 use super::cgroups::Cgroups;
 use super::power;
-use super::record::{self, Folder};
+use super::record::{self, Folder, Running};
 use crate::Runner;
 use crate::files::gone;
 use crate::process::Process;
@@ -15,6 +18,9 @@ use seedbed_model::ReasonCode;
 
 /// The file with the daemon that has paused the container. After that daemon's end, the container counts as frozen.
 const PAUSED_BY: &str = "paused.json";
+
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+const FREEZE_POLLS_MAX: u32 = 200;
 
 /// The running containers, as volumes see them.
 pub struct RunningContainers {
@@ -34,6 +40,14 @@ impl VolumeUsers for RunningContainers {
             Ok(Pause::begin(&self.state, container, &self.runner).await?.map(|pause| Box::new(pause) as _))
         })
     }
+
+    fn resume_abandoned<'a>(&'a self, container: &'a str) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            let folder = Folder::of(&self.state, container)?;
+            let is_abandoned = folder.path(PAUSED_BY).exists() && !is_paused(&folder);
+            if is_abandoned { thaw(self.runner.as_ref(), &folder).await } else { Ok(()) }
+        })
+    }
 }
 
 /// A container that is frozen until this is ended or dropped.
@@ -51,6 +65,24 @@ pub fn is_paused(folder: &Folder) -> bool {
 
 fn is_frozen(folder: &Folder) -> Option<bool> {
     folder.running().map(|running| power::is_frozen(&Cgroups::new(Path::new("/")), running))
+}
+
+/// On version 1 of control groups, `lxc-freeze` sleeps for a second unless the programs stop at once. This polls faster.
+async fn freeze_ahead(running: Running) {
+    let cgroups = Cgroups::new(Path::new("/"));
+    for _ in 0..FREEZE_POLLS_MAX {
+        if !cgroups.begin_freeze_v1(running.init.pid) || power::is_frozen(&cgroups, running) {
+            return;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Waits until no daemon has paused a container.
+pub async fn until_resumed(folder: &Folder) {
+    while is_paused(folder) {
+        sleep(POLL_INTERVAL).await;
+    }
 }
 
 async fn thaw(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
@@ -73,6 +105,9 @@ impl Pause {
         let daemon = Process::find(std::process::id().cast_signed());
         folder.write(PAUSED_BY, &serde_json::json!(daemon).to_string())?;
         let pause = Self { folder: Some(folder.clone()), runner: Arc::clone(runner) };
+        if let Some(running) = folder.running() {
+            freeze_ahead(running).await;
+        }
         power::freeze(runner.as_ref(), &folder, true, &format!("freeze the container `{name}` to copy its files"))
             .await?;
         Ok(Some(pause))

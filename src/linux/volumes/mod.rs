@@ -2,6 +2,7 @@
 //! as a whole or not at all: it is made beside its place, and then given its name. A step returns when what it has
 //! changed is on the disk.
 
+mod backups;
 mod change;
 mod drivers;
 mod export;
@@ -23,6 +24,7 @@ use std::sync::Arc;
 
 use crate::storage::mark::Mark;
 use crate::{Runner as _, ToolCommand, Tools};
+use backups::BackupReaders;
 use drivers::Driver;
 use place::{VolumePaths, VolumeSlot};
 use seedbed_host::Locks;
@@ -35,6 +37,7 @@ use step::StepGuard;
 
 use seedbed_model::ReasonCode;
 
+pub use backups::LinuxBackups;
 pub use drivers::Drivers;
 pub use metadata::LinuxMetadata;
 pub use ownership::{give, shifted};
@@ -50,6 +53,7 @@ pub struct LinuxVolumes {
     drivers: Arc<Drivers>,
     users: Arc<dyn VolumeUsers>,
     locks: Locks,
+    readers: BackupReaders,
 }
 
 /// One volume, while a step has its lock.
@@ -58,6 +62,7 @@ struct VolumeContext<'a> {
     drivers: &'a Drivers,
     users: &'a dyn VolumeUsers,
     locks: &'a Locks,
+    readers: &'a BackupReaders,
     desired: &'a DesiredVolume,
     driver: Arc<Driver>,
     place: VolumePaths,
@@ -67,10 +72,21 @@ struct VolumeContext<'a> {
 impl LinuxVolumes {
     /// The volumes of the pools below `state_dir`.
     pub fn new(state_dir: &Path, drivers: Arc<Drivers>, users: Arc<dyn VolumeUsers>) -> Self {
-        Self { state: state_dir.to_owned(), drivers, users, locks: Locks::default() }
+        Self { state: state_dir.to_owned(), drivers, users, locks: Locks::default(), readers: BackupReaders::default() }
     }
 
+    /// Locks a volume and frees its staging slot, which ends a backup of it.
     async fn site<'a>(
+        &'a self,
+        desired: &'a DesiredVolume,
+        context: &'a StepContext,
+    ) -> Result<VolumeContext<'a>, HostError> {
+        let site = self.site_beside_backup(desired, context).await?;
+        self.readers.interrupt(&desired.id).await;
+        Ok(site)
+    }
+
+    async fn site_beside_backup<'a>(
         &'a self,
         desired: &'a DesiredVolume,
         context: &'a StepContext,
@@ -82,6 +98,7 @@ impl LinuxVolumes {
             drivers: &self.drivers,
             users: self.users.as_ref(),
             locks: &self.locks,
+            readers: &self.readers,
             desired,
             driver,
             place,
@@ -114,11 +131,19 @@ impl LinuxVolumes {
         step: &VolumeStep,
         context: &StepContext,
     ) -> Result<(), HostError> {
-        let site = &self.site(desired, context).await?;
+        let site = &self.site_beside_backup(desired, context).await?;
         site.must_be_ours(step).await?;
         site.must_be_unused(step)?;
-        // Under the lock, whatever stands there was left by a crash.
-        site.driver.remove(&site.place.staging(), &site.guard).await?;
+        let is_of_snapshot = matches!(
+            step,
+            VolumeStep::Snapshot { .. } | VolumeStep::RenameSnapshot { .. } | VolumeStep::RemoveSnapshot { .. }
+        );
+        let has_staging = !is_of_snapshot || !self.readers.has(&desired.id);
+        if has_staging {
+            self.readers.interrupt(&desired.id).await;
+            // Under the lock, whatever stands there now was left by a crash.
+            site.driver.remove(&site.place.staging(), &site.guard).await?;
+        }
         let done = match step {
             VolumeStep::Make(source) => make::make(site, source).await,
             VolumeStep::Resize => change::resize(site).await,
@@ -130,7 +155,7 @@ impl LinuxVolumes {
             VolumeStep::RenameSnapshot { from, to } => snapshots::rename(site, from, to).await,
             VolumeStep::RemoveSnapshot { name } => snapshots::remove(site, name).await,
         };
-        if done.is_err() {
+        if done.is_err() && has_staging {
             site.driver.discard(&site.place.staging(), &site.guard).await;
         }
         done
@@ -144,6 +169,9 @@ impl LinuxVolumes {
     ) -> Result<ByteStream, HostError> {
         let driver = self.drivers.of(&volume.id.pool)?;
         let held = self.locks.hold(&volume.id.to_string()).await;
+        if mode != ExportMode::Live {
+            self.readers.interrupt(&volume.id).await;
+        }
         export::export(&self.state, Arc::clone(&self.users), driver, volume, export, mode, held).await
     }
 }
@@ -158,7 +186,9 @@ impl<'a> VolumeContext<'a> {
         if other.id == self.desired.id {
             return Err(other.missing());
         }
-        Ok(StepGuard { context: self.guard.context, held: self.locks.hold(&other.id.to_string()).await })
+        let held = self.locks.hold(&other.id.to_string()).await;
+        self.readers.interrupt(&other.id).await;
+        Ok(StepGuard { context: self.guard.context, held })
     }
 
     /// Marks what is staged as this volume, with the rest of `mark`, and writes it to the disk.
@@ -188,12 +218,15 @@ impl<'a> VolumeContext<'a> {
             VolumeStep::Rename { from } => VolumeId { name: from.clone(), ..self.desired.id.clone() },
             _ => return Ok(()),
         };
-        match self.users.user_of(&id) {
+        self.refuse_user(&id, self.doing(step))
+    }
+
+    fn refuse_user(&self, id: &VolumeId, doing: String) -> Result<(), HostError> {
+        match self.users.user_of(id) {
             None => Ok(()),
             Some(name) => {
                 let cause = format!("the container `{name}` runs with it");
-                Err(HostError::permanent(self.doing(step), ReasonCode::VolumeInUse, cause)
-                    .hinting("stop the container first"))
+                Err(HostError::permanent(doing, ReasonCode::VolumeInUse, cause).hinting("stop the container first"))
             }
         }
     }

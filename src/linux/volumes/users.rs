@@ -9,6 +9,9 @@ pub trait VolumeUsers: Send + Sync {
 
     /// Freezes a container; `None` when it is stopped or frozen already.
     fn pause<'a>(&'a self, container: &'a str) -> HostFuture<'a, Option<Box<dyn Paused>>>;
+
+    /// Thaws a container that a daemon has paused before it died.
+    fn resume_abandoned<'a>(&'a self, container: &'a str) -> HostFuture<'a, ()>;
 }
 
 /// A container that stays frozen until this is ended or dropped.

@@ -3,6 +3,7 @@
 //! The commands `plan`, `apply`, `watch` and `sandbox` share this.
 
 mod commit;
+pub mod from_backups;
 mod interruption;
 mod invocation;
 mod plan;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::Args;
 
 use super::confirm;
+use crate::apply::from_backups::SiteRestore;
 use crate::apply::remote_plan::{self, RemotePlan};
 use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
 use crate::duration;
@@ -39,6 +40,9 @@ pub struct ApplyArgs {
     confirm: Option<Duration>,
     #[command(flatten)]
     rollback: RollbackArgs,
+    /// Restore the instances and volumes that have no files yet from their latest backups
+    #[arg(long, conflicts_with_all = ["revision", "plan", "confirm", "rollback"])]
+    from_backups: bool,
     /// Why, in one line: shown by seedbed history
     #[arg(long, value_parser = reason, value_name = "TEXT")]
     reason: Option<String>,
@@ -69,10 +73,16 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
             .then(|| session.needs_seedbed(option, "apply manifests, or a file of `seedbed plan --out`"))
             .transpose()?;
     }
+    if args.from_backups {
+        session.needs_seedbed("--from-backups", "apply the manifests, and import the exports of that server")?;
+    }
     let for_lxd = remote_plan::find(&args.paths);
     let subject = match saved::find(&args.paths, args.plan.as_deref(), session).await? {
         Some(_) if args.rollback.time(session)?.is_some() => {
             return Err(Failure::usage("--rollback does not work with a saved plan").hint("apply the manifests"));
+        }
+        Some(_) if args.from_backups => {
+            return Err(Failure::usage("--from-backups does not work with a saved plan").hint("apply the manifests"));
         }
         Some(file) => Subject::Saved(file),
         None => Subject::New(Box::new(args.invocation(for_lxd.as_ref(), session).await?)),
@@ -85,9 +95,19 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     if !screen.format.is_for_programs() {
         screen.write(&apply::text(&plan, title, screen))?;
     }
+    let site = match &subject {
+        Subject::New(invocation) if args.from_backups => Some(SiteRestore::of(invocation, &plan)),
+        Subject::New(_) | Subject::Saved(_) => None,
+    };
+    if let Some(site) = &site {
+        site.show(session).await?;
+    }
     if !plan.is_empty() && !args.yes && !is_wanted() {
         screen.say("Nothing was changed.");
         return Ok(Exit::Refused);
+    }
+    if let Some(site) = &site {
+        site.request(session).await?;
     }
     let done = match &subject {
         Subject::Saved(file) => file.apply(plan, args.confirm, args.reason(), args.limit(), session).await?,

@@ -13,6 +13,7 @@ use crate::status_view::{DisplayTime, Row, StatusView, drift_lines};
 use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::{DriftItem, DriftRequest, ObjectsReply, ProblemsReply, paths};
 use seedbed_model::Key;
+use seedbed_status::backups::BackupOverview;
 use seedbed_status::problems;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -63,7 +64,8 @@ pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> 
 /// # Errors
 /// An error of the daemon, or an object that does not exist.
 pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
-    let view = with_steps(&session.target().read(keys).await.map_err(failure)?, keys, session).await;
+    let reply = session.target().read(keys).await.map_err(failure)?;
+    let view = with_steps(&reply, keys, session).await;
     let unread = session.lxd().and_then(|lxd| lxd.with_last_read(|server| server.unread.clone())).unwrap_or_default();
     unread.iter().for_each(|list| session.screen.say(&format!("note: {list}: they are unknown")));
     for key in keys {
@@ -74,7 +76,8 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
         }
     }
     let unconfirmed = if keys.is_empty() { unconfirmed_access(&view, session).await } else { Vec::new() };
-    report(&view, view.rows.len(), (&unconfirmed, &drift(keys, session).await?), session).await
+    let backups = if keys.is_empty() { BackupOverview::of(&reply.objects) } else { BackupOverview::default() };
+    report(&view, view.rows.len(), (&unconfirmed, &drift(keys, session).await?, &backups), session).await
 }
 
 async fn only_problems(session: &Session) -> Result<Exit, Failure> {
@@ -91,20 +94,22 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     let total = total.max(view.rows.len());
     view.rows.retain(Row::has_problem);
     let (unconfirmed, drift) = (unconfirmed_access(&view, session).await, drift(&[], session).await?);
+    let backups = BackupOverview::of(&reply.objects);
     if view.rows.is_empty() && session.screen.list.is_none() && session.screen.format == Format::Table {
-        let lines = view.problems(&session.skew().await.display_time());
+        let display_time = session.skew().await.display_time();
+        let lines = [view.problems(&display_time), backups.problem_lines(&display_time)].concat();
         session.screen.write_advice(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())?;
         show_drift(&drift, session.screen)?;
         print_unconfirmed(&unconfirmed, session.screen);
         return Ok(conclude(&view, total, &drift, session));
     }
-    report(&view, total, (&unconfirmed, &drift), session).await
+    report(&view, total, (&unconfirmed, &drift, &backups), session).await
 }
 
 async fn report(
     view: &StatusView,
     total: usize,
-    (unconfirmed, drift): (&[UnconfirmedAccess], &[DriftItem]),
+    (unconfirmed, drift, backups): (&[UnconfirmedAccess], &[DriftItem], &BackupOverview),
     session: &Session,
 ) -> Result<Exit, Failure> {
     let (screen, display_time) = (session.screen, session.skew().await.display_time());
@@ -114,10 +119,15 @@ async fn report(
         if let Some(notices) = value["notices"].as_array_mut() {
             notices.extend(unconfirmed.iter().map(notice));
         }
+        if !backups.rows.is_empty() {
+            value["backups"] = backups.json(&display_time);
+        }
         screen.write_value(&value)?;
     } else {
         show(view, &display_time, session)?;
         show_drift(drift, screen)?;
+        show_lines(&Vec::from_iter(backups.summary(&display_time)), screen)?;
+        show_lines(&backups.problem_lines(&display_time), screen)?;
         print_unconfirmed(unconfirmed, screen);
     }
     Ok(conclude(view, total, drift, session))
@@ -141,9 +151,12 @@ fn as_value(view: &StatusView, drift: &[DriftItem], display_time: &DisplayTime, 
     value
 }
 
-/// The lines are data below a table for people, and messages beside any other.
 fn show_drift(drift: &[DriftItem], screen: Screen) -> Result<(), Failure> {
-    let lines = drift_lines(drift);
+    show_lines(&drift_lines(drift), screen)
+}
+
+/// The lines are data below a table for people, and messages beside any other.
+fn show_lines(lines: &[String], screen: Screen) -> Result<(), Failure> {
     if screen.format.is_for_programs() || screen.format == Format::Csv || screen.list.is_some() {
         lines.iter().for_each(|line| screen.say(line));
         return Ok(());

@@ -48,7 +48,8 @@ fn list_length(value: &str) -> usize {
 }
 
 fn redact_line(line: &str, listed: &BTreeSet<&str>) -> String {
-    let (shown, covered) = line.split_at(secret_at(line, listed).unwrap_or(line.len()));
+    let in_url = seedbed_kinds::tables::value::url_password(line).map(|password| password.start);
+    let (shown, covered) = line.split_at(secret_at(line, listed).into_iter().chain(in_url).min().unwrap_or(line.len()));
     let cover = |c: char| if matches!(c, '\n' | '\r') { c.to_string() } else { "*".repeat(c.len_utf8()) };
     shown.chars().map(String::from).chain(covered.chars().map(cover)).collect()
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::lost_files::{AWAITS_RESTORE, awaits_restore};
 use crate::change::{Action, FieldChange, PlannedChange};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
@@ -102,9 +103,12 @@ pub fn of(
 }
 
 fn of_stored(change: &PlannedChange, state: &ClusterState, after: &ClusterState) -> Vec<Consequence> {
-    let Some(stored) = state.get(&change.stored_key()) else { return Vec::new() };
     let new =
         |kind, message| Consequence { key: change.key.clone(), kind, message, used_bytes: None, quota_bytes: None };
+    if awaits_restore(change, state) {
+        return vec![new(ConsequenceKind::RootReplaced, AWAITS_RESTORE.to_owned())];
+    }
+    let Some(stored) = state.get(&change.stored_key()) else { return Vec::new() };
     let members = stored.assigned().map(|(member, _)| member.as_str()).collect::<Vec<_>>().join(", ");
     if change.action == Action::Delete && has_data(stored) {
         return vec![new(ConsequenceKind::DataDeleted, format!("deletes its files and snapshots on {members}"))];

@@ -66,6 +66,7 @@ impl Plan {
         }
         reads.keys.extend(keys);
         left_behind::read(&mut reads, self);
+        super::lost_files::read(&mut reads, &self.changes);
         reads
     }
 

@@ -6,4 +6,5 @@ mod host_power;
 pub mod left_behind;
 pub mod liveness;
 pub mod lockout;
+pub mod lost_files;
 pub mod moves;

@@ -37,6 +37,11 @@ impl Concern {
         concerns
     }
 
+    /// A problem with one line of advice.
+    pub fn advised((text, advice): (String, String)) -> Self {
+        Self { text: clipped(&text), advice: vec![clipped(&advice)] }
+    }
+
     /// A rolling restart that has failed, and the members that are out of service while none is under way.
     pub fn of_maintenance(members: &[ClusterMember], restart: Option<&RestartStatus>) -> Vec<Self> {
         let concern = |text: String, command: String| Self {

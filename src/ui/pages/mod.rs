@@ -1,5 +1,6 @@
 //! The pages. Each reads what it shows, and then renders it without any further effect.
 
+mod backups;
 mod confirmation;
 mod drift;
 mod health;

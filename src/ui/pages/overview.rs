@@ -5,27 +5,36 @@ use serde_json::json;
 
 use super::health::{Concern, sentence};
 use super::matrix::matrix;
-use super::{confirmation, members};
+use super::{backups, confirmation, members};
 use crate::budget::Excerpt;
 use crate::layout::Page;
 use crate::visit::Visit;
 use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
 use seedbed_api::{ApiError, ClusterMember, paths};
 use seedbed_status::StatusView;
+use seedbed_status::backups::BackupOverview;
 
 const CONCERNS_MAX: usize = 8;
 const TILES_MAX: usize = 12;
 
 pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
-    let view = StatusView::of(&visit.backend.objects(Vec::new()).await?, &[]);
+    let reply = visit.backend.objects(Vec::new()).await?;
+    let view = StatusView::of(&reply, &[]);
+    let backups = if visit.is_administrator() { BackupOverview::of(&reply.objects) } else { BackupOverview::default() };
     let members = members::all(visit, &view).await?;
     let restart = if visit.may_act() { visit.get::<UpgradeStatus>(paths::UPGRADE).await?.restart } else { None };
-    Ok(render(visit, &view, members, restart.as_ref()))
+    Ok(render(visit, (&view, &backups), members, restart.as_ref()))
 }
 
-fn render(visit: &Visit, view: &StatusView, members: Vec<ClusterMember>, restart: Option<&RestartStatus>) -> Page {
+fn render(
+    visit: &Visit,
+    (view, backups): (&StatusView, &BackupOverview),
+    members: Vec<ClusterMember>,
+    restart: Option<&RestartStatus>,
+) -> Page {
     let mut concerns = Concern::of_maintenance(&members, restart);
     concerns.extend(Concern::all(view, &visit.display_time));
+    concerns.extend(backups.problems(&visit.display_time).into_iter().map(Concern::advised));
     let (mut concerns, tiles) = (Excerpt::first(concerns, CONCERNS_MAX), Excerpt::first(members, TILES_MAX));
     if !visit.is_administrator() {
         concerns.items.iter_mut().for_each(|concern| concern.advice.clear());
@@ -52,8 +61,9 @@ fn render(visit: &Visit, view: &StatusView, members: Vec<ClusterMember>, restart
             }
         }
         (table)
+        (backups::section(visit, backups))
     };
-    let data = json!({
+    let mut data = json!({
         "health": health,
         "summary": view.summary(),
         "revision": view.revision,
@@ -62,5 +72,8 @@ fn render(visit: &Visit, view: &StatusView, members: Vec<ClusterMember>, restart
         "members": tiles,
         "objects": objects,
     });
+    if !backups.rows.is_empty() {
+        data["backups"] = backups.json(&visit.display_time);
+    }
     Page::new("Overview", data, body)
 }

@@ -12,6 +12,7 @@ use super::progress::follow_existing;
 use super::rename;
 use super::view::View;
 use seedbed_api::{ApiError, InstancePost, InstancesPost};
+use seedbed_kinds::backups::FROM_BACKUP;
 use seedbed_kinds::instance::{InstanceIdentity, InstanceSpec, ReplacedInstance, RootVolume};
 use seedbed_kinds::lineage::{self, Predecessor};
 use seedbed_model::{Config, Key, MemberName, Object, PartialState, Phase, ProjectName, Spec};
@@ -245,5 +246,6 @@ fn carried(identity: InstanceIdentity, (old, instance): (&Object, &InstanceSpec)
     let identity = InstanceIdentity { is_waiting: true, replaces, ..identity };
     let mut fields = Spec([(InstanceIdentity::FIELD.to_owned(), json!(identity))].into_iter().collect());
     instance.root_volume.write(&mut fields);
+    fields.0.extend(instance.from_backup.iter().map(|from| (FROM_BACKUP.to_owned(), json!(from))));
     fields
 }

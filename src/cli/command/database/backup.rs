@@ -1,8 +1,7 @@
-//! `seedbed backup database|verify|list`.
+//! Backups of the database as files: `seedbed backup database`, and `verify` and `list` for such files.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use clap::Subcommand;
 use hyper::Request;
 use serde_json::json;
 use tokio::fs::{File, OpenOptions};
@@ -17,41 +16,22 @@ use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
 
-// A docstring here would replace the help of `seedbed backup`.
-#[derive(Subcommand, Debug)]
-pub enum DatabaseVerb {
-    /// Write the database of the cluster to a file, while the cluster runs
-    ///
-    /// The file has all objects with their secrets, but not the files of instances, volumes and images. To bring it back:
-    /// seedbed restore --database FILE
-    Database {
-        /// The file, which must not exist
-        file: PathBuf,
-    },
-    /// Check a backup of the database; needs no daemon
-    Verify {
-        /// The file
-        file: PathBuf,
-    },
-    /// List and check the backups of the database that this member has made by itself
-    #[command(visible_alias = "ls")]
-    List,
-}
-
-/// Runs it.
+/// Writes the database to a file.
 ///
 /// # Errors
-/// An error of the daemon or of the file, and a backup that cannot be used.
-pub async fn run(verb: &DatabaseVerb, session: &Session) -> Result<Exit, Failure> {
-    match verb {
-        DatabaseVerb::Database { file } => {
-            show(file, &create(file, session).await?, session)?;
-            session.screen.say("It has the secrets of the cluster: encrypt it before it leaves this machine.");
-        }
-        DatabaseVerb::Verify { file } => show(file, &verify_backup(file).map_err(refused)?, session)?,
-        DatabaseVerb::List => return list(session),
-    }
-    Ok(Exit::Done)
+/// An error of the daemon or of the file.
+pub async fn write(file: &Path, session: &Session) -> Result<(), Failure> {
+    show(file, &create(file, session).await?, session)?;
+    session.screen.say("It has the secrets of the cluster: encrypt it before it leaves this machine.");
+    Ok(())
+}
+
+/// Checks such a file.
+///
+/// # Errors
+/// When the backup cannot be used.
+pub fn verify(file: &Path, session: &Session) -> Result<(), Failure> {
+    show(file, &verify_backup(file).map_err(refused)?, session)
 }
 
 async fn create(path: &Path, session: &Session) -> Result<BackupInfo, Failure> {
@@ -85,7 +65,11 @@ fn show(file: &Path, info: &BackupInfo, session: &Session) -> Result<(), Failure
         .write(&format!("{} is intact: revision {revision} of {members}, made {created_at}\n", file.display()))
 }
 
-fn list(session: &Session) -> Result<Exit, Failure> {
+/// Lists and checks the backups that this member has made by itself.
+///
+/// # Errors
+/// When the state directory cannot be read.
+pub fn list(session: &Session) -> Result<Exit, Failure> {
     let (mut table, mut all, mut exit) = (Table::new(["FILE", "MADE", "REVISION", "STATE"]), Vec::new(), Exit::Done);
     for file in stored_backups(local_dir(session)?).map_err(refused)? {
         let name = file.display().to_string();

@@ -21,7 +21,8 @@ const LOOP_FAILURES: u64 = 3;
 /// # Errors
 /// An error of the daemon.
 pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
-    let view = StatusView::of(&client.objects(&[]).await?, &[]);
+    let reply = client.objects(&[]).await?;
+    let view = StatusView::of(&reply, &[]);
     // All else would be old, and its remedies need a quorum.
     if let Some(outdated) = &view.outdated {
         return Ok(vec![of_outdated(outdated)]);
@@ -47,6 +48,8 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     );
     all.extend(view.rows.iter().flat_map(of_object));
     all.extend(view.notices.iter().filter(|it| !it.is_over(&display_time)).map(|it| of_notice(it, &display_time)));
+    let of_backups = seedbed_status::backups::BackupOverview::of(&reply.objects).problems(&display_time);
+    all.extend(of_backups.iter().map(|(problem, advice)| CheckSeverity::Warning.of("backups", problem, advice)));
     let unconfirmed = client.unconfirmed_access().await?;
     all.extend(
         unconfirmed.iter().map(|it| CheckSeverity::Warning.of("public access", &it.message, &it.remedies.join("\n"))),

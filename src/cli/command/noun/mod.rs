@@ -14,7 +14,7 @@ use seedbed_model::PlacementPolicy;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
-pub use change::change_config;
+pub use change::{change_config, delete};
 pub use view::{list, show};
 
 /// The verbs of every noun.

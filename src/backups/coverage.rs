@@ -1,0 +1,152 @@
+//! What is backed up: the objects that name a target, each with the volumes that belong to it. Pure, but for [`read`].
+
+use std::collections::BTreeMap;
+
+use serde_json::json;
+
+use crate::layout::{BackupPart, DescribedObject, Description};
+use seedbed_api::ApiError;
+use seedbed_host::backups::Repository;
+use seedbed_kinds::backup_target::{BackupTarget, BackupTargetSpec};
+use seedbed_kinds::backups::{AwaitedRestore, BackupStatus, TARGET};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::instance::{self, Expanded, Instance};
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_kinds::tables::value::read_size;
+use seedbed_kinds::{Resource as _, effective_key, secrets};
+use seedbed_model::{ClusterState, Config, Generation, Key, MemberName, Object, Phase, ProjectName, ReadSet, Spec};
+use seedbed_service::blocking::block_in_place;
+use seedbed_service::{Replica, store_failed};
+
+/// The kinds that backups depend on.
+pub const KINDS: [&str; 8] = [
+    BackupTarget::KIND,
+    BackupStatus::KIND,
+    AwaitedRestore::KIND,
+    Instance::KIND,
+    StorageVolume::KIND,
+    Profile::KIND,
+    Project::KIND,
+    Key::MEMBER,
+];
+
+/// The fields that a restored object gets.
+const DESCRIBED: [&str; 6] = ["description", "architecture", "image", "profiles", "config", "devices"];
+
+/// The objects of [`KINDS`].
+pub fn read(replica: &Replica) -> Result<ClusterState, ApiError> {
+    let reads = ReadSet { kinds: KINDS.map(Into::into).into(), ..ReadSet::default() };
+    block_in_place(|| replica.store().part(&|_| reads.clone())).map_err(store_failed)
+}
+
+/// An instance with its attached volumes, or a volume alone.
+pub struct BackupSet<'a> {
+    pub subject: &'a Object,
+    /// Its keys and devices, with those of its profiles.
+    pub expanded: Expanded,
+    pub volumes: Vec<&'a Object>,
+}
+
+impl<'a> BackupSet<'a> {
+    pub fn of(subject: &'a Object, state: &'a ClusterState) -> Self {
+        let Some(spec) = is_instance(&subject.key).then(|| subject.spec.read().ok()).flatten() else {
+            let expanded = Expanded { config: subject.spec.config(), ..Expanded::default() };
+            return Self { subject, expanded, volumes: Vec::new() };
+        };
+        let expanded = instance::expanded(&subject.key, &spec, state);
+        let volume = |device| state.get(&attached(device, &subject.key.project, state)?.located(member_of(subject)?));
+        let volumes: BTreeMap<&Key, &Object> =
+            expanded.devices.values().filter_map(volume).map(|it| (&it.key, it)).collect();
+        Self { subject, volumes: volumes.into_values().collect(), expanded }
+    }
+
+    /// The sets that name a target.
+    pub fn all(state: &'a ClusterState) -> impl Iterator<Item = Self> {
+        with_data(state).map(|object| Self::of(object, state)).filter(|set| set.target().is_some())
+    }
+
+    pub fn value(&self, key: &str) -> Option<&str> {
+        self.expanded.config.value(key)
+    }
+
+    /// The name of its target.
+    pub fn target(&self) -> Option<&str> {
+        self.value(TARGET)
+    }
+
+    /// The subject, then its volumes.
+    pub fn objects(&self) -> impl Iterator<Item = &'a Object> {
+        [self.subject].into_iter().chain(self.volumes.clone())
+    }
+
+    pub fn parts(&self, cluster: &str) -> Vec<BackupPart> {
+        self.objects().map(|object| BackupPart::of(object, cluster)).collect()
+    }
+
+    pub fn description(&self) -> Description {
+        let describe = |object: &Object| {
+            let fields = DESCRIBED.into_iter().filter_map(|it| Some((it.to_owned(), json!(object.spec.0.get(it)?))));
+            let mut described = DescribedObject {
+                spec: Spec(fields.collect()),
+                secrets: object.applied.iter().flat_map(secrets::marked).map(str::to_owned).collect(),
+                ..DescribedObject::default()
+            };
+            let limits = match VolumeName::of(&object.key) {
+                Some(volume) => object.spec.config().overlaid(&Config::from([("pool", volume.pool)])),
+                None => {
+                    described.disks = self.expanded.devices.clone();
+                    described.disks.retain(|_, device| device.value("type") == Some("disk"));
+                    self.expanded.roots().next().cloned().unwrap_or_default()
+                }
+            };
+            limits.value("pool").unwrap_or_default().clone_into(&mut described.pool);
+            described.size = limits.value("size").and_then(read_size).filter(|size| *size > 0);
+            (object.key.to_string(), described)
+        };
+        Description { objects: self.objects().map(describe).collect() }
+    }
+}
+
+/// The instances and volumes that are not being deleted.
+pub fn with_data(state: &ClusterState) -> impl Iterator<Item = &Object> {
+    state.of_kind(Instance::KIND).chain(state.of_kind(StorageVolume::KIND)).filter(|it| it.phase != Phase::Deleting)
+}
+
+/// The key of the volume that a device attaches, without its member.
+pub fn attached(device: &Config, project: &ProjectName, state: &ClusterState) -> Option<Key> {
+    Some(effective(&VolumeName::attached(|key| device.value(key))?.key(project), state))
+}
+
+/// The key under which an object of a project is stored.
+pub fn effective(key: &Key, state: &ClusterState) -> Key {
+    let config = |project: &ProjectName| Some(state.get(&Project::key(project.as_str()))?.spec.config());
+    if key.project.is_default() || config(&key.project).is_none() { key.clone() } else { effective_key(key, config) }
+}
+
+pub fn is_instance(key: &Key) -> bool {
+    key.kind.as_str() == Instance::KIND
+}
+
+pub fn member_of(object: &Object) -> Option<&MemberName> {
+    object.assigned().next().map(|(member, _)| member)
+}
+
+/// Whether a member has the files of an object.
+pub fn has_files(object: &Object) -> bool {
+    object.is_moving() || object.assigned().any(|(_, placement)| placement.applied_generation > Generation(0))
+}
+
+/// The repository of a stored target.
+pub fn repository_of(target: Option<&Object>, name: &str) -> Result<Repository, ApiError> {
+    let spec = target.and_then(|target| target.spec.read::<BackupTargetSpec>().ok());
+    let missing =
+        || ApiError::not_found(format!("there is no backup target `{name}`; to see all: seedbed backup target list"));
+    spec.map(|spec| spec.repository(name)).ok_or_else(missing)
+}
+
+/// The same by its name.
+pub fn repository(state: &ClusterState, name: &str) -> Result<Repository, ApiError> {
+    repository_of(state.get(&BackupTarget::key(name)), name)
+}

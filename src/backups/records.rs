@@ -1,0 +1,106 @@
+//! Reads and writes the statuses of backups.
+
+use crate::state::JobContext;
+use seedbed_api::ApiError;
+use seedbed_host::backups::Repository;
+use seedbed_kinds::backups::{BackupActivity, BackupStatus, TARGET_KIND};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object};
+use seedbed_service::commit::commit_changes;
+use seedbed_service::objects::records::{record, spec_of};
+use seedbed_service::{ServerCore, store_failed};
+
+/// The author of this feature's own entries.
+pub const AUTHOR: &str = "backups";
+/// The most objects that one entry of a loop changes.
+pub const CHANGES_MAX: usize = 200;
+
+/// The status of an object in a `record`, or a new one if that is about another object or repository.
+pub fn current(record: Option<&Object>, object: &Object, repository: &Repository) -> BackupStatus {
+    let is_about = |it: &BackupStatus| {
+        (it.uid, &it.target) == (object.uid, &repository.target)
+            && ["", &repository.location].contains(&&*it.repository)
+    };
+    let mut new = BackupStatus::new(object, &repository.target);
+    if object.key.kind.as_str() != TARGET_KIND {
+        new.repository.clone_from(&repository.location);
+    }
+    match record.and_then(BackupStatus::of).filter(is_about) {
+        Some(stored) => BackupStatus { member: new.member, ..stored },
+        None => new,
+    }
+}
+
+/// The change from a `record` to a status; `None` when there is none.
+pub fn change(record_now: Option<&Object>, status: &BackupStatus) -> Option<(Expect, Change)> {
+    let (key, spec) = (BackupStatus::key(&status.object), spec_of(status).ok()?);
+    let differs = record_now.is_none_or(|now| now.spec != spec);
+    differs.then(|| (Expect::at(key.clone(), record_now.map(Object::version)), record(key, spec)))
+}
+
+/// The change that drops a record.
+pub fn forget(record: &Object) -> (Expect, Change) {
+    (Expect::unchanged(record), Change::Forget { key: record.key.clone() })
+}
+
+/// Edits the statuses of objects in one entry. Objects that were deleted meanwhile are left out.
+pub async fn update(
+    server: &ServerCore,
+    objects: &[&Object],
+    repository: &Repository,
+    edit: impl Fn(&mut BackupStatus) + Send + Sync,
+) -> Result<(), ApiError> {
+    let get = |key: &Key| server.replica.store().get(key).map_err(store_failed);
+    let decide = || {
+        let mut changes = Vec::new();
+        for read in objects {
+            let Some(object) = get(&read.key)?.filter(|now| now.uid == read.uid) else { continue };
+            let record = get(&BackupStatus::key(&object.key))?;
+            let mut status = current(record.as_ref(), &object, repository);
+            edit(&mut status);
+            changes.extend(change(record.as_ref(), &status));
+        }
+        Ok(changes.into_iter().unzip())
+    };
+    commit_changes(server, AUTHOR, decide).await.map(drop)
+}
+
+/// Records the failure of a job, and returns it with the member that it has happened on.
+pub async fn failed(
+    job: &JobContext,
+    (object, repository): (&Object, &Repository),
+    activity: BackupActivity,
+    error: ApiError,
+) -> ApiError {
+    let server = &job.service.server;
+    let (message, now) = (format!("on {}: {}", server.replica.node().name, error.message), server.replica.now());
+    let error =
+        ApiError { message: format!("the {} of {} has failed {message}", activity.word(), object.key), ..error };
+    if job.is_withdrawn() {
+        return error;
+    }
+    tracing::warn!(error = error.message, "a job for backups has failed");
+    let edit = |status: &mut BackupStatus| {
+        status.record(activity, Some(&message), now);
+        if activity == BackupActivity::Backup && job.step.is_cancelled() {
+            status.cancelled_at = Some(now);
+        }
+    };
+    if let Err(unrecorded) = update(server, &[object], repository, edit).await {
+        tracing::warn!(error = unrecorded.message, "the failure of a job for backups is not recorded");
+    }
+    error
+}
+
+/// Removes a deleted backup from the statuses that name it as the last one. Their next backup is then due at once.
+pub async fn unrecord(
+    server: &ServerCore,
+    state: &ClusterState,
+    repository: &Repository,
+    id: &str,
+) -> Result<(), ApiError> {
+    let names_it =
+        |it: &BackupStatus| it.target == repository.target && it.last.as_ref().is_some_and(|last| last.id == id);
+    let statuses = state.of_kind(BackupStatus::KIND).filter_map(BackupStatus::of).filter(names_it);
+    let objects: Vec<&Object> = statuses.filter_map(|status| state.get(&status.object)).collect();
+    update(server, &objects, repository, |status| drop(status.last.take_if(|last| last.id == id))).await
+}

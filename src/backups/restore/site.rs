@@ -1,0 +1,96 @@
+//! Restores the objects of an apply. Their requests wait in records, so that no object is created empty first.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::{request, store};
+use crate::coverage::{self, has_files, is_instance, member_of};
+use crate::layout::ListedBackup;
+use crate::records::{self, CHANGES_MAX};
+use crate::search::{self, NamedObject};
+use seedbed_api::ApiError;
+use seedbed_api::backup_targets::{SiteRestoreItem, SiteRestorePost};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::backup_target::BackupTarget;
+use seedbed_kinds::backups::{AwaitedRestore, BackupRestore};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, Timestamp};
+use seedbed_service::objects::records::{record, spec_of, validated};
+use seedbed_service::{Caller, ServerCore, commit_once};
+
+/// How long a request waits for its object.
+const WAIT_MAX: Duration = Duration::from_secs(600);
+
+/// Chooses the latest backup for each object that has no files, and stores the requests.
+pub async fn prepare(
+    server: &ServerCore,
+    caller: &Caller,
+    post: &SiteRestorePost,
+) -> Result<Vec<SiteRestoreItem>, ApiError> {
+    server.replica.require_current().await?;
+    let (state, cluster) = (coverage::read(&server.replica)?, server.replica.cluster_id()?);
+    let listed = search::list(&server.host, &repositories(post, &state)?).await?;
+    let is_empty = |key: &&Key| state.get(key).is_none_or(|it| !has_files(it) && !BackupRestore::is_open(it));
+    let keys: BTreeSet<&Key> =
+        post.objects.iter().filter(|key| is_instance(key) || key.location.is_some()).filter(is_empty).collect();
+    let (instances, volumes): (Vec<&Key>, Vec<&Key>) = keys.into_iter().partition(|key| is_instance(key));
+    let (mut items, mut changes, mut series) = (Vec::new(), Vec::new(), BTreeSet::new());
+    let mut of_instances: Vec<ListedBackup> = Vec::new();
+    for key in
+        instances.into_iter().chain(volumes.into_iter().filter(|key| NamedObject::of(&key.to_string(), &state).is_ok()))
+    {
+        let object = NamedObject { key: key.clone(), stored: state.get(key) };
+        // A volume comes from the same moment as its instance, unless that backup is of a namesake on another member.
+        let latest = object.latest(&listed, &cluster)?;
+        let is_same =
+            |(_, part): &(_, &crate::layout::BackupPart)| latest.is_some_and(|(_, it)| it.series == part.series);
+        let found = object.latest(&of_instances, &cluster).ok().flatten().filter(is_same).or(latest);
+        let found = found.map(|(backup, part)| (backup.clone(), part.clone()));
+        items.push(SiteRestoreItem {
+            object: key.to_string(),
+            backup: found.as_ref().map(|(backup, _)| backup.shown()),
+        });
+        let Some((backup, part)) = found else { continue };
+        let mut restore = request(&backup, &part, key, (&state, &cluster));
+        restore.series = restore.series.filter(|it| series.insert(it.clone()));
+        let until = server.replica.now().after(WAIT_MAX);
+        let awaited = AwaitedRestore { object: key.clone(), restore, image: backup.image.clone(), until };
+        changes.push(record(AwaitedRestore::key(key), spec_of(&awaited)?));
+        of_instances.extend(is_instance(key).then_some(backup));
+    }
+    for chunk in changes.chunks(CHANGES_MAX).filter(|_| !post.dry_run) {
+        commit_once(server, &caller.audit(), (Vec::new(), chunk.to_vec())).await?;
+    }
+    Ok(items)
+}
+
+/// The stored targets, and those that the apply declares.
+fn repositories(
+    post: &SiteRestorePost,
+    state: &ClusterState,
+) -> Result<Vec<seedbed_host::backups::Repository>, ApiError> {
+    let mut targets: BTreeMap<&String, Object> =
+        state.of_kind(BackupTarget::KIND).map(|it| (&it.key.name, it.clone())).collect();
+    for (name, spec) in &post.targets {
+        let key = BackupTarget::key(name);
+        targets.insert(name, Object { spec: validated(&key, spec.clone())?, ..Object::blank(key) });
+    }
+    if targets.is_empty() {
+        return Err(ApiError::bad_request("neither the manifests nor the cluster have a backup target"));
+    }
+    targets.iter().map(|(name, target)| coverage::repository_of(Some(target), name)).collect()
+}
+
+/// The changes that pass the requests on to the objects that have appeared, and drop those that are of no use. Pure.
+pub fn hand_over(state: &ClusterState, now: Timestamp) -> Vec<(Expect, Change)> {
+    let mut changes = Vec::new();
+    for record in state.of_kind(AwaitedRestore::KIND) {
+        let Ok(AwaitedRestore { object, restore, image, until }) = record.spec.read() else { continue };
+        match state.get(&object).filter(|object| member_of(object).is_some()) {
+            Some(object) if !has_files(object) => changes.extend(store(object, restore, &image, state)),
+            None if now < until => continue,
+            Some(_) | None => {}
+        }
+        changes.push(records::forget(record));
+    }
+    changes
+}

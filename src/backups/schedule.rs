@@ -1,0 +1,82 @@
+//! Which work for backups is due. Pure.
+
+use seedbed_kinds::backups::{BackupActivity, BackupStatus, NEVER, next_time};
+use seedbed_model::Timestamp;
+
+/// The pause after a failure is as long as the failures have lasted, within these bounds.
+const RETRY_MS_MIN: u64 = 60_000;
+const RETRY_MS_MAX: u64 = 3_600_000;
+/// A prune reads the whole index and holds the exclusive lock, so it runs at most this often.
+const PRUNE_INTERVAL_MS: u64 = 24 * 3_600_000;
+
+/// When the next backup is due. The first one is due at once, and one that was missed is made up for.
+pub fn next_backup(status: &BackupStatus, schedule: &str, seed: u64, now: Timestamp) -> Option<Timestamp> {
+    match status.last.as_ref().map(|last| last.taken_at).max(status.cancelled_at) {
+        Some(last) => next_time(schedule, seed, last),
+        None => (schedule != NEVER).then(|| status.due.unwrap_or(now)),
+    }
+}
+
+/// Whether an activity that is `due` may begin. A change of the object or its target at `changed_at` ends the pause after a
+/// failure.
+pub fn may_begin(
+    status: &BackupStatus,
+    (activity, due): (BackupActivity, Option<Timestamp>),
+    changed_at: Timestamp,
+    now: Timestamp,
+) -> bool {
+    let has_paused = status.failures.get(&activity).is_none_or(|failure| {
+        let pause = failure.at.since_ms(failure.since).clamp(RETRY_MS_MIN, RETRY_MS_MAX);
+        changed_at > failure.at || now.since_ms(failure.at) >= pause
+    });
+    has_paused && due.is_some_and(|due| due <= now)
+}
+
+/// Whether the repository of a target is to be pruned, after backups were deleted at `retained_at`.
+pub fn needs_prune(retained_at: Option<Timestamp>, pruned_at: Option<Timestamp>, now: Timestamp) -> bool {
+    retained_at > pruned_at && pruned_at.is_none_or(|at| now.since_ms(at) >= PRUNE_INTERVAL_MS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use seedbed_kinds::backups::GoodBackup;
+    use seedbed_model::{Key, Object};
+
+    const HOUR: i64 = 3_600_000;
+
+    fn status() -> BackupStatus {
+        BackupStatus::new(&Object::blank(Key::new("instance", "db")), "offsite")
+    }
+
+    #[test]
+    fn the_first_backup_is_due_at_once_and_a_missed_one_stays_due() {
+        let (mut status, now) = (status(), Timestamp(100 * HOUR));
+        assert_eq!(next_backup(&status, "0 * * * *", 0, now), Some(now));
+        assert_eq!(next_backup(&status, NEVER, 0, now), None);
+        status.last = Some(GoodBackup { id: "1".into(), taken_at: Timestamp(HOUR), finished_at: Timestamp(HOUR) });
+        assert_eq!(next_backup(&status, "0 * * * *", 0, now), Some(Timestamp(2 * HOUR)));
+        status.cancelled_at = Some(now);
+        assert_eq!(next_backup(&status, "0 * * * *", 0, now), Some(Timestamp(101 * HOUR)));
+    }
+
+    #[test]
+    fn the_pause_after_failures_grows_to_an_hour_and_a_change_ends_it() {
+        let (mut status, due) = (status(), (BackupActivity::Backup, Some(Timestamp(0))));
+        status.record(BackupActivity::Backup, Some("full"), Timestamp(HOUR));
+        let may =
+            |status: &BackupStatus, changed_at, now| may_begin(status, due, Timestamp(changed_at), Timestamp(now));
+        assert_eq!([may(&status, 0, HOUR + 59_000), may(&status, 0, HOUR + 60_000)], [false, true]);
+        status.record(BackupActivity::Backup, Some("full"), Timestamp(9 * HOUR));
+        assert_eq!([may(&status, 0, 10 * HOUR - 1), may(&status, 0, 10 * HOUR)], [false, true]);
+        assert!(may(&status, 9 * HOUR + 1, 9 * HOUR + 2));
+    }
+
+    #[test]
+    fn a_prune_follows_deletions_and_runs_once_a_day() {
+        let at = |hours| Some(Timestamp(hours * HOUR));
+        assert!(!needs_prune(None, None, Timestamp(0)) && needs_prune(at(1), None, Timestamp(HOUR)));
+        assert!(!needs_prune(at(2), at(1), Timestamp(24 * HOUR)) && needs_prune(at(2), at(1), Timestamp(25 * HOUR)));
+        assert!(!needs_prune(at(1), at(1), Timestamp(99 * HOUR)));
+    }
+}

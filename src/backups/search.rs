@@ -1,0 +1,223 @@
+//! Finds backups in their targets. That needs nothing but the targets: neither the objects nor the cluster that wrote them.
+
+use tokio::io::AsyncReadExt as _;
+
+use crate::coverage::{self, BackupSet, with_data};
+use crate::layout::{BackupPart, DESCRIPTION, Description, ListedBackup, database_key};
+use seedbed_api::ApiError;
+use seedbed_api::backup_targets::BackupSelector;
+use seedbed_host::Host;
+use seedbed_host::backups::{BackupTree, Repository};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::backup_target::BackupTarget;
+use seedbed_kinds::backups::BackupStatus;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_model::{ClusterState, Key, Object};
+use seedbed_service::ServerCore;
+use seedbed_service::machine::failed;
+
+/// A description has the configuration of a few objects, each of which fits into a log entry.
+const DESCRIPTION_BYTES_MAX: u64 = 16 << 20;
+
+/// The object of a request.
+pub struct NamedObject<'a> {
+    pub key: Key,
+    /// The object in this cluster, if there is one.
+    pub stored: Option<&'a Object>,
+}
+
+/// One backup of an object.
+pub struct ChosenBackup {
+    pub backup: ListedBackup,
+    /// The object within it.
+    pub part: BackupPart,
+    pub repository: Repository,
+}
+
+impl<'a> NamedObject<'a> {
+    /// Reads a key. A volume needs its member only if several members have one of the name.
+    pub fn of(text: &str, state: &'a ClusterState) -> Result<Self, ApiError> {
+        let has_backups =
+            |key: &Key| coverage::is_instance(key) || VolumeName::of(key).is_some() || *key == database_key();
+        let key = text.parse().ok().filter(has_backups);
+        let key =
+            key.ok_or_else(|| ApiError::bad_request(format!("`{text}` names neither an instance nor a volume")))?;
+        let key = coverage::effective(&key, state);
+        let mut all: Vec<&Object> = with_data(state).filter(|it| it.key == key || it.key.unlocated() == key).collect();
+        if all.iter().any(|it| !it.is_lost()) {
+            all.retain(|it| !it.is_lost());
+        }
+        match all[..] {
+            [] => Ok(Self { key, stored: None }),
+            [stored] => Ok(Self { key: stored.key.clone(), stored: Some(stored) }),
+            _ => Err(ambiguous(&key)),
+        }
+    }
+
+    /// The series of the object in this cluster.
+    fn series(&self, cluster: &str) -> Option<String> {
+        let of_database = || (self.key == database_key()).then(|| BackupPart::of_database(cluster));
+        self.stored.map(|object| BackupPart::of(object, cluster)).or_else(of_database).map(|part| part.series)
+    }
+
+    /// Whether a part has the data of the object, or its name.
+    pub fn matches(&self, part: &BackupPart, cluster: &str) -> bool {
+        part.key.unlocated() == self.key.unlocated() || self.series(cluster).as_ref() == Some(&part.series)
+    }
+
+    /// The latest of these backups that has the data of the object, or else its key, or else its name.
+    pub fn latest<'b>(
+        &self,
+        backups: &'b [ListedBackup],
+        cluster: &str,
+    ) -> Result<Option<(&'b ListedBackup, &'b BackupPart)>, ApiError> {
+        let series = self.series(cluster);
+        let all = || backups.iter().rev().flat_map(|backup| backup.parts.iter().map(move |part| (backup, part)));
+        let exact = all().find(|(_, part)| series.as_ref() == Some(&part.series));
+        if let Some(found) = exact.or_else(|| all().find(|(_, part)| part.key == self.key)) {
+            return Ok(Some(found));
+        }
+        let mut named = all().filter(|(_, part)| part.key.unlocated() == self.key.unlocated());
+        let Some(latest) = named.next() else { return Ok(None) };
+        let is_of_other_member = |part: &BackupPart| part.series != latest.1.series && part.key != latest.1.key;
+        if named.any(|(_, part)| is_of_other_member(part)) { Err(ambiguous(&self.key)) } else { Ok(Some(latest)) }
+    }
+
+    /// The target that the object's backups go to.
+    fn target(&self, state: &ClusterState) -> Option<String> {
+        let recorded = || Some(BackupStatus::of(state.get(&BackupStatus::key(&self.key))?)?.target);
+        self.stored.and_then(|object| Some(BackupSet::of(object, state).target()?.to_owned())).or_else(recorded)
+    }
+}
+
+fn ambiguous(key: &Key) -> ApiError {
+    let name = key.unlocated();
+    ApiError::bad_request(format!(
+        "{name} exists or has backups on several members: add @MEMBER or --backup ID; to see them: seedbed backup list --all"
+    ))
+}
+
+/// The repositories that a request means: the one that it names, or else that of its object, or else all.
+pub fn repositories(
+    state: &ClusterState,
+    from: &str,
+    object: Option<&NamedObject<'_>>,
+) -> Result<Vec<Repository>, ApiError> {
+    let named = (!from.is_empty()).then(|| from.to_owned()).or_else(|| object?.target(state));
+    let names =
+        named.map_or_else(|| state.of_kind(BackupTarget::KIND).map(|it| it.key.name.clone()).collect(), |it| vec![it]);
+    if names.is_empty() {
+        return Err(ApiError::not_found(
+            "this cluster has no backup target; to add one: seedbed backup target add --help",
+        ));
+    }
+    names.iter().map(|name| coverage::repository(state, name)).collect()
+}
+
+/// The backups in these repositories, the oldest first.
+pub async fn list(host: &Host, repositories: &[Repository]) -> Result<Vec<ListedBackup>, ApiError> {
+    let mut all = Vec::new();
+    for repository in repositories {
+        let stored = host.backups.list(repository).await.map_err(failed)?;
+        all.extend(stored.into_iter().filter_map(|backup| ListedBackup::read(&repository.target, backup)));
+    }
+    all.sort_by_key(|backup| backup.taken_at);
+    Ok(all)
+}
+
+/// Whether a text is the id of a backup, in the short or the long form of restic.
+pub fn is_id_of(text: &str, backup: &ListedBackup) -> bool {
+    text.starts_with(&backup.id)
+}
+
+/// The backup that a request selects.
+pub async fn choose(
+    server: &ServerCore,
+    state: &ClusterState,
+    object: &NamedObject<'_>,
+    BackupSelector { backup: id, from, .. }: &BackupSelector,
+) -> Result<ChosenBackup, ApiError> {
+    let repositories = repositories(state, from, Some(object))?;
+    let mut all = list(&server.host, &repositories).await?;
+    all.retain(|backup| id.is_empty() || is_id_of(id, backup));
+    let Some((backup, part)) = object.latest(&all, &server.replica.cluster_id()?)? else {
+        let targets: Vec<&str> = repositories.iter().map(|it| it.target.as_str()).collect();
+        let (key, targets, id) = (&object.key, targets.join(", "), format!("backup {id}"));
+        let text =
+            format!("there is no {} of {key} in {targets}; to see all: seedbed backup list --all", id.trim_end());
+        return Err(ApiError::not_found(text));
+    };
+    Ok(ChosenBackup {
+        repository: coverage::repository(state, &backup.target)?,
+        backup: backup.clone(),
+        part: part.clone(),
+    })
+}
+
+impl ChosenBackup {
+    /// A file or directory of the backup.
+    pub fn tree(&self, path: String) -> BackupTree {
+        BackupTree { repository: self.repository.clone(), backup: self.backup.id.clone(), path }
+    }
+
+    /// The object, and the volumes that belong to it.
+    pub fn parts(&self) -> &[BackupPart] {
+        if self.backup.parts.first() == Some(&self.part) {
+            &self.backup.parts
+        } else {
+            std::slice::from_ref(&self.part)
+        }
+    }
+
+    /// Reads the description.
+    pub async fn description(&self, host: &Host) -> Result<Description, ApiError> {
+        let stream = host.backups.read(&self.tree(DESCRIPTION.to_owned())).await.map_err(failed)?;
+        let mut text = Vec::new();
+        stream
+            .take(DESCRIPTION_BYTES_MAX)
+            .read_to_end(&mut text)
+            .await
+            .map_err(|it| ApiError::failed(it.to_string()))?;
+        // The cause could quote a secret.
+        let unreadable = |_| ApiError::failed(format!("{DESCRIPTION} of the backup {} cannot be read", self.backup.id));
+        serde_json::from_slice(&text).map_err(unreadable)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use seedbed_model::Timestamp;
+
+    fn backup(id: &str, key: &str, series: &str) -> ListedBackup {
+        let parts = vec![BackupPart { key: key.parse().expect("a key"), series: series.to_owned() }];
+        let (target, member, image) = Default::default();
+        ListedBackup { target, id: id.to_owned(), taken_at: Timestamp(0), member, parts, image }
+    }
+
+    fn latest(key: &str, stored: Option<&Object>, backups: &[ListedBackup]) -> Result<Option<String>, u16> {
+        let object = NamedObject { key: key.parse().expect("a key"), stored };
+        object.latest(backups, "c").map(|found| found.map(|(backup, _)| backup.id.clone())).map_err(|it| it.status)
+    }
+
+    #[test]
+    fn the_data_of_an_object_goes_before_a_later_backup_of_its_name() {
+        let stored = Object::blank(Key::new("instance", "a"));
+        let backups = [backup("1", "instance/b", &BackupPart::of(&stored, "c").series), backup("2", "instance/a", "x")];
+        assert_eq!(latest("instance/a", Some(&stored), &backups), Ok(Some("1".to_owned())));
+        assert_eq!(latest("instance/a", None, &backups), Ok(Some("2".to_owned())));
+        assert_eq!(latest("instance/c", None, &backups), Ok(None));
+    }
+
+    #[test]
+    fn a_volume_is_found_on_another_member_unless_several_have_had_their_own() {
+        let on = |member: &str| format!("storage-volume/data/custom/home@{member}");
+        let moved = [backup("1", &on("n1"), "x"), backup("2", &on("n2"), "x")];
+        assert_eq!(latest(&on("n3"), None, &moved), Ok(Some("2".to_owned())));
+        let apart = [backup("1", &on("n1"), "x-n1"), backup("2", &on("n2"), "x-n2")];
+        assert_eq!(
+            (latest(&on("n3"), None, &apart), latest(&on("n1"), None, &apart)),
+            (Err(400), Ok(Some("1".to_owned())))
+        );
+    }
+}

@@ -1,0 +1,91 @@
+//! Requests to restore the files of an instance or a volume from a backup.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed_host::backups::BackupTree;
+use seedbed_host::{DesiredVolume, HostError, MemberServices, ObservedVolume, StepContext};
+use seedbed_model::{Key, Object, Revision, Spec, Timestamp, Version};
+
+/// The field of the stored spec. No manifest or request can write it.
+pub const FROM_BACKUP: &str = "from_backup";
+
+/// The latest request to restore an object. Its volume remembers that it is fulfilled, as it does for snapshots.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackupRestore {
+    /// The backup target.
+    pub target: String,
+    /// The id of the backup.
+    pub backup: String,
+    /// The directory of the files in the backup.
+    pub directory: String,
+    /// The series of backups that the object continues; `None` for one of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub series: Option<String>,
+    /// The revision that the request was decided on.
+    pub request: Revision,
+    /// The version of the object before the request; `None` for an object that it has created.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub over: Option<Version>,
+}
+
+impl BackupRestore {
+    /// The request in a stored spec.
+    pub fn of(spec: &Spec) -> Option<Self> {
+        Self::deserialize(spec.0.get(FROM_BACKUP)?).ok()
+    }
+
+    /// Whether an object has a request that its member has not reported as done.
+    pub fn is_open(object: &Object) -> bool {
+        let is_done = |over: Version| {
+            over.uid != object.uid || object.placements.values().any(|it| it.applied_generation > over.generation)
+        };
+        // A rename or a move passes the request on, together with the files.
+        let has_files =
+            || object.may_hold_data() || ["origin", "transfer"].iter().any(|it| object.spec.0.contains_key(*it));
+        Self::of(&object.spec).is_some_and(|it| !it.over.map_or_else(has_files, is_done))
+    }
+
+    /// Whether this volume has got the files.
+    pub fn is_fulfilled_by(&self, volume: &ObservedVolume) -> bool {
+        volume.is_made && volume.fulfilled >= self.request
+    }
+
+    /// Restores the files into a volume that no container uses.
+    ///
+    /// # Errors
+    /// When the backup cannot be read completely. The volume is then as it was.
+    pub async fn run(
+        &self,
+        MemberServices { host, cluster }: &MemberServices,
+        volume: &DesiredVolume,
+        context: &StepContext,
+    ) -> Result<(), HostError> {
+        let repository = cluster.backup_catalog.repository(&self.target)?;
+        let tree = BackupTree { repository, backup: self.backup.clone(), path: self.directory.clone() };
+        host.backups.restore(&tree, volume, self.request, context).await
+    }
+}
+
+/// A restore for an object that an apply is about to create. The leader passes it on to the object.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AwaitedRestore {
+    /// The object.
+    pub object: Key,
+    /// The request, without its revision.
+    pub restore: BackupRestore,
+    /// The image that the root of the backup was made from; empty without one.
+    #[serde(default)]
+    pub image: String,
+    /// When it is dropped, if the object has not appeared.
+    pub until: Timestamp,
+}
+
+impl AwaitedRestore {
+    /// The kind of these records.
+    pub const KIND: &'static str = "awaited-restore";
+
+    /// The key of the record for an object.
+    pub fn key(object: &Key) -> Key {
+        Key::new(Self::KIND, &super::record_name(object))
+    }
+}

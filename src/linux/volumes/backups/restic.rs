@@ -1,0 +1,321 @@
+//! Runs restic: its secrets, its locks, its progress and its errors.
+
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, BufReader};
+use tokio::process::{Child, Command};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::run::{program, start_failure};
+use crate::volumes::pipe::{CHUNK_BYTES, pipe};
+use seedbed_host::backups::Repository;
+use seedbed_host::{ByteStream, HostError, StepContext};
+use seedbed_model::{ReasonCode, dotenv};
+
+const RESTIC: &str = "restic";
+/// The time limit of a call that moves no files.
+const QUERY_MAX: Duration = Duration::from_secs(300);
+/// Such a call ends at this many failed requests. restic would go on for a quarter of an hour.
+const QUERY_RETRIES_MAX: usize = 3;
+/// The longest wait for the lock of another process.
+const LOCK_WAIT_MAX: Duration = Duration::from_secs(600);
+const LOCK_PAUSE: Duration = Duration::from_secs(2);
+/// After an interrupt, restic gets this long to remove its lock.
+const END_MAX: Duration = Duration::from_secs(4);
+/// How much of restic's error output a message keeps.
+const COMPLAINT_LINES_MAX: usize = 3;
+const COMPLAINT_LINE_CHARS_MAX: usize = 300;
+/// Shorter values of the environment file are no credentials, and would match by chance.
+const SECRET_BYTES_MIN: usize = 6;
+/// The exit code of a backup that lacks files.
+const INCOMPLETE: i32 = 3;
+/// The failures after which restic may not have ended by itself.
+const MAY_BE_KILLED: [ReasonCode; 3] = [ReasonCode::ToolFailed, ReasonCode::Cancelled, ReasonCode::BackupIncomplete];
+
+/// Mounts each pair of arguments before `--`, and runs the rest. The mounts end with the process.
+const WITH_MOUNTS: &str =
+    r#"while [ "$1" != -- ]; do mount --bind -o ro "$1" "$2" || exit; shift 2; done; shift; exec "$@""#;
+
+/// restic with one repository.
+#[derive(Clone)]
+pub struct Restic<'a> {
+    repository: &'a Repository,
+    cache: PathBuf,
+    environment: Vec<(String, String)>,
+}
+
+/// One call.
+pub struct ResticCall {
+    /// What it does with the target, for errors: `write a backup to`.
+    doing: &'static str,
+    pub args: Vec<String>,
+    /// Its working directory.
+    pub directory: PathBuf,
+    /// The directories that only it sees, each with its mount point.
+    pub mounts: Vec<(PathBuf, PathBuf)>,
+    /// What its progress is called.
+    pub progress: &'static str,
+    retries_max: usize,
+}
+
+/// The error output of one call.
+#[derive(Default)]
+struct Complaints {
+    lines: Vec<String>,
+    retries: usize,
+    lacks_file: bool,
+}
+
+impl ResticCall {
+    pub fn new<S: Into<String>>(doing: &'static str, args: impl IntoIterator<Item = S>) -> Self {
+        let args = args.into_iter().map(Into::into).collect();
+        Self { doing, args, directory: "/".into(), mounts: Vec::new(), progress: doing, retries_max: usize::MAX }
+    }
+}
+
+impl<'a> Restic<'a> {
+    /// Reads the environment file.
+    pub fn new(repository: &'a Repository, cache: PathBuf) -> Result<Self, HostError> {
+        let unusable = |path: &PathBuf, cause: String| {
+            let doing = format!("read `{}` of the backup target `{}`", path.display(), repository.target);
+            HostError::permanent(doing, ReasonCode::FileMissing, cause).hinting("every member needs this file")
+        };
+        let password = &repository.password_file;
+        std::fs::File::open(password).map_err(|cause| unusable(password, cause.to_string()))?;
+        let mut environment = Vec::new();
+        if let Some(path) = &repository.environment_file {
+            let text = std::fs::read_to_string(path).map_err(|cause| unusable(path, cause.to_string()))?;
+            let malformed = |(line, why)| HostError { hint: None, ..unusable(path, format!("line {line}: {why}")) };
+            environment.extend(dotenv::read(&text).map_err(malformed)?.into_iter().map(|(_, variable)| variable));
+        }
+        Ok(Self { repository, cache, environment })
+    }
+
+    /// Runs a call that takes no lock and little time, and returns its output.
+    pub async fn query(&self, doing: &'static str, args: &[&str]) -> Result<String, HostError> {
+        let call = ResticCall::new(doing, args.iter().copied().chain(["--no-lock"]));
+        let call = ResticCall { retries_max: QUERY_RETRIES_MAX, ..call };
+        let late = |_| {
+            let cause = format!("restic did not end within {} s", QUERY_MAX.as_secs());
+            Err(HostError::transient(self.doing(&call), ReasonCode::ToolTimeout, cause))
+        };
+        timeout(QUERY_MAX, self.run_once(&call, &StepContext::detached())).await.unwrap_or_else(late)
+    }
+
+    /// Removes the locks of processes that have ended on this machine, and those that nobody has renewed for 30 minutes.
+    pub async fn unlock(&self) -> Result<(), HostError> {
+        self.query("unlock", &["unlock"]).await.map(drop)
+    }
+
+    /// Runs a call, and returns its output. It waits while another process has the lock.
+    pub async fn run(&self, call: &ResticCall, context: &StepContext) -> Result<String, HostError> {
+        let until = Instant::now() + LOCK_WAIT_MAX;
+        loop {
+            match self.run_once(call, context).await {
+                Err(error) if error.reason == ReasonCode::RepositoryLocked && Instant::now() < until => {
+                    context.report("waiting for the lock of the repository", 0, None);
+                    self.unlock().await?;
+                    // Two calls that have got in each other's way must not do so again.
+                    sleep(LOCK_PAUSE.mul_f32(f32::from(uuid::Uuid::new_v4().as_bytes()[0]) / 255.0)).await;
+                }
+                // A restic that was killed has left its lock, which other machines respect for 30 minutes.
+                Err(error) if ReasonCode::is_any(error.reason, &MAY_BE_KILLED) => {
+                    let _the_lock_expires = self.unlock().await;
+                    return Err(error);
+                }
+                ended => return ended,
+            }
+        }
+    }
+
+    async fn run_once(&self, call: &ResticCall, context: &StepContext) -> Result<String, HostError> {
+        let cancelled = || HostError::transient(self.doing(call), ReasonCode::Cancelled, "it was cancelled");
+        if context.is_cancelled() {
+            return Err(cancelled());
+        }
+        let mut child = self.spawn(call)?;
+        let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
+        let (mut output, mut complaints) = (String::new(), Complaints::default());
+        let has_ended = {
+            let listen = async {
+                let read = async { Ok(read_output(stdout, &mut output, call.progress, context).await) };
+                tokio::try_join!(read, complaints.read(stderr, call.retries_max))
+            };
+            tokio::select! {
+                read = listen => read.is_ok(),
+                () = context.cancelled() => false,
+            }
+        };
+        if !has_ended {
+            interrupt(&mut child).await;
+        }
+        let code = child.wait().await.ok().and_then(|status| status.code());
+        match code {
+            Some(0) if has_ended && !complaints.lacks_file => Ok(output),
+            _ if context.is_cancelled() && !complaints.lacks_file => Err(cancelled()),
+            _ => Err(self.failure(call, code.or((!has_ended).then_some(1)), &complaints)),
+        }
+    }
+
+    /// A file of a backup, or a directory as a tar archive.
+    pub async fn dump(&self, backup: &str, path: &str) -> Result<ByteStream, HostError> {
+        let call = ResticCall::new("read a file of", ["dump", "--no-lock", backup, &format!("/{path}")]);
+        let mut child = self.spawn(&call)?;
+        let (mut stdout, stderr) = (child.stdout.take(), child.stderr.take());
+        let (repository, cache, environment) = (self.repository.clone(), self.cache.clone(), self.environment.clone());
+        let (writer, reader) = pipe();
+        tokio::spawn(async move {
+            let (mut complaints, mut chunk) = (Complaints::default(), vec![0; CHUNK_BYTES]);
+            let copy = async {
+                while let Some(stdout) = &mut stdout
+                    && let count @ 1.. = stdout.read(&mut chunk).await.map_err(drop)?
+                {
+                    writer.send(&chunk[..count]).await.map_err(drop)?;
+                }
+                Ok(())
+            };
+            let has_ended = tokio::try_join!(copy, complaints.read(stderr, usize::MAX)).is_ok();
+            let code = if has_ended { child.wait().await.ok().and_then(|status| status.code()) } else { Some(1) };
+            if code != Some(0) {
+                let error = Restic { repository: &repository, cache, environment }.failure(&call, code, &complaints);
+                writer.fail(std::io::Error::other(error)).await;
+            }
+        });
+        Ok(Box::pin(reader))
+    }
+
+    /// Whether this restic restores the holes of files. Version 0.14, which Debian 12 has, does not.
+    pub async fn restores_holes(&self) -> Result<bool, HostError> {
+        Ok(self.query("open", &["restore", "--help"]).await?.contains("--sparse"))
+    }
+
+    fn spawn(&self, call: &ResticCall) -> Result<Child, HostError> {
+        let mut command = if call.mounts.is_empty() { program(RESTIC) } else { with_mounts(&call.mounts) };
+        let Repository { location, password_file, options, .. } = self.repository;
+        // ssh finds its keys without HOME, and rclone does not.
+        command.env("HOME", "/root").envs(self.environment.iter().cloned()).env("TZ", "UTC");
+        // In a unit without a terminal, restic reports no progress otherwise.
+        command.env("RESTIC_PROGRESS_FPS", "2").args(&call.args).current_dir(&call.directory);
+        command.arg("--password-file").arg(password_file).arg("--cache-dir").arg(&self.cache);
+        // The environment file may have the address with a password, which a manifest must not.
+        if !self.environment.iter().any(|(name, _)| name == "RESTIC_REPOSITORY") {
+            command.arg("--repo").arg(location);
+        }
+        command.args(options.iter().map(|(name, value)| format!("--option={name}={value}")));
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+        command.spawn().map_err(|cause| start_failure(self.doing(call), RESTIC, &cause))
+    }
+
+    fn doing(&self, call: &ResticCall) -> String {
+        format!("{} the backup target `{}`", call.doing, self.repository.target)
+    }
+
+    /// `code` is `None` when a signal has ended restic.
+    fn failure(&self, call: &ResticCall, code: Option<i32>, complaints: &Complaints) -> HostError {
+        let mut cause = complaints.lines.join("; ");
+        if !call.mounts.is_empty() {
+            cause = cause.replace(&format!("{}/", call.directory.display()), "");
+        }
+        for (_, value) in self.environment.iter().filter(|(_, value)| value.len() >= SECRET_BYTES_MIN) {
+            cause = cause.replace(value, "***");
+        }
+        let has = |text: &str| cause.contains(text);
+        let Repository { location, password_file, .. } = self.repository;
+        let (reason, hint) = if code.is_none() {
+            cause = "restic was ended by a signal".to_owned();
+            (ReasonCode::ToolFailed, None)
+        } else if complaints.lacks_file || code == Some(INCOMPLETE) {
+            (ReasonCode::BackupIncomplete, None)
+        } else if has("already locked") {
+            let minutes = LOCK_WAIT_MAX.as_secs() / 60;
+            let hint =
+                format!("the wait is limited to {minutes} minutes, and the lock of a dead machine ends after 30");
+            (ReasonCode::RepositoryLocked, Some(hint))
+        } else if has("wrong password") {
+            (ReasonCode::BackupFailed, Some(format!("check `{}` on every member", password_file.display())))
+        } else if has("Is there a repository") {
+            cause = cause.split("; Is there a repository").next().unwrap_or_default().to_owned();
+            (ReasonCode::NoRepository, Some(format!("check that every member reaches the repository at {location}")))
+        } else {
+            (ReasonCode::BackupFailed, None)
+        };
+        HostError { hint, ..HostError::transient(self.doing(call), reason, cause) }
+    }
+}
+
+fn with_mounts(mounts: &[(PathBuf, PathBuf)]) -> Command {
+    let mut command = program("unshare");
+    command.args(["--mount", "--propagation=slave", "sh", "-c", WITH_MOUNTS, "sh"]);
+    command.args(mounts.iter().flat_map(|(from, to)| [from, to])).args(["--", RESTIC]);
+    command
+}
+
+async fn interrupt(child: &mut Child) {
+    let pid = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
+    let _it_may_have_ended = pid.map(|pid| kill_process(pid, Signal::INT));
+    if timeout(END_MAX, child.wait()).await.is_err() {
+        let _it_may_have_ended = child.start_kill();
+    }
+}
+
+/// The next line, in which a file name may be no UTF-8.
+async fn next_line(from: &mut Option<BufReader<impl AsyncRead + Unpin>>) -> Option<String> {
+    let mut line = Vec::new();
+    from.as_mut()?.read_until(b'\n', &mut line).await.ok().filter(|count| *count > 0)?;
+    Some(String::from_utf8_lossy(&line).into_owned())
+}
+
+/// Reports the lines of progress, and keeps the others.
+async fn read_output(from: Option<impl AsyncRead + Unpin>, output: &mut String, text: &str, context: &StepContext) {
+    let mut from = from.map(BufReader::new);
+    while let Some(line) = next_line(&mut from).await {
+        let message: Value =
+            line.starts_with('{').then(|| serde_json::from_str(&line).ok()).flatten().unwrap_or_default();
+        if message["message_type"] == "status" {
+            let done = message["bytes_done"].as_u64().or(message["bytes_restored"].as_u64());
+            context.report(text, done.unwrap_or_default(), message["total_bytes"].as_u64());
+        } else {
+            output.push_str(&line);
+        }
+    }
+}
+
+impl Complaints {
+    /// Reads to the end. Fails as soon as restic has skipped a file, so that it is stopped before it saves the backup.
+    async fn read(&mut self, from: Option<impl AsyncRead + Unpin>, retries_max: usize) -> Result<(), ()> {
+        let mut from = from.map(BufReader::new);
+        while let Some(line) = next_line(&mut from).await {
+            self.add(line.trim());
+            if self.lacks_file || self.retries >= retries_max {
+                return Err(());
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, line: &str) {
+        let message: Value = serde_json::from_str(line).unwrap_or_default();
+        let text = match message["message_type"].as_str() {
+            Some("error") => {
+                self.lacks_file = true;
+                let cause = message["error"]["message"].as_str().unwrap_or("it cannot be read");
+                format!("restic has skipped `{}`: {cause}", message["item"].as_str().unwrap_or_default())
+            }
+            _ => message["message"].as_str().unwrap_or(line).to_owned(),
+        };
+        self.lacks_file |= line.starts_with("ignoring error for");
+        self.retries += usize::from(line.contains("retrying after"));
+        // In restic 0.14, a stack trace follows the message. Its lines have no blanks.
+        for line in text.lines().map(str::trim).filter(|line| line.contains(' ')) {
+            // The first lines have the cause, unless they are about attempts that were repeated.
+            self.lines.retain(|earlier| !earlier.contains("retrying after"));
+            if self.lines.len() < COMPLAINT_LINES_MAX {
+                self.lines.push(line.trim_start_matches("Fatal: ").chars().take(COMPLAINT_LINE_CHARS_MAX).collect());
+            }
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Restores a volume from a backup. The files arrive in its staging slot, and take its place in one step.
+
+use std::path::{Path, PathBuf};
+
+use super::holes::punch_holes;
+use super::restic::{Restic, ResticCall};
+use crate::Doing;
+use crate::background::in_background;
+use crate::storage::mark::Mark;
+use crate::volumes::VolumeContext;
+use crate::volumes::make::must_be_free;
+use crate::volumes::place::files;
+use seedbed_host::HostError;
+use seedbed_host::backups::BackupTree;
+use seedbed_model::{ReasonCode, Revision};
+
+/// The directory of the staging slot that restic writes to.
+const DOWNLOAD: &str = ".download";
+
+/// Creates the volume, or replaces its files. Its snapshots stay.
+pub async fn restore(
+    site: &VolumeContext<'_>,
+    restic: &Restic<'_>,
+    from: &BackupTree,
+    request: Revision,
+) -> Result<(), HostError> {
+    let doing = format!("restore the volume `{}`", site.desired.id);
+    let exists = must_be_free(site, &doing).await?;
+    site.driver.must_limit(site.desired, &doing)?;
+    let restored = async {
+        let tree = download(site, restic, from, false).await?;
+        // It says which owners the files have.
+        let mark = Mark::read(&tree).filter(|_| tree.join(files(site.desired.id.kind)).is_dir());
+        let mark = mark.ok_or_else(|| not_in_backup(from))?;
+        move_up(&tree, &site.place.staging().path)?;
+        site.finish_staging(Mark { fulfilled: request, ..mark }).await?;
+        if !exists {
+            return site.driver.rename(&site.place.staging(), &site.place.main()).await;
+        }
+        site.refuse_user(&site.desired.id, doing)?;
+        site.driver.close_snapshots(&site.place).await?;
+        site.driver.replace(&site.place, &site.guard).await
+    };
+    let restored = restored.await;
+    site.driver.discard(&site.place.staging(), &site.guard).await;
+    restored
+}
+
+/// Restores into the staging slot, lets restic compare every file with the backup, and empties the slot.
+pub async fn verify(site: &VolumeContext<'_>, restic: &Restic<'_>, from: &BackupTree) -> Result<(), HostError> {
+    let verified = download(site, restic, from, true).await;
+    site.driver.discard(&site.place.staging(), &site.guard).await;
+    verified.map(drop)
+}
+
+/// Returns the directory with the files.
+async fn download(
+    site: &VolumeContext<'_>,
+    restic: &Restic<'_>,
+    from: &BackupTree,
+    compares: bool,
+) -> Result<PathBuf, HostError> {
+    let (staging, context) = (site.place.staging(), site.guard.context);
+    let has_holes = restic.restores_holes().await?;
+    site.driver.remove(&staging, &site.guard).await?;
+    site.driver.create(&staging, site.desired.size.filter(|_| site.driver.abilities().has_quotas)).await?;
+    let include = format!("--include=/{}", from.path);
+    let args = ["restore", "--json", "--no-lock", &include, "--target", DOWNLOAD, &from.backup];
+    let mut call = ResticCall::new("restore a backup of", args);
+    call.args
+        .extend(has_holes.then(|| "--sparse".to_owned()).into_iter().chain(compares.then(|| "--verify".to_owned())));
+    (call.directory, call.progress) = (staging.path.clone(), "downloading the files");
+    context.report(call.progress, 0, None);
+    restic.run(&call, context).await?;
+    let tree = staging.path.join(DOWNLOAD).join(&from.path);
+    if !tree.is_dir() {
+        return Err(not_in_backup(from));
+    }
+    if !has_holes && !compares {
+        let (tree, held) = (tree.clone(), site.guard.held.clone());
+        let punch = move |task: &_| {
+            let _until_it_is_done = held;
+            punch_holes(&tree, task)
+        };
+        in_background(context, "restoring the holes of files", punch).await?;
+    }
+    Ok(tree)
+}
+
+fn not_in_backup(from: &BackupTree) -> HostError {
+    let cause = format!("it has no volume of this kind at `{}`", from.path);
+    HostError::permanent(format!("restore the backup {}", from.backup), ReasonCode::BadArchive, cause)
+}
+
+/// Moves the entries of the downloaded tree to the top of the slot.
+fn move_up(tree: &Path, top: &Path) -> Result<(), HostError> {
+    for entry in std::fs::read_dir(tree).doing("list", tree)? {
+        let name = entry.doing("list", tree)?.file_name();
+        // The file system of a logical volume has its own.
+        if name != "lost+found" {
+            std::fs::rename(tree.join(&name), top.join(&name)).doing("move", &tree.join(&name))?;
+        }
+    }
+    std::fs::remove_dir_all(top.join(DOWNLOAD)).doing("remove", &top.join(DOWNLOAD))
+}

@@ -1,0 +1,62 @@
+//! `apply --from-backups`: the instances and volumes that an apply creates get the files of their latest backups.
+
+use super::Invocation;
+use crate::session::{Session, failure};
+use seedbed_api::backup_targets::{SiteRestoreItem, SiteRestorePost};
+use seedbed_api::paths;
+use seedbed_kinds::backups::TARGET_KIND;
+use seedbed_plan::{Action, Plan};
+use seedbed_terminal::failure::Failure;
+
+/// The request for the objects of a plan.
+pub struct SiteRestore(SiteRestorePost);
+
+impl SiteRestore {
+    /// It covers the objects that the plan creates, and the declared ones that wait for a restore.
+    pub fn of(invocation: &Invocation, plan: &Plan) -> Self {
+        let declared = &invocation.desired.objects;
+        let targets = declared.iter().filter(|(key, _)| key.kind.as_str() == TARGET_KIND);
+        // A renamed object brings its files along.
+        let has_no_files =
+            |it: &&seedbed_plan::PlannedChange| it.action != Action::Delete && it.earlier_key().is_none();
+        let objects = plan.changes.iter().filter(has_no_files).map(|change| change.key.clone()).collect();
+        let targets = targets.map(|(key, target)| (key.name.clone(), target.spec.clone())).collect();
+        Self(SiteRestorePost { targets, objects, dry_run: true })
+    }
+
+    /// Shows which backup each object gets.
+    ///
+    /// # Errors
+    /// When a target cannot be read.
+    pub async fn show(&self, session: &Session) -> Result<(), Failure> {
+        let items = self.send(&self.0, session).await?;
+        for SiteRestoreItem { object, backup } in &items {
+            session.screen.say(&match backup {
+                Some(it) => {
+                    format!("{object} is restored from the backup {} of {} in {}", it.id, it.taken_at, it.target)
+                }
+                None => format!("{object} has no backup, and begins empty"),
+            });
+        }
+        if items.is_empty() {
+            session.screen.say("Nothing is restored: the plan has no instance or volume without files.");
+        }
+        Ok(())
+    }
+
+    /// Stores the requests. The commit of the plan has to follow.
+    ///
+    /// # Errors
+    /// When a target cannot be read, or the cluster takes no writes.
+    pub async fn request(&self, session: &Session) -> Result<(), Failure> {
+        self.send(&SiteRestorePost { dry_run: false, ..self.0.clone() }, session).await.map(drop)
+    }
+
+    async fn send(&self, post: &SiteRestorePost, session: &Session) -> Result<Vec<SiteRestoreItem>, Failure> {
+        session
+            .client
+            .post(paths::BACKUP_SITE, post)
+            .await
+            .map_err(|error| failure(error).untouched("Nothing was applied."))
+    }
+}
