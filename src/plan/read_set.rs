@@ -196,6 +196,8 @@ pub fn of_rename(key: &Key, name: &str, known: &PartialState) -> ReadSet {
     let new = Key { name: name.to_owned(), ..key.clone() };
     add_object(&mut reads, &new);
     reads.kinds.insert(Evacuation::KIND.into());
+    // Any other instance may name it under `after`.
+    reads.kinds.extend(effective::is_instance(key).then(|| Instance::KIND.into()));
     reads.projects.extend(kinds::project_of(&new));
     reads
 }

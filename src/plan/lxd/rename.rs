@@ -3,8 +3,9 @@
 use super::messages::Messages;
 use super::snapshots::{stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
+use crate::change::unchanged;
 use crate::impact::consequence::has_data;
-use crate::rules::references;
+use crate::rules::{references, start_order};
 use seedbed_kinds::instance::{InstanceIdentity, RootOrigin};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::{self as kinds, Rename, secrets};
@@ -57,7 +58,7 @@ pub fn rename(request: &ApiRequest<'_>, name: &str) -> Result<Command, Refusal> 
 }
 
 /// Renames an instance. Its record goes at once and nothing of it is removed: the new object names the old one, and its member
-/// takes over what that had.
+/// takes over what that had. The instances that start after it get the new name, unless a source would undo that.
 ///
 /// # Errors
 /// LXD's refusals, and that its member is still busy with it or does not answer.
@@ -75,7 +76,14 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     InstanceIdentity::keep_trigger(stored, &mut spec);
     kinds::lineage::inherit(&mut spec, stored);
     let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
-    Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))
+    let mut changes = vec![Change::Forget { key: request.key.clone() }, put];
+    for (other, spec) in start_order::after_renames(&[(request.key, &to)].into(), request.state) {
+        let is_undone = other.management.source.is_some() && start_order::is_declared(other);
+        if !is_undone && other.key != stored.key {
+            changes.push(Change::Put(Put { spec, ..unchanged(other) }));
+        }
+    }
+    Ok(request.command(changes, Vec::new()))
 }
 
 /// The instance of a request, if it may leave its name.

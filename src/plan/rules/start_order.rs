@@ -6,7 +6,7 @@ use crate::context::PlanInput;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{AFTER, order};
-use seedbed_model::{Code, Finding, Key, Phase, Spec};
+use seedbed_model::{ApplyMode, ClusterState, Code, Finding, Key, Object, Phase, Spec};
 
 /// See [`order::depths`]. A declaration takes the place of the stored spec.
 pub fn depths(input: &PlanInput<'_>) -> Result<BTreeMap<Key, usize>, Vec<Key>> {
@@ -39,6 +39,22 @@ pub fn check(input: &PlanInput<'_>) -> Vec<Finding> {
         Some(order::cycle_finding(&cycle).at(declared.place(&[AFTER])))
     }));
     findings
+}
+
+/// The stored instances that start after a renamed one, each with the spec that has the new names.
+pub fn after_renames<'a>(renames: &BTreeMap<&Key, &Key>, state: &'a ClusterState) -> Vec<(&'a Object, Spec)> {
+    if renames.is_empty() {
+        return Vec::new();
+    }
+    let exists = |key: &Key| state.get(key).is_some_and(|stored| stored.phase != Phase::Deleting);
+    let instances = state.of_kind(Instance::KIND).filter(|it| it.phase != Phase::Deleting && !it.is_lost());
+    instances.filter_map(|it| Some((it, order::renamed((&it.key, &it.spec), renames, &exists)?))).collect()
+}
+
+/// Whether the last declaration of an instance decides its `after`, so that other names would be drift.
+pub fn is_declared(instance: &Object) -> bool {
+    instance.management.apply == ApplyMode::Override
+        && instance.applied.as_ref().is_some_and(|it| it.0.contains_key(AFTER))
 }
 
 fn exists(key: &Key, input: &PlanInput<'_>) -> bool {

@@ -6,6 +6,7 @@
 //! state into the assumed one.
 
 mod find;
+mod followers;
 pub mod namesakes;
 mod snapshots;
 mod successor;
@@ -19,6 +20,7 @@ use super::context::{HostedBy, PlanInput};
 use super::diff::fields;
 use super::rules::effective;
 use super::rules::ownership::with_management;
+use followers::Follower;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
 use seedbed_model::{Change, ClusterState, Code, Declared, Finding, Key, Management, Object, PlacementPolicy, Put};
@@ -32,6 +34,7 @@ pub struct Successions<'a> {
     state: &'a ClusterState,
     hosts: HostedBy,
     all: Vec<Succession<'a>>,
+    followers: Vec<Follower<'a>>,
     /// Volumes that earlier applies have begun to move, each with its copy.
     moving: Vec<(&'a Object, &'a Object)>,
     /// Those of them that are declared again.
@@ -51,8 +54,13 @@ impl<'a> Successions<'a> {
     /// Finds the successions. Those that cannot be made are reported, and left out.
     pub fn find(input: &PlanInput<'_>, state: &'a ClusterState, findings: &mut Vec<Finding>) -> Self {
         let (cancelled, moving) = find::moving(state).partition(|(old, _)| input.wanted.contains_key(&old.key));
-        let this =
-            Self { state, hosts: input.hosts, all: find::successions(input, state, findings), moving, cancelled };
+        let all = find::successions(input, state, findings);
+        // LXD and Incus do not store `after`.
+        let followers = match input.hosts {
+            HostedBy::Seedbed => followers::find(&all, (state, input.wanted), findings),
+            HostedBy::Lxd => Vec::new(),
+        };
+        let this = Self { state, hosts: input.hosts, all, followers, moving, cancelled };
         findings.extend(this.cancelled.iter().filter_map(|(old, copy)| find::too_late(old, copy, input)));
         this
     }
@@ -78,6 +86,7 @@ impl<'a> Successions<'a> {
             let old = objects.remove(&it.old.key);
             objects.extend(old.map(|old| (it.new.clone(), it.successor(old))));
         }
+        self.followers.iter().for_each(|it| it.follow(assumed.to_mut()));
         assumed
     }
 
@@ -131,6 +140,7 @@ impl<'a> Successions<'a> {
                 }
             }
         }
+        self.followers.iter().for_each(|it| it.store(assumed, changes));
         snapshots::store(&self.all, (self.state, assumed), changes);
         errors.extend(users::left_behind(&self.all, assumed, changes));
         if errors.is_empty() { Ok(completed) } else { Err(errors) }

@@ -40,6 +40,31 @@ pub fn meant(instance: &Key, name: &str, exists: &dyn Fn(&Key) -> bool) -> Vec<K
     all.next().filter(exists).map_or_else(|| all.filter(exists).collect(), |exact| vec![exact])
 }
 
+/// The spec of an instance whose `after` means the same instances once they have the new keys in `renames`. `exists` is about
+/// the earlier keys. `None` if nothing changes, or if the names would be too many.
+pub fn renamed(
+    (instance, spec): (&Key, &Spec),
+    renames: &BTreeMap<&Key, &Key>,
+    exists: &dyn Fn(&Key) -> bool,
+) -> Option<Spec> {
+    let (mut after, mut has_changed) = (Vec::new(), false);
+    for name in names(spec) {
+        let all = meant(instance, name, exists);
+        let new: Vec<&str> = all.iter().filter_map(|key| Some(renames.get(key)?.name.as_str())).collect();
+        // The name of a count still stands for the instances that keep their names.
+        let stays = new.is_empty() || new.len() < all.len();
+        has_changed |= !new.is_empty();
+        for name in stays.then_some(name).into_iter().chain(new) {
+            after.extend((!after.contains(&name)).then_some(name));
+        }
+    }
+    (has_changed && after.len() <= NAMES_MAX).then(|| {
+        let mut spec = spec.clone();
+        spec.0.insert(AFTER.to_owned(), after.into());
+        spec
+    })
+}
+
 /// For each instance with an `after`, the length of the longest chain of instances that start before it.
 ///
 /// # Errors

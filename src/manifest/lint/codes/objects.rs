@@ -364,8 +364,8 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     ).mandatory(),
     rule(
         Code::LeftBehind,
-        "something that does not follow a move or a deletion",
-        "Stored backups and network forwards stay on their member when an instance or a volume moves away. A snapshot whose configuration names a deleted object can only be restored with seedbed restore --disk-only.",
+        "something that does not follow a move, a rename or a deletion",
+        "Stored backups and network forwards stay on their member when an instance or a volume moves away. A snapshot whose configuration names a deleted object can only be restored with seedbed restore --disk-only. An after that another manifest declares keeps the earlier name of a renamed instance.",
     ).mandatory(),
     rule(
         Code::PoolTooSmall,
