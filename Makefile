@@ -46,10 +46,10 @@ test: packages toolchain lint-scripts lxd incus
 	cargo fmt --check
 	cargo build --bins --tests --bench load
 	tests/run
-	$(MAKE) laws-quick PROGRAM=target/debug/seedbed
+	$(MAKE) laws-quick backups-quick PROGRAM=target/debug/seedbed
 
 # Every target that tests, one after the other. Only `corpus` and `oracle` are left out: they need files and servers from outside.
-TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian service \
+TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian service backups \
     deb-test test-machine check-portable reproducible soak chaos laws-members laws-remote
 .PHONY: test-all test-docs
 test-all:
@@ -65,6 +65,7 @@ lint-scripts: packages
 
 include tests/machine/targets.mk
 include tests/laws/targets.mk
+include tests/backups/targets.mk
 
 # Licences, doubled crates and where crates come from; known holes and crates that nobody keeps, where the database of
 # advisories can be had. cargo-deny is built once, without optimising: it runs for a second.
@@ -118,12 +119,14 @@ debian: packages toolchain
 	cargo test --test cluster images::debian -- --ignored
 
 # The tutorial with real nginx and PostgreSQL, and the tests that need the program `sops`. Some minutes.
-.PHONY: service
-service: PACKAGES += mmdebstrap age
-service: packages toolchain
+.PHONY: service service-image
+service: service-image
+	PATH="$(CURDIR)/target/sops/bin:$$PATH" cargo test --test cluster service:: -- --skip drill:: --ignored --nocapture --test-threads 1
+
+service backups bench-backups service-image: PACKAGES += mmdebstrap age
+service-image: packages toolchain
 	test -x target/sops/bin/sops || command -v sops || micromamba create -y -p target/sops -c conda-forge go-sops
 	test -f target/service.squashfs || tests/cluster/images/debian-root target/service.squashfs nginx-light,postgresql,fcgiwrap,systemd-resolved
-	PATH="$(CURDIR)/target/sops/bin:$$PATH" cargo test --test cluster service:: -- --ignored --nocapture --test-threads 1
 
 # The play of examples/ansible forms a cluster.
 .PHONY: ansible

@@ -19,6 +19,7 @@ fn prepare(lab: &mut Lab) {
     lab.form();
     apply_with_a_fault(lab);
     lab.nodes[0].run_ok(&["source", "add", "site", "--path", &lab.write("source.yaml", "profiles: nonsense")]);
+    lab.nodes[0].run_ok(&["backup", "target", "add", "offsite", "/nonexistent", "--password-file", "/nonexistent.key"]);
     let mut page = Page::read("docs/monitoring.md");
     page.replace("/var/lib/seedbed", &lab.nodes[0].state_dir.to_string_lossy());
     page.run_rest(lab);
@@ -33,6 +34,7 @@ fn the_examples_ask_only_for_metrics_that_are_served_and_the_page_has_them_all()
             r#"seedbed_cluster_member_status{member="node3",status="online"} 1.0"#,
             r#"seedbed_cluster_member_role{member="node3",role="database"} 1.0"#,
             r#"seedbed_source_status{name="site",status="stalled"} 1.0"#,
+            r#"seedbed_backup_failing{object="backup-target/offsite",target="offsite",activity="backup"} 1.0"#,
             r#"seedbed_storage_pool_size_bytes{pool="data",driver="dir"}"#,
         ];
         let text =

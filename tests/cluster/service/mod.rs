@@ -1,5 +1,6 @@
 //! Files, health checks, order, counts and rollbacks. A simulated container answers on a port with its file `/ports/PORT`.
 
+mod drill;
 mod files;
 mod health;
 mod order;

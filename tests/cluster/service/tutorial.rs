@@ -38,16 +38,27 @@ fn failed_requests(lab: &Lab, commit: &str, work: impl FnOnce()) -> usize {
     failed
 }
 
+/// Provides the root of the image, and the empty repository.
+pub fn prepare(lab: &Lab) {
+    lab.sh(0, &format!("ln -s {ROOT} shop.squashfs; git init -q --bare -b main shop.git"), &[]);
+}
+
+/// A page about this site, with the paths of the laboratory.
+pub fn read_page(mut page: Page, lab: &Lab) -> Page {
+    let dir = lab.dir.path().display();
+    page.replace("/etc/seedbed-age.key", &format!("{dir}/age.key"));
+    page.replace("https://git.example.org/shop.git", &format!("file://{dir}/shop.git"));
+    page.replace("git -C shop", "git -c user.name=ops -c user.email=ops@example.org -C shop");
+    page.replace("curl -s", "curl -s --noproxy '*'");
+    page
+}
+
 #[test]
 #[ignore = "needs a root of Debian, sops and age: make service"]
 fn a_service_is_changed_by_commits_alone() {
     with_cluster(3, "linux", |lab| {
-        let (mut page, dir) = (Page::read("docs/first-service.md"), lab.dir.path().display());
-        lab.sh(0, &format!("ln -s {ROOT} shop.squashfs; git init -q --bare -b main shop.git"), &[]);
-        page.replace("/etc/seedbed-age.key", &format!("{dir}/age.key"));
-        page.replace("https://git.example.org/shop.git", &format!("file://{dir}/shop.git"));
-        page.replace("git -C shop", "git -c user.name=ops -c user.email=ops@example.org -C shop");
-        page.replace("curl -s", "curl -s --noproxy '*'");
+        prepare(lab);
+        let mut page = read_page(Page::read("docs/first-service.md"), lab);
         page.run_until(lab, "sed -i s/Hello");
         assert_eq!(failed_requests(lab, "a changed configuration", || page.run_until(lab, "echo")), 0);
         failed_requests(lab, "a new password", || page.run_until(lab, "sed -i 's/count"));

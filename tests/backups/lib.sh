@@ -1,0 +1,111 @@
+# shellcheck shell=bash
+# What the tests of backups share. Each runs in a laboratory of tests/laws/lab.sh, with real containers and the real restic.
+export PROGRAM=${PROGRAM:-target/debug/seedbed} HOST=linux DRIVER=${DRIVER:-btrfs}
+self=$(realpath "$0")
+# shellcheck source=tests/laws/lab.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../laws/lab.sh" && enter bash "$self" "$@"
+set -eE
+trap 'fail "lines $LINENO ${BASH_LINENO[*]}: $BASH_COMMAND"' ERR
+
+# A busy machine only makes a test longer.
+PATIENCE=${PATIENCE:-240}
+
+fail() {
+    echo "FAILED: $*" >&2
+    [ "$BASHPID" != $$ ] || tail -n 15 node*.log >&2
+    exit 1
+}
+
+section() { echo "-- $* (at $SECONDS s)"; }
+
+# expect CODE PATTERN COMMAND…: the command exits with this code, and its output matches. The output is left in `said`.
+expect() {
+    local code=0
+    "${@:3}" >said 2>&1 || code=$?
+    cat said >>all-said
+    if [ $code != "$1" ] || ! { [ -z "$2" ] || grep -qE -- "$2" said; }; then
+        fail "${*:3}: wanted exit $1 and /$2/, got $code: $(cat said)"
+    fi
+}
+
+says() { "${@:2}" >said 2>&1 || true; cat said >>all-said; grep -qE -- "$1" said; }
+# eventually PATTERN COMMAND…
+eventually() { within "$PATIENCE" says "$@" || fail "${*:2}: wanted /$1/, got: $(cat said)"; }
+same() { [ "$1" = "$2" ] || fail "wanted '$2', got '$1'"; }
+# follow PATTERN: runs the command of Seedbed that the last output names after this text, as it is printed.
+follow() {
+    local words
+    read -ra words < <(grep -oP -- "$1: seedbed \K[^;(]*" said) || fail "no command after /$1/ in: $(cat said)"
+    expect 0 '' seedbed "${words[@]}"
+}
+
+# json EXPRESSION: evaluates Python on the JSON of standard input, which is `it`.
+json() { python3 -c "import json, sys; it = json.load(sys.stdin); print($1)"; }
+count() { seedbed backup list "$@" -f json | json 'len(it)'; }
+counts() { [ "$(count "${@:2}")" = "$1" ]; }
+state_of() { seedbed backup status -f json | json "*[row['state'] for row in it if row['object'] == '$1']"; }
+await_backup() { eventually '^Ready$' state_of "$1"; }
+inside() { seedbed exec "$1" -- sh -c "$2"; }
+plain_restic() { restic --repo "$LAB/repository" --password-file "$LAB/restic.key" --no-cache "$@"; }
+
+# site MEMBER…: a cluster, and the manifest of the target `offsite`.
+site() {
+    cluster "$@" >cluster.out 2>&1 || fail "no cluster: $(cat cluster.out)"
+    [ -f restic.key ] || echo hush-restic-password >restic.key
+    target "repository: $LAB/repository"
+}
+
+target() { echo "backup_targets: [{name: offsite, password_file: $LAB/restic.key, $1}]" >target.yaml; }
+apply() { expect 0 '' seedbed apply target.yaml "$@" --timeout "${PATIENCE}s"; }
+
+# service NAME MEMBER [KEYS]: the manifest of an instance with the volume `data` at /srv, backed up together.
+service() {
+    cat <<END
+storage_volumes: [{name: data, pool: ${POOL:-one}, members: {$2: {}}}]
+instances:
+- name: $1
+  image: box
+  state: running
+  members: {$2: {}}
+  config: {backups.target: offsite, backups.schedule: '@yearly', ${3:-}}
+  devices:
+    root: {type: disk, path: /, pool: ${POOL:-one}}
+    data: {type: disk, path: /srv, pool: ${POOL:-one}, source: data}
+END
+}
+
+# No copy, mount, journal, process or frozen container is left of a backup.
+is_clean() {
+    local member
+    [ -z "$(find disks/*/*/{containers,custom} -maxdepth 1 -name '.*.new' 2>/dev/null)" ] || return
+    [ -z "$(find node?/backup-jobs -mindepth 1 2>/dev/null)" ] || return
+    for member in node?.pid; do ! grep -qs backup-jobs "/proc/$(cat "$member")/mountinfo" || return; done
+    [ -z "$(restic_ids .)" ] && ! seedbed list | grep -q FROZEN
+}
+await_clean() { within "$PATIENCE" is_clean || fail "something is left: $(ls -A disks/*/*/{containers,custom} node?/backup-jobs)"; }
+
+# restic_ids PATTERN: the processes of restic in this laboratory.
+restic_ids() {
+    local process
+    for process in /proc/[0-9]*; do
+        if tr '\0' ' ' <"$process/cmdline" | grep -qE "^[^ ]*restic $1"; then echo "${process#/proc/}"; fi
+    done 2>/dev/null
+}
+
+# arm FILE…: the next process that opens one of these files waits there. `reached` returns once it does.
+arm() {
+    rm -f armed reached
+    python3 "$here/../backups/gate.py" "$@" &
+    gate=$!
+    disown
+    within "$PATIENCE" test -e armed
+}
+reached() { within "$PATIENCE" test -e reached; }
+open_gate() { kill "$gate"; }
+# restic reads the index after it has taken its lock, and before it reads or writes any data.
+arm_index() { rm -rf node?/backup-cache && arm repository/index/*; }
+
+passed() {
+    ! grep -r hush- all-said node*.log || fail "a secret was shown"
+    echo "passed in $SECONDS s"
+}

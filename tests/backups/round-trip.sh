@@ -1,0 +1,100 @@
+#!/usr/bin/env bash
+# What is backed up comes back: over the original, beside it, on another member and driver, file by file, and with restic alone.
+# shellcheck source=tests/backups/lib.sh
+. "$(dirname "$0")/lib.sh"
+db=law901-db
+
+# Writes files with all that a tar stream or a plain copy would lose.
+plant() {
+    echo one >"$1/file" && ln "$1/file" "$1/link" && ln -s file "$1/symlink" && mkfifo "$1/fifo"
+    chown 33:44 "$1/file" && setfacl -m u:55:rw "$1/file" && setfattr -n user.note -v text "$1/file"
+    truncate --size 16M "$1/sparse" && echo end >>"$1/sparse"
+    head -c 200K /dev/zero >"$1/program" && chmod 4755 "$1/program" && setcap cap_net_raw+ep "$1/program"
+    echo odd >"$1/"$'odd \xff[*]name'
+    witness "$1" witness
+}
+
+describe() (
+    cd "$1"
+    find . -mindepth 1 ! -type d -printf '%p %y %m %U:%G %n %s %Ts %l\n' | sort
+    find . -type f -exec md5sum {} + | sort
+    getfattr -m - -d file program
+    echo "has holes: $(($(stat -c %b sparse) < 4096))"
+)
+
+section "the first backup is made at once"
+site node1 node2
+service $db node2 "backups.before: 'echo before >>/log', backups.after: 'echo after >>/log', user.pin: hush-pin" >site.yaml
+echo '  secrets: [user.pin]' >>site.yaml
+apply site.yaml
+await_backup instance/$db
+await_backup cluster/database
+expect 0 'backups of 3 objects; the oldest is that of .*: [0-9]+ m?s old' seedbed status
+expect 0 "seedbed_backup_last_success_timestamp_seconds.object=\"instance/$db\"" curl -s --unix-socket node1/unix.socket lxd/1.0/metrics
+
+section "an instance and its volume are backed up together, between the commands"
+root=disks/node2/one/containers/$db/rootfs volume=disks/node2/one/custom/default_data/files
+mkdir $root/planted && plant $root/planted && plant $volume
+describe $root/planted >root.txt && describe $volume >volume.txt
+expect 0 '"added_bytes"' seedbed backup create $db -f json
+first=$(json 'it["id"]' <said)
+same "$(inside $db 'busybox cat /log' | xargs)" "before after before after"
+same "$(seedbed backup pull $db --path /log | xargs)" "before after before"
+same "$(seedbed backup pull $db --path /srv/inner/witness-inner)" witness-inner
+expect 0 'planted/symlink' bash -c "'$PROGRAM' backup pull $db --path /planted | tar -t"
+expect 1 'not found' seedbed backup pull $db --path /absent --file absent
+[ ! -e absent ]
+expect 0 "$first .*instance/$db .*storage-volume/one/custom/data@node2" seedbed backup list --volume one/data
+
+section "a copy on another member and driver"
+expect 5 "--overwrite" seedbed backup restore $db
+expect 0 'Restored' seedbed backup restore $db --as law901-copy --target node1 --storage two
+diff root.txt <(describe disks/node1/two/containers/law901-copy/rootfs/planted)
+diff volume.txt <(describe disks/node1/two/custom/default_law901-copy-data/files)
+expect 0 '' seedbed start law901-copy
+same "$(inside law901-copy 'busybox cat /srv/file')" one
+expect 0 'user.pin' seedbed export
+expect 0 '' seedbed delete --force law901-copy
+
+section "over the original, whose snapshots stay"
+expect 0 '' seedbed snapshot $db kept
+inside $db 'busybox rm -r /planted /srv/file; echo late >/srv/late'
+expect 0 '' seedbed backup create $db
+expect 0 "Restored from the backup $first" seedbed backup restore $db --overwrite --backup "$first"
+diff root.txt <(describe $root/planted)
+diff volume.txt <(describe $volume)
+expect 0 "$db.*RUNNING" seedbed list
+expect 0 kept seedbed info $db
+expect 0 'nothing to change' seedbed plan target.yaml site.yaml
+expect 5 "$db runs with" seedbed backup restore --volume one/data --overwrite
+
+section "a restore is done once, and the backups follow a rename"
+inside $db 'echo newer >/newer'
+sed -i "s/- name: $db/- name: law901-main\n  renamed_from: $db/" site.yaml
+apply site.yaml
+same "$(inside law901-main 'busybox cat /newer')" newer
+await_backup instance/law901-main
+same "$(count law901-main)" 4
+
+section "verification, retention and the database"
+expect 0 'is intact' seedbed backup verify law901-main
+expect 0 '' seedbed config set law901-main backups.keep=last=2
+expect 0 '' seedbed backup create law901-main
+within "$PATIENCE" counts 2 law901-main
+expect 0 '' seedbed backup pull --database --file database.tar
+expect 0 'is intact: revision' seedbed backup verify database.tar
+expect 5 'used' seedbed backup target remove offsite
+await_clean
+
+section "restic alone restores the files"
+last=$(seedbed backup list law901-main -f json | json 'it[-1]["id"]')
+plain_restic restore --no-lock "$last" --target plain >/dev/null
+same "$(cat plain/root/rootfs/newer plain/volumes/one/data/files/file | xargs)" "newer one"
+
+section "a damaged repository fails the verification"
+find repository/data -type f -exec chmod u+w {} + -exec shred -n 1 --exact {} +
+rm -rf node?/backup-cache
+expect 1 'verification of instance/law901-main has failed on node2' seedbed backup verify law901-main
+expect 0 'verification of instance/law901-main has been failing' seedbed status
+await_clean
+passed

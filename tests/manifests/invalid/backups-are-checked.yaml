@@ -1,0 +1,9 @@
+backup_targets:
+- {name: offsite, repository: 'rest:https://ops:hunter2@backup.example/site', password_file: restic.key}
+- {name: nearby, repository: backups, database_keep: daily=0}
+profiles:
+- name: backed-up
+  config:
+    backups.target: offsite
+    backups.schedule: 0 0 30 2 *
+    backups.keep: dayly=7
