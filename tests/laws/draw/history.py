@@ -6,7 +6,7 @@ A step is a map. `do` names a function of `drive`, and the other entries are its
 import random
 
 from ..site import SERVERS, SOURCES, Site
-from . import edits, services, sites
+from . import backups, edits, services, sites
 
 WAYS = ("apply", "apply", "canary", "plan file", "named plan", "watch")
 # There `watch` always owns what it applies, so only the sources use it.
@@ -191,6 +191,8 @@ def history(seed, host, length=14):
     weights = draw.skewed(weights) | {edit: ANYWHERE[edit] * 1.5}
     while len(draw.steps) < length:
         draw.weighted(weights)(draw, draw.choice(draw.files))
+    if host == "linux":
+        draw.steps = backups.added(seed, draw.steps, draw.files)
     draw.step("restore_snapshots")
     draw.step("rebuild_from_export")
     driver = draw.choice(["dir", "dir", "btrfs"])

@@ -2,7 +2,7 @@
 
 import json
 
-from ..checks import converged, data
+from ..checks import converged, data, dead_end
 from ..observe import api
 from . import ways
 from .commands import command, scope
@@ -48,6 +48,26 @@ def restore(world, key, stored, client):
             allowed.add(key)
 
 
+def round_trip(world, key, stored, _client):
+    """Backs an instance up, deletes the witnesses that its backup includes, and restores it."""
+    name = f"{stored['name']}{scope(stored)}"
+    made = world.lab.do(f"seedbed backup create {name}")
+    if "has no backup target" in made.text or world.report(dead_end.succeeds("a backup", made)):
+        return
+    included = json.loads(world.lab.must(f"seedbed backup list {name} -f json").out)[-1]["volumes"]
+    paths = [it.path for it in world.latest.hosts.stores if it.key in (key, *included)]
+    for path in paths:
+        world.lab.must(f"mkdir -p aside/{path} && cp -r {path}/witness-* aside/{path}/ && rm {path}/witness-*")
+    restored = world.lab.do(f"seedbed backup restore {name} --overwrite")
+    if "is protected" in restored.text or "runs with" in restored.text:
+        for path in paths:
+            world.lab.must(f"cp aside/{path}/* {path}/")
+    else:
+        world.report(dead_end.succeeds("the restore of a backup", restored))
+        world.promise.may_restart.add(key)
+    world.lab.must("rm -r aside")
+
+
 def restart(world, key, stored, client):
     world.lab.do(command("restart", stored, "--force", client))
     world.promise.may_restart.add(key)
@@ -91,4 +111,6 @@ def create_network(world, name, subnet):
     judge(world)
 
 
-VERBS = {it.__name__: it for it in (snapshot, backup, restore, restart, stop, delete, annotate, tamper, borrow)}
+VERBS = {
+    it.__name__: it for it in (snapshot, backup, round_trip, restore, restart, stop, delete, annotate, tamper, borrow)
+}

@@ -1,9 +1,11 @@
 """Steps in which something fails, and the step that ends all faults."""
 
 import json
+import re
 import time
 
 from ..checks import converged, data, dead_end
+from ..lab import attempts
 from ..promise import Promise
 from . import acts, ways
 from .commands import command, name_on_host
@@ -154,12 +156,25 @@ def replace_lost(world, member, successor):
     world.site = world.site.edited([["set", it, "member", successor] for it in pinned])
     if successor != member:
         declare_all(world, origins=dict.fromkeys(volumes, ""))
-    world.lab.must(world.faults.pop(member))
+    # The join exits with 4 while objects wait for their backups.
+    world.lab.must(world.faults.pop(member) + (" || [ $? = 4 ]" if "vault" in world.site.entries else ""))
     world.down.clear()
     refusals = declare_all(world, origins=dict.fromkeys(volumes, ""))
     if world.report(dead_end.is_possible("the site after the loss of a member", refusals)):
         raise Derailed
+    restore_waiting(world)
     judge(world)
+
+
+def restore_waiting(world):
+    """Runs the command that an object names while it waits for its backup."""
+    for _ in attempts(world.patience) if "vault" in world.site.entries else []:
+        status = world.lab.ask("status")
+        if hint := re.search(r"to restore it: (seedbed [^;]+)", status.text):
+            if world.report(dead_end.succeeds(hint[1], world.lab.do(hint[1]))):
+                raise Derailed
+        elif status.code == 0:
+            return
 
 
 def declare_all(world, origins):
