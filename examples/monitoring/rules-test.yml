@@ -127,3 +127,24 @@ tests:
     exp_alerts:
     - exp_labels: {job: seedbed, instance: a, pool: data, severity: warning}
       exp_annotations: {summary: "Pool data on a is nearly full", description: "seedbed storage volume list data"}
+- interval: 2m
+  input_series:
+  - series: 'seedbed_leader{job="seedbed",instance="a"}'
+    values: 1x50
+  - series: 'seedbed_backup_failing{job="seedbed",instance="a",object="instance/db",target="offsite",activity="backup"}'
+    values: 0x9 1x40
+  - series: 'seedbed_backup_due_timestamp_seconds{job="seedbed",instance="a",object="instance/db",target="offsite"}'
+    values: 1200x50
+  alert_rule_test:
+  - {alertname: SeedbedBackupFailing, eval_time: 40m, exp_alerts: []}
+  - alertname: SeedbedBackupFailing
+    eval_time: 60m
+    exp_alerts:
+    - exp_labels: {job: seedbed, object: instance/db, activity: backup, severity: warning}
+      exp_annotations: {summary: "The backup of instance/db fails", description: "seedbed backup status"}
+  - {alertname: SeedbedBackupOverdue, eval_time: 70m, exp_alerts: []}
+  - alertname: SeedbedBackupOverdue
+    eval_time: 90m
+    exp_alerts:
+    - exp_labels: {job: seedbed, object: instance/db, severity: warning}
+      exp_annotations: {summary: "The backup of instance/db is overdue by 1h 10m 0s", description: "seedbed backup status"}

@@ -59,6 +59,19 @@ groups:
     annotations:
       summary: "The manifests of source {{ $labels.name }} are not applied"
       description: "seedbed source show {{ $labels.name }}"
+  - alert: SeedbedBackupFailing
+    expr: max by (job, object, activity) (seedbed_backup_failing and on (job, instance) seedbed_leader == 1) == 1
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: "The {{ $labels.activity }} of {{ $labels.object }} fails"
+      description: "seedbed backup status"
+  - alert: SeedbedBackupOverdue
+    expr: time() - max by (job, object) (seedbed_backup_due_timestamp_seconds and on (job, instance) seedbed_leader == 1) > 3600
+    labels: {severity: warning}
+    annotations:
+      summary: "The backup of {{ $labels.object }} is overdue by {{ $value | humanizeDuration }}"
+      description: "seedbed backup status"
   - alert: SeedbedPoolNearlyFull
     expr: seedbed_storage_pool_used_bytes / seedbed_storage_pool_size_bytes > 0.9
     for: 10m
