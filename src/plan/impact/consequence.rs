@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::host_power::is_physical_network;
 use super::lost_files::{AWAITS_RESTORE, awaits_restore};
 use crate::change::{Action, FieldChange, PlannedChange};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
 use seedbed_kinds::instance::expanded;
 use seedbed_kinds::instance::power::is_up;
+use seedbed_kinds::network::Network;
 use seedbed_kinds::tables::value::read_size;
-use seedbed_kinds::{self as kinds, Prune};
+use seedbed_kinds::{self as kinds, Prune, Resource as _};
 use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy};
 
 /// A consequence of a planned change.
@@ -138,6 +140,10 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &ClusterState)
     }
     if let Some(to) = destination(change, stored) {
         found.push(new(ConsequenceKind::Moved, format!("moves from {members} to {to}, with its files")));
+        for name in with_address_of_parent(&change.key, after) {
+            let text = format!("the physical interface `{name}` gets the MAC address of its parent on {to}");
+            found.push(new(ConsequenceKind::InterfaceReplaced, text));
+        }
     }
     let interfaces = replaced_interfaces(change, stored, (state, after));
     found.extend(interfaces.into_iter().map(|text| new(ConsequenceKind::InterfaceReplaced, text)));
@@ -163,6 +169,17 @@ pub fn destination<'a>(change: &'a PlannedChange, stored: &Object) -> Option<&'a
     let is_new = |member: &&MemberName| stored.assigned().all(|(assigned, _)| assigned != *member);
     let moves = stored.placement_policy == PlacementPolicy::One && !stored.is_lost();
     change.members.iter().map(|row| &row.member).find(is_new).filter(|_| moves)
+}
+
+/// The interfaces of an instance that are devices of its member, and have no `hwaddr` of their own.
+fn with_address_of_parent(key: &Key, state: &ClusterState) -> Vec<String> {
+    let is_physical = |nic: &Config| match nic.value("network") {
+        Some(name) => is_physical_network(&Key::in_project(Network::KIND, &key.project, name), state),
+        None => nic.value("nictype") == Some("physical"),
+    };
+    let mut all = state.get(key).map(|it| devices(it, PlacementPolicy::One, state)).unwrap_or_default();
+    all.retain(|_, it| it.value("type") == Some("nic") && it.value("hwaddr").is_none() && is_physical(it));
+    all.into_keys().collect()
 }
 
 fn replaced_interfaces(

@@ -42,10 +42,13 @@ fn effective(key: &Key, state: &ClusterState) -> Vec<String> {
     let Some(object) = state.get(key) else { return Vec::new() };
     let all = is_instance(key).then(|| object.spec.read().ok()).flatten().map(|spec| expanded(key, &spec, state));
     let all = all.and_then(|all| Spec::of(&json!({"config": all.config, "devices": all.devices})).ok());
-    let is_physical = |network: &Key| {
-        let stored = state.get(&effective_key(network, |project| stored_features(project, state)));
-        stored.is_some_and(|it| host_access::is_physical(&it.spec))
-    };
+    let is_physical = |network: &Key| is_physical_network(network, state);
     let found = host_access::of(key, all.as_ref().unwrap_or(&object.spec), &is_physical);
     found.iter().map(|access| format!("{} {}", access.shown(), access.why)).collect()
+}
+
+/// Whether a reference means a network of the type `physical`.
+pub fn is_physical_network(network: &Key, state: &ClusterState) -> bool {
+    let stored = state.get(&effective_key(network, |project| stored_features(project, state)));
+    stored.is_some_and(|it| host_access::is_physical(&it.spec))
 }

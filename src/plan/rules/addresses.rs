@@ -11,10 +11,10 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{Instance, InstanceSpec};
 use seedbed_kinds::network::Network;
 use seedbed_model::{
-    Change, ClusterState, Code, Config, Declared, Finding, Key, MemberName, Object, Phase, ReadSet, Spec,
+    ApplyMode, Change, ClusterState, Code, Config, Declared, Finding, Key, MemberName, Object, Phase, ReadSet, Spec,
 };
 
-/// The keys of an interface that hold an address. The first is that of the MAC address.
+/// The keys of an interface that hold an address.
 const KEYS: [&str; 3] = ["hwaddr", "ipv4.address", "ipv6.address"];
 
 /// A network, and an address on it in one spelling.
@@ -30,11 +30,12 @@ fn claims(spec: &InstanceSpec) -> Vec<Claim<'_>> {
     spec.devices.values().flat_map(|device| KEYS.iter().filter_map(|key| claim(device, key))).collect()
 }
 
-/// The IP addresses that a member reserves for an instance. A MAC address can be shared, which `status` reports.
+/// The addresses in the devices of an instance itself, as `validate` compares them. `status` reports a MAC address that
+/// instances share through a profile.
 fn reserved(spec: &Spec) -> Vec<(String, String)> {
     let devices = spec.0.get("devices").and_then(|devices| BTreeMap::<String, Config>::deserialize(devices).ok());
     let of_device = |device: Config| {
-        let claims = KEYS[1..].iter().filter_map(|key| claim(&device, key));
+        let claims = KEYS.iter().filter_map(|key| claim(&device, key));
         claims.map(|(network, address)| (network.to_owned(), address)).collect::<Vec<_>>()
     };
     devices.into_iter().flat_map(BTreeMap::into_values).flat_map(of_device).collect()
@@ -86,6 +87,9 @@ pub fn clashes(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec
             let (member, (network, address)) = reservation;
             let text = format!("{} cannot have {address} on `{network}`: {holder} has it on {member}", planned.key);
             let error = Code::AddressClash.error(text).helping("give one of them another address");
+            let is_merged = state.get(holder).is_some_and(|it| it.management.apply == ApplyMode::Merge);
+            let note = format!("{holder} has `apply: merge`, so it keeps an address that its declaration leaves out");
+            let error = if is_merged { error.noting(note) } else { error };
             errors.push(Finding { place: planned.at.clone(), ..error });
         }
     }
