@@ -43,6 +43,9 @@ pub struct InstanceTurn {
     pub is_due: bool,
     /// Whether it had an address before. It is not ready until it has one again.
     pub needs_address: bool,
+    /// The interfaces that had one. It needs none once all of them are removed. Empty stands for any interface.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub addressed_interfaces: Vec<String>,
     /// Whether only its files change, without a restart.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub keeps_running: bool,

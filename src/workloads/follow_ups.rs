@@ -8,7 +8,7 @@ use crate::instances::replace;
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::instance::{Instance, InstanceIdentity, has_address, machine_name};
+use seedbed_kinds::instance::{Instance, InstanceIdentity, addressed_interfaces, machine_name};
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_model::{Expect, Key, Object, PartialState, Phase, Revision};
 use seedbed_plan::lxd::{self, ApiRequest};
@@ -91,7 +91,7 @@ impl OpenFollowUps {
     async fn take_turn(&self, server: &ServerCore, instance: &Object) -> Result<(), ApiError> {
         let Some(step) = turns::next_step(instance, self.objects.values()) else { return Ok(()) };
         let state = server.host.containers.state(&machine_name(&instance.key)).await;
-        let change = turns::take(step, instance, state.is_ok_and(|state| has_address(&state)));
+        let change = turns::take(step, instance, state.ok().and_then(|state| addressed_interfaces(&state)));
         commit_once(server, BY, (vec![Expect::unchanged(instance)], vec![change])).await.map(drop)
     }
 }

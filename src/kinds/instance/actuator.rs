@@ -89,7 +89,7 @@ impl Actuator<MemberServices> for InstanceActuator {
         let is_copy_on_write = abilities.is_copy_on_write;
         let runs = power != Power::Stopped;
         let is_unready = match local.spec.due_turn().filter(|_| runs) {
-            Some(turn) => readiness::unready(host, &machine_name(&local.key), turn.needs_address).await?.is_some(),
+            Some(turn) => readiness::unready(host, &machine_name(&local.key), &turn).await?.is_some(),
             None => false,
         };
         let name = machine_name(&local.key);
@@ -189,8 +189,8 @@ impl Actuator<MemberServices> for InstanceActuator {
                 None => Ok(()),
             },
             Step::AwaitReady => {
-                let needs_address = local.spec.due_turn().is_some_and(|turn| turn.needs_address);
-                readiness::wait(host, &machine_name(&local.key), needs_address, &doing(local)).await
+                let turn = local.spec.due_turn().unwrap_or_default();
+                readiness::wait(host, &machine_name(&local.key), &turn, &doing(local)).await
             }
             Step::RemoveEarlier => match &local.spec.origin {
                 Some(origin) => {

@@ -90,7 +90,7 @@ pub use oci::OciImage;
 pub use origin::InstanceIdentity;
 pub use origin::{OtherInstance, ReplacedInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
-pub use readiness::has_address;
+pub use readiness::addressed_interfaces;
 pub use snapshots::Snapshot;
 pub use start_keys::{is_read_at_start, is_read_at_start_on_lxd, needs_restart};
 pub use templates::template_fault;

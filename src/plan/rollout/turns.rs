@@ -137,7 +137,8 @@ fn assign_waves(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)
     for (wave, instances) in waves.iter().enumerate() {
         for instance in instances {
             let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
-            let needs_address = InstanceTurn::of(&instance.spec).is_some_and(|turn| turn.needs_address);
+            let InstanceTurn { needs_address, addressed_interfaces, .. } =
+                InstanceTurn::of(&instance.spec).unwrap_or_default();
             let (turn, place) =
                 (InstanceTurn::of(&put.spec).unwrap_or_default(), format!("{} of {}", wave + 1, waves.len()));
             if turn.keeps_running {
@@ -150,7 +151,8 @@ fn assign_waves(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)
                 let unless = if is_unsure { ", unless it runs with these keys already" } else { "" };
                 (planned.impact, planned.restarts) = (Impact::Restart, format!("the instance in wave {place}{unless}"));
             }
-            InstanceTurn { rollout: input.state.revision, wave, needs_address, ..turn }.write(&mut put.spec);
+            InstanceTurn { rollout: input.state.revision, wave, needs_address, addressed_interfaces, ..turn }
+                .write(&mut put.spec);
         }
     }
     Ok(())
@@ -270,16 +272,19 @@ pub fn next_step<'a>(instance: &Object, mut others: impl Iterator<Item = &'a Obj
         .then_some(TurnStep::Begin)
 }
 
-/// The change for a step. `has_address` says whether the instance has one now.
-pub fn take(step: TurnStep, instance: &Object, has_address: bool) -> Change {
+/// The change for a step. `addressed` has its [interfaces with an address](InstanceTurn::addressed_interfaces), if it has one now.
+pub fn take(step: TurnStep, instance: &Object, addressed: Option<Vec<String>>) -> Change {
     let mut put = unchanged(instance);
     match (step, InstanceTurn::of(&instance.spec)) {
         (TurnStep::Begin, Some(turn)) => {
             if !turn.keeps_running {
                 power::start_again(&mut put);
             }
-            InstanceTurn { is_due: true, needs_address: turn.needs_address || has_address, ..turn }
-                .write(&mut put.spec);
+            let turn = match addressed {
+                Some(addressed_interfaces) => InstanceTurn { needs_address: true, addressed_interfaces, ..turn },
+                None => turn,
+            };
+            InstanceTurn { is_due: true, ..turn }.write(&mut put.spec);
         }
         (TurnStep::End, _) | (_, None) => drop(put.spec.0.remove(FOLLOW_UP)),
     }
