@@ -12,7 +12,7 @@ use seedbed_kinds::instance::service::{AFTER, order};
 use seedbed_model::{Change, ClusterState, Code, Declared, Finding, Key, Object, Spec};
 
 /// An instance whose `after` gets new names.
-pub struct Follower<'a> {
+pub struct LaterInstance<'a> {
     stored: &'a Object,
     /// Its key after the plan.
     key: Key,
@@ -25,7 +25,7 @@ pub fn find<'a>(
     all: &[Succession<'a>],
     (state, wanted): (&'a ClusterState, &BTreeMap<Key, Declared>),
     findings: &mut Vec<Finding>,
-) -> Vec<Follower<'a>> {
+) -> Vec<LaterInstance<'a>> {
     let renames: BTreeMap<&Key, &Key> =
         all.iter().filter(|it| is_instance(&it.new)).map(|it| (&it.old.key, &it.new)).collect();
     let mut followers = Vec::new();
@@ -39,7 +39,7 @@ pub fn find<'a>(
             }
             None => true,
         };
-        followers.extend(follows.then_some(Follower { stored, key, spec }));
+        followers.extend(follows.then_some(LaterInstance { stored, key, spec }));
     }
     followers
 }
@@ -51,7 +51,7 @@ fn left_behind(stored: &Object, spec: &Spec) -> Finding {
         .helping(format!("declare it with `after: [{names}]`"))
 }
 
-impl Follower<'_> {
+impl LaterInstance<'_> {
     /// Gives the instance the new names. `assumed` has it under its key after the plan.
     pub fn follow(&self, assumed: &mut ClusterState) {
         if let Some((instance, after)) = assumed.objects.get_mut(&self.key).zip(self.spec.0.get(AFTER)) {

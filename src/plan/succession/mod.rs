@@ -20,7 +20,7 @@ use super::context::{HostedBy, PlanInput};
 use super::diff::fields;
 use super::rules::effective;
 use super::rules::ownership::with_management;
-use followers::Follower;
+use followers::LaterInstance;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
 use seedbed_model::{Change, ClusterState, Code, Declared, Finding, Key, Management, Object, PlacementPolicy, Put};
@@ -34,7 +34,7 @@ pub struct Successions<'a> {
     state: &'a ClusterState,
     hosts: HostedBy,
     all: Vec<Succession<'a>>,
-    followers: Vec<Follower<'a>>,
+    followers: Vec<LaterInstance<'a>>,
     /// Volumes that earlier applies have begun to move, each with its copy.
     moving: Vec<(&'a Object, &'a Object)>,
     /// Those of them that are declared again.
