@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::coverage::{is_instance, repository_of};
 use seedbed_api::ApiError;
 use seedbed_host::HostError;
-use seedbed_host::backups::{BackupCatalog, Repository};
+use seedbed_host::backups::{BackupCatalog, BackupRepository};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::backup_target::BackupTarget;
 use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, arguments};
@@ -39,7 +39,7 @@ impl StoredTargets {
 }
 
 impl BackupCatalog for StoredTargets {
-    fn repository(&self, target: &str) -> Result<Repository, HostError> {
+    fn repository(&self, target: &str) -> Result<BackupRepository, HostError> {
         let stored = self.0.store().get(&BackupTarget::key(target)).map_err(store_failed);
         let found = stored.and_then(|stored| repository_of(stored.as_ref(), target));
         found.map_err(|error| HostError::transient("restore it", ReasonCode::NoRepository, error.message))

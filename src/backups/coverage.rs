@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use crate::layout::{BackupPart, DescribedObject, Description};
+use crate::layout::{BackupDescription, BackupPart, DescribedObject};
 use seedbed_api::ApiError;
-use seedbed_host::backups::Repository;
+use seedbed_host::backups::BackupRepository;
 use seedbed_kinds::backup_target::{BackupTarget, BackupTargetSpec};
 use seedbed_kinds::backups::{AwaitedRestore, BackupStatus, TARGET};
 use seedbed_kinds::custom_volume::VolumeName;
@@ -15,7 +15,7 @@ use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_kinds::tables::value::read_size;
-use seedbed_kinds::{Resource as _, effective_key, secrets};
+use seedbed_kinds::{Resource as _, directives, effective_key, secrets};
 use seedbed_model::{ClusterState, Config, Generation, Key, MemberName, Object, Phase, ProjectName, ReadSet, Spec};
 use seedbed_service::blocking::block_in_place;
 use seedbed_service::{Replica, store_failed};
@@ -33,7 +33,7 @@ pub const KINDS: [&str; 8] = [
 ];
 
 /// The fields that a restored object gets.
-const DESCRIBED: [&str; 6] = ["description", "architecture", "image", "profiles", "config", "devices"];
+const DESCRIBED: [&str; 6] = ["description", "architecture", directives::IMAGE, "profiles", "config", "devices"];
 
 /// The objects of [`KINDS`].
 pub fn read(replica: &Replica) -> Result<ClusterState, ApiError> {
@@ -85,7 +85,7 @@ impl<'a> BackupSet<'a> {
         self.objects().map(|object| BackupPart::of(object, cluster)).collect()
     }
 
-    pub fn description(&self) -> Description {
+    pub fn description(&self) -> BackupDescription {
         let describe = |object: &Object| {
             let fields = DESCRIBED.into_iter().filter_map(|it| Some((it.to_owned(), json!(object.spec.0.get(it)?))));
             let mut described = DescribedObject {
@@ -105,7 +105,7 @@ impl<'a> BackupSet<'a> {
             described.size = limits.value("size").and_then(read_size).filter(|size| *size > 0);
             (object.key.to_string(), described)
         };
-        Description { objects: self.objects().map(describe).collect() }
+        BackupDescription { objects: self.objects().map(describe).collect() }
     }
 }
 
@@ -139,7 +139,7 @@ pub fn has_files(object: &Object) -> bool {
 }
 
 /// The repository of a stored target.
-pub fn repository_of(target: Option<&Object>, name: &str) -> Result<Repository, ApiError> {
+pub fn repository_of(target: Option<&Object>, name: &str) -> Result<BackupRepository, ApiError> {
     let spec = target.and_then(|target| target.spec.read::<BackupTargetSpec>().ok());
     let missing =
         || ApiError::not_found(format!("there is no backup target `{name}`; to see all: seedbed backup target list"));
@@ -147,6 +147,6 @@ pub fn repository_of(target: Option<&Object>, name: &str) -> Result<Repository, 
 }
 
 /// The same by its name.
-pub fn repository(state: &ClusterState, name: &str) -> Result<Repository, ApiError> {
+pub fn repository(state: &ClusterState, name: &str) -> Result<BackupRepository, ApiError> {
     repository_of(state.get(&BackupTarget::key(name)), name)
 }

@@ -11,7 +11,7 @@ use crate::state::{DatabaseSource, JobContext};
 use crate::{records, repository, search};
 use seedbed_api::ApiError;
 use seedbed_host::DesiredVolume;
-use seedbed_host::backups::{CapturedVolumes, NewBackup, Repository, UploadSummary};
+use seedbed_host::backups::{BackupRepository, BackupUpload, CapturedVolumes, UploadSummary};
 use seedbed_kinds::backups::{
     AFTER, BEFORE, BackupActivity, BackupRestore, BackupStatus, GoodBackup, TARGET, arguments,
 };
@@ -24,7 +24,7 @@ use seedbed_service::{ServerCore, rfc3339};
 
 /// Who wants a backup.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Requester {
+pub enum BackupTrigger {
     Schedule,
     User,
 }
@@ -55,7 +55,7 @@ pub fn ready_set<'a>(key: &Key, state: &'a ClusterState) -> Result<BackupSet<'a>
 }
 
 /// Backs up an instance or a volume of this member, and records the result.
-pub async fn back_up(job: JobContext, key: Key, requester: Requester) -> Outcome {
+pub async fn back_up(job: JobContext, key: Key, requester: BackupTrigger) -> Outcome {
     let state = coverage::read(&job.service.server.replica)?;
     let set = ready_set(&key, &state)?;
     let repository = coverage::repository(&state, set.target().unwrap_or_default())?;
@@ -76,7 +76,7 @@ pub async fn back_up_database(job: JobContext, target: Object, database: Databas
         let (path, member) = (journal.tree().join(DATABASE), service.server.replica.node().name.to_string());
         let copy = async { tokio::io::copy(&mut stream, &mut tokio::fs::File::create(&path).await?).await };
         copy.await.map_err(unwritten(&path))?;
-        let backup = NewBackup { directory: journal.tree(), trees: Vec::new(), tags, member, parent: None };
+        let backup = BackupUpload { directory: journal.tree(), trees: Vec::new(), tags, member, parent: None };
         let uploaded = service.server.host.backups.upload(&repository, &backup, &job.step).await;
         journal.end();
         Ok(Written { summary: uploaded.map_err(failed)?, taken_at, frozen_ms: 0 })
@@ -88,7 +88,7 @@ pub async fn back_up_database(job: JobContext, target: Object, database: Databas
 async fn conclude(
     job: &JobContext,
     objects: &[&Object],
-    to: &Repository,
+    to: &BackupRepository,
     written: Result<Written, ApiError>,
 ) -> Outcome {
     let (server, subject) = (&job.service.server, objects[0]);
@@ -118,8 +118,8 @@ async fn conclude(
 async fn write_set(
     job: &JobContext,
     (set, state): (&BackupSet<'_>, &ClusterState),
-    repository: &Repository,
-    requester: Requester,
+    repository: &BackupRepository,
+    requester: BackupTrigger,
 ) -> Result<Written, ApiError> {
     let (service, server) = (&job.service, &job.service.server);
     let (cluster, volumes) = (server.replica.cluster_id()?, volumes_of(server, set).await?);
@@ -132,7 +132,7 @@ async fn write_set(
     job.step.report("opening the repository", 0, None);
     repository::ensure(service, &repository.target).await?;
     let (parts, listed) = (set.parts(&cluster), search::list(&server.host, std::slice::from_ref(repository)).await?);
-    if requester == Requester::Schedule {
+    if requester == BackupTrigger::Schedule {
         refuse_namesakes(set, &listed, (state, &cluster))?;
     }
     let hook = |key| own.clone().zip(set.value(key).map(str::to_owned));
@@ -144,7 +144,7 @@ async fn write_set(
         std::fs::write(&path, format!("{:#}\n", json!(set.description()))).map_err(unwritten(&path))?;
         let (captured, taken_at) = capture(job, &volumes, hook(BEFORE), (&journal, &mut leftovers)).await?;
         let image = Some(set.subject.spec.text("image")).filter(|image| is_fingerprint(image));
-        let backup = NewBackup {
+        let backup = BackupUpload {
             directory: journal.tree(),
             trees: parts.iter().map(BackupPart::directory).zip(captured.directories()).collect(),
             tags: layout::tags(&parts, image.unwrap_or_default()),
@@ -233,8 +233,8 @@ async fn capture(
 /// Uploads until the job is cancelled, or a step needs one of the volumes.
 async fn upload(
     job: &JobContext,
-    repository: &Repository,
-    backup: &NewBackup,
+    repository: &BackupRepository,
+    backup: &BackupUpload,
     captured: &dyn CapturedVolumes,
 ) -> Result<UploadSummary, ApiError> {
     let (step, stop) = job.step.branch();

@@ -15,7 +15,7 @@ use seedbed_kinds::lineage;
 use seedbed_model::{Config, Key, Object, Spec, Timestamp};
 use seedbed_service::rfc3339;
 
-/// The file with the [`Description`].
+/// The file with the [`BackupDescription`].
 pub const DESCRIPTION: &str = "backup.json";
 /// The only file in a backup of the database.
 pub const DATABASE: &str = "database.tar";
@@ -48,7 +48,7 @@ pub struct ListedBackup {
 
 /// What is needed to create the objects of a backup without their manifests.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Description {
+pub struct BackupDescription {
     /// The objects, by their keys.
     pub objects: BTreeMap<String, DescribedObject>,
 }

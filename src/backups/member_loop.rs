@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 use crate::coverage::{self, BackupSet, has_files, member_of};
-use crate::create::{self, Requester, ready_set};
+use crate::create::{self, BackupTrigger, ready_set};
 use crate::layout::BackupPart;
 use crate::records::{self, AUTHOR, CHANGES_MAX};
 use crate::schedule::{may_begin, next_backup};
@@ -59,7 +59,7 @@ impl BackupLoop {
                 self.service.start("Verifying backup", &key, |job| verify::verify(job, post))
             }
             BackupActivity::Backup | BackupActivity::Retention => {
-                self.service.start("Backing up", &key, |job| create::back_up(job, key.clone(), Requester::Schedule))
+                self.service.start("Backing up", &key, |job| create::back_up(job, key.clone(), BackupTrigger::Schedule))
             }
         };
     }

@@ -2,7 +2,7 @@
 
 use crate::state::JobContext;
 use seedbed_api::ApiError;
-use seedbed_host::backups::Repository;
+use seedbed_host::backups::BackupRepository;
 use seedbed_kinds::backups::{BackupActivity, BackupStatus, TARGET_KIND};
 use seedbed_model::{Change, ClusterState, Expect, Key, Object};
 use seedbed_service::commit::commit_changes;
@@ -15,7 +15,7 @@ pub const AUTHOR: &str = "backups";
 pub const CHANGES_MAX: usize = 200;
 
 /// The status of an object in a `record`, or a new one if that is about another object or repository.
-pub fn current(record: Option<&Object>, object: &Object, repository: &Repository) -> BackupStatus {
+pub fn current(record: Option<&Object>, object: &Object, repository: &BackupRepository) -> BackupStatus {
     let is_about = |it: &BackupStatus| {
         (it.uid, &it.target) == (object.uid, &repository.target)
             && ["", &repository.location].contains(&&*it.repository)
@@ -46,7 +46,7 @@ pub fn forget(record: &Object) -> (Expect, Change) {
 pub async fn update(
     server: &ServerCore,
     objects: &[&Object],
-    repository: &Repository,
+    repository: &BackupRepository,
     edit: impl Fn(&mut BackupStatus) + Send + Sync,
 ) -> Result<(), ApiError> {
     let get = |key: &Key| server.replica.store().get(key).map_err(store_failed);
@@ -67,7 +67,7 @@ pub async fn update(
 /// Records the failure of a job, and returns it with the member that it has happened on.
 pub async fn failed(
     job: &JobContext,
-    (object, repository): (&Object, &Repository),
+    (object, repository): (&Object, &BackupRepository),
     activity: BackupActivity,
     error: ApiError,
 ) -> ApiError {
@@ -95,7 +95,7 @@ pub async fn failed(
 pub async fn unrecord(
     server: &ServerCore,
     state: &ClusterState,
-    repository: &Repository,
+    repository: &BackupRepository,
     id: &str,
 ) -> Result<(), ApiError> {
     let names_it =

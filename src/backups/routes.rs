@@ -13,7 +13,7 @@ use serde_json::Map;
 use tokio::io::AsyncReadExt as _;
 
 use crate::coverage::{self, attached, is_instance, member_of};
-use crate::create::{self, Requester};
+use crate::create::{self, BackupTrigger};
 use crate::layout::{DATABASE, database_key};
 use crate::search::{self, ChosenBackup, NamedObject};
 use crate::state::{BackupService, DatabaseSource};
@@ -114,7 +114,8 @@ async fn back_up(
         return forwarding::to_member(server, &member, &caller, Request::from_parts(head, Body::from(body))).await;
     }
     started(
-        &it.service.start("Backing up", &object.key, |job| create::back_up(job, object.key.clone(), Requester::User)),
+        &it.service
+            .start("Backing up", &object.key, |job| create::back_up(job, object.key.clone(), BackupTrigger::User)),
     )
 }
 

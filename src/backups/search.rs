@@ -3,11 +3,11 @@
 use tokio::io::AsyncReadExt as _;
 
 use crate::coverage::{self, BackupSet, with_data};
-use crate::layout::{BackupPart, DESCRIPTION, Description, ListedBackup, database_key};
+use crate::layout::{BackupDescription, BackupPart, DESCRIPTION, ListedBackup, database_key};
 use seedbed_api::ApiError;
 use seedbed_api::backup_targets::BackupSelector;
 use seedbed_host::Host;
-use seedbed_host::backups::{BackupTree, Repository};
+use seedbed_host::backups::{BackupRepository, BackupTree};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::backup_target::BackupTarget;
 use seedbed_kinds::backups::BackupStatus;
@@ -31,7 +31,7 @@ pub struct ChosenBackup {
     pub backup: ListedBackup,
     /// The object within it.
     pub part: BackupPart,
-    pub repository: Repository,
+    pub repository: BackupRepository,
 }
 
 impl<'a> NamedObject<'a> {
@@ -102,7 +102,7 @@ pub fn repositories(
     state: &ClusterState,
     from: &str,
     object: Option<&NamedObject<'_>>,
-) -> Result<Vec<Repository>, ApiError> {
+) -> Result<Vec<BackupRepository>, ApiError> {
     let named = (!from.is_empty()).then(|| from.to_owned()).or_else(|| object?.target(state));
     let names =
         named.map_or_else(|| state.of_kind(BackupTarget::KIND).map(|it| it.key.name.clone()).collect(), |it| vec![it]);
@@ -115,7 +115,7 @@ pub fn repositories(
 }
 
 /// The backups in these repositories, the oldest first.
-pub async fn list(host: &Host, repositories: &[Repository]) -> Result<Vec<ListedBackup>, ApiError> {
+pub async fn list(host: &Host, repositories: &[BackupRepository]) -> Result<Vec<ListedBackup>, ApiError> {
     let mut all = Vec::new();
     for repository in repositories {
         let stored = host.backups.list(repository).await.map_err(failed)?;
@@ -170,7 +170,7 @@ impl ChosenBackup {
     }
 
     /// Reads the description.
-    pub async fn description(&self, host: &Host) -> Result<Description, ApiError> {
+    pub async fn description(&self, host: &Host) -> Result<BackupDescription, ApiError> {
         let stream = host.backups.read(&self.tree(DESCRIPTION.to_owned())).await.map_err(failed)?;
         let mut text = Vec::new();
         stream

@@ -11,10 +11,10 @@ use seedbed_model::{Key, ReasonCode, Revision, Timestamp};
 /// The backups of one machine. Calls with a context report their progress, and end soon after it is cancelled.
 pub trait Backups: Send + Sync {
     /// Creates the repository, unless it exists.
-    fn initialize<'a>(&'a self, repository: &'a Repository) -> HostFuture<'a, ()>;
+    fn initialize<'a>(&'a self, repository: &'a BackupRepository) -> HostFuture<'a, ()>;
 
     /// All backups that Seedbed has written to a repository, the oldest first. It needs no lock.
-    fn list<'a>(&'a self, repository: &'a Repository) -> HostFuture<'a, Vec<StoredBackup>>;
+    fn list<'a>(&'a self, repository: &'a BackupRepository) -> HostFuture<'a, Vec<StoredBackup>>;
 
     /// Copies volumes at one moment. The containers are frozen meanwhile, unless a single snapshot does it.
     fn capture<'a>(
@@ -27,8 +27,8 @@ pub trait Backups: Send + Sync {
     /// Writes a backup. One that lacks a file is an error, and is not kept.
     fn upload<'a>(
         &'a self,
-        repository: &'a Repository,
-        backup: &'a NewBackup,
+        repository: &'a BackupRepository,
+        backup: &'a BackupUpload,
         context: &'a StepContext,
     ) -> HostFuture<'a, UploadSummary>;
 
@@ -55,7 +55,7 @@ pub trait Backups: Send + Sync {
     /// Changes a repository under its exclusive lock.
     fn maintain<'a>(
         &'a self,
-        repository: &'a Repository,
+        repository: &'a BackupRepository,
         task: &'a RepositoryTask,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()>;
@@ -81,7 +81,7 @@ pub trait CapturedVolumes: Send + Sync {
 
 /// How a member reaches the repository of a backup target. It has no secret, only the paths of files that do.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Repository {
+pub struct BackupRepository {
     /// The name of the target.
     pub target: String,
     /// Its address, as restic writes it.
@@ -109,7 +109,7 @@ pub struct StoredBackup {
 
 /// A backup to write.
 #[derive(Clone, Debug)]
-pub struct NewBackup {
+pub struct BackupUpload {
     /// The directory that is backed up. Nobody else uses it.
     pub directory: PathBuf,
     /// Further directories, by the relative path at which each appears in it.
@@ -137,7 +137,7 @@ pub struct UploadSummary {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BackupTree {
     /// The repository.
-    pub repository: Repository,
+    pub repository: BackupRepository,
     /// The id of the backup.
     pub backup: String,
     /// The relative path in it.
@@ -160,14 +160,14 @@ pub enum RepositoryTask {
 /// What the actuators of instances and volumes need to know of backups.
 pub trait BackupCatalog: Send + Sync {
     /// The repository of a target.
-    fn repository(&self, target: &str) -> Result<Repository, HostError>;
+    fn repository(&self, target: &str) -> Result<BackupRepository, HostError>;
 
     /// Refuses to create an object without its data, if that was lost and has backups, or is to be restored.
     fn allow_empty(&self, key: &Key, uid: Revision) -> Result<(), HostError>;
 }
 
 impl BackupCatalog for NoSource {
-    fn repository(&self, _: &str) -> Result<Repository, HostError> {
+    fn repository(&self, _: &str) -> Result<BackupRepository, HostError> {
         Err(unsupported())
     }
 
@@ -188,11 +188,11 @@ fn refuse<'a, T: Send + 'a>() -> HostFuture<'a, T> {
 }
 
 impl Backups for NoBackups {
-    fn initialize<'a>(&'a self, _: &'a Repository) -> HostFuture<'a, ()> {
+    fn initialize<'a>(&'a self, _: &'a BackupRepository) -> HostFuture<'a, ()> {
         refuse()
     }
 
-    fn list<'a>(&'a self, _: &'a Repository) -> HostFuture<'a, Vec<StoredBackup>> {
+    fn list<'a>(&'a self, _: &'a BackupRepository) -> HostFuture<'a, Vec<StoredBackup>> {
         refuse()
     }
 
@@ -200,7 +200,7 @@ impl Backups for NoBackups {
         refuse()
     }
 
-    fn upload(&self, _: &Repository, _: &NewBackup, _: &StepContext) -> HostFuture<'_, UploadSummary> {
+    fn upload(&self, _: &BackupRepository, _: &BackupUpload, _: &StepContext) -> HostFuture<'_, UploadSummary> {
         refuse()
     }
 
@@ -216,7 +216,7 @@ impl Backups for NoBackups {
         refuse()
     }
 
-    fn maintain(&self, _: &Repository, _: &RepositoryTask, _: &StepContext) -> HostFuture<'_, ()> {
+    fn maintain(&self, _: &BackupRepository, _: &RepositoryTask, _: &StepContext) -> HostFuture<'_, ()> {
         refuse()
     }
 

@@ -2,7 +2,7 @@
 //! devices and instances name volumes, too, and no kind may import another.
 
 use seedbed_host::{VolumeId, VolumeKind};
-use seedbed_model::{Key, ProjectName};
+use seedbed_model::{Config, Key, ProjectName};
 
 /// The kind of custom volumes in keys.
 pub const KIND: &str = "storage-volume";
@@ -32,6 +32,12 @@ impl<'a> VolumeName<'a> {
         let is_disk = value("type") == Some("disk") && value("path") != Some("/");
         let (pool, name) = value("pool").zip(value("source")).filter(|_| is_disk)?;
         Some(Self { pool, name })
+    }
+
+    /// The keys with which a disk device attaches it.
+    #[doc(hidden)]
+    pub fn as_device_keys(self) -> Config {
+        Config::from([("pool", self.pool), ("source", self.name)])
     }
 
     /// The key under which others refer to it. It has no location: the volume of whichever member they are on is meant.

@@ -116,7 +116,7 @@ impl Decider<'_> {
             Actor::Nothing | Actor::Unknown => Inputs::default(),
         };
         let inputs = inputs.moving(object.is_moving() && kind.is_some_and(|kind| !kind.handling().moves));
-        let inputs = inputs.restoring(&object);
+        let inputs = inputs.restoring(object);
         let (uid, generation, digest) = (object.uid, object.generation, inputs.digest());
         let was_made = placement.applied_generation == generation && placement.inputs == digest;
         let is_new = !was_made || intent == Intent::Absent;

@@ -121,7 +121,7 @@ impl NewObject<'_> {
             let volume =
                 attached(device, &self.part.key.project, state).and_then(|key| VolumeName::of(volumes.get(&key)?));
             let place = match volume {
-                Some(VolumeName { pool, name }) => Config::from([("pool", pool), ("source", name)]),
+                Some(volume) => volume.as_device_keys(),
                 None if device.value("path") == Some("/") && !pool.is_empty() => Config::from([("pool", pool)]),
                 None => return None,
             };

@@ -67,7 +67,7 @@ pub async fn prepare(
 fn repositories(
     post: &SiteRestorePost,
     state: &ClusterState,
-) -> Result<Vec<seedbed_host::backups::Repository>, ApiError> {
+) -> Result<Vec<seedbed_host::backups::BackupRepository>, ApiError> {
     let mut targets: BTreeMap<&String, Object> =
         state.of_kind(BackupTarget::KIND).map(|it| (&it.key.name, it.clone())).collect();
     for (name, spec) in &post.targets {

@@ -9,7 +9,7 @@ use super::backups::{self, NEVER, Retention};
 use super::registry::{CellFormat, Column, Handling, KindNames, Problem, Resource, UnknownFields, lenient};
 use super::tables::cron::Cron;
 use super::tables::value;
-use seedbed_host::backups::Repository;
+use seedbed_host::backups::BackupRepository;
 use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
 
 /// The stores of restic, as the prefixes of their addresses.
@@ -54,8 +54,8 @@ pub struct BackupTargetSpec {
 
 impl BackupTargetSpec {
     /// The repository of the target with this name.
-    pub fn repository(&self, name: &str) -> Repository {
-        Repository {
+    pub fn repository(&self, name: &str) -> BackupRepository {
+        BackupRepository {
             target: name.to_owned(),
             location: self.repository.clone(),
             password_file: self.password_file.clone().into(),

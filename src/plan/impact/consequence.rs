@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::host_power::is_physical_network;
 use super::lost_files::{AWAITS_RESTORE, awaits_restore};
 use crate::change::{Action, FieldChange, PlannedChange};
 use seedbed_kinds::custom_volume::VolumeName;
@@ -13,9 +12,11 @@ use seedbed_kinds::device::FIXED_OF_INTERFACES;
 use seedbed_kinds::instance::expanded;
 use seedbed_kinds::instance::power::is_up;
 use seedbed_kinds::network::Network;
+use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::value::read_size;
 use seedbed_kinds::{self as kinds, Prune, Resource as _};
-use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy};
+use seedbed_kinds::{effective_key, host_access};
+use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy, ProjectName};
 
 /// A consequence of a planned change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -169,6 +170,12 @@ pub fn destination<'a>(change: &'a PlannedChange, stored: &Object) -> Option<&'a
     let is_new = |member: &&MemberName| stored.assigned().all(|(assigned, _)| assigned != *member);
     let moves = stored.placement_policy == PlacementPolicy::One && !stored.is_lost();
     change.members.iter().map(|row| &row.member).find(is_new).filter(|_| moves)
+}
+
+/// Whether a reference means a network of the type `physical`.
+pub fn is_physical_network(network: &Key, state: &ClusterState) -> bool {
+    let features = |project: &ProjectName| Some(state.get(&Project::key(project.as_str()))?.spec.config());
+    state.get(&effective_key(network, features)).is_some_and(|it| host_access::is_physical(&it.spec))
 }
 
 /// The interfaces of an instance that are devices of its member, and have no `hwaddr` of their own.

@@ -2,12 +2,12 @@
 
 use serde_json::json;
 
+use super::consequence::is_physical_network;
 use crate::change::{FieldChange, PlannedChange};
-use crate::diff::implied::stored_features;
 use crate::rules::effective::is_instance;
 use seedbed_kinds::instance::expanded;
 use seedbed_kinds::tables::grant;
-use seedbed_kinds::{directives, effective_key, host_access};
+use seedbed_kinds::{directives, host_access};
 use seedbed_model::{ClusterState, Key, Spec};
 
 /// A sentence for each key and device with such power that the change sets, or that the instance inherits from now on.
@@ -45,10 +45,4 @@ fn effective(key: &Key, state: &ClusterState) -> Vec<String> {
     let is_physical = |network: &Key| is_physical_network(network, state);
     let found = host_access::of(key, all.as_ref().unwrap_or(&object.spec), &is_physical);
     found.iter().map(|access| format!("{} {}", access.shown(), access.why)).collect()
-}
-
-/// Whether a reference means a network of the type `physical`.
-pub fn is_physical_network(network: &Key, state: &ClusterState) -> bool {
-    let stored = state.get(&effective_key(network, |project| stored_features(project, state)));
-    stored.is_some_and(|it| host_access::is_physical(&it.spec))
 }

@@ -1,8 +1,10 @@
 //! Instances and volumes that a plan places anew, and that wait for the backup of their lost files.
 
 use crate::change::{Action, PlannedChange};
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::backups::BackupStatus;
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::instance::Instance;
 use seedbed_model::{ClusterState, Key, ReadSet};
 
 /// The consequence for such an object.
@@ -12,7 +14,7 @@ pub const AWAITS_RESTORE: &str =
 /// Adds what [`awaits_restore`] needs.
 pub fn read(reads: &mut ReadSet, changes: &[PlannedChange]) {
     let has_files =
-        |change: &PlannedChange| crate::effective::is_instance(&change.key) || VolumeName::of(&change.key).is_some();
+        |change: &PlannedChange| change.key.kind.as_str() == Instance::KIND || VolumeName::of(&change.key).is_some();
     if changes.iter().any(has_files) {
         reads.kinds.extend([BackupStatus::KIND.into(), Key::MEMBER.into()]);
     }

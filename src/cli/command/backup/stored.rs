@@ -40,7 +40,7 @@ pub enum StoredVerb {
         all: bool,
     },
     /// Restore an instance with its volumes, or a volume, from a backup target
-    Restore(RestoreArgs),
+    Restore(BackupRestoreArgs),
     /// Give up a restore that fails, or that an object waits for
     Cancel {
         #[command(flatten)]
@@ -82,7 +82,7 @@ pub enum StoredVerb {
 
 /// The arguments of `seedbed backup restore`.
 #[derive(Args, Debug)]
-pub struct RestoreArgs {
+pub struct BackupRestoreArgs {
     #[command(flatten)]
     backup: OneBackup,
     /// Create a copy of this name; its volumes are named NAME-VOLUME
@@ -185,7 +185,7 @@ async fn create(object: &BackupObject, session: &Session) -> Result<(), Failure>
     report(&made, &format!("Backup {id} of {object} is in {target}: {all}, of which {added} were new"), session)
 }
 
-async fn restore(args: &RestoreArgs, session: &Session) -> Result<(), Failure> {
+async fn restore(args: &BackupRestoreArgs, session: &Session) -> Result<(), Failure> {
     let [name, member, pool] = [&args.new_name, &args.target, &args.storage].map(|it| it.clone().unwrap_or_default());
     let post = BackupRestorePost { selector: args.backup.selector()?, name, member, pool, overwrite: args.overwrite };
     let done = work(session, (Method::POST, paths::BACKUP_RESTORE), &json!(post), "Restoring").await?;

@@ -14,7 +14,7 @@ use serde::Deserialize;
 use super::LinuxVolumes;
 use restic::{Restic, ResticCall};
 use seedbed_host::backups::{
-    BackupTree, Backups, CapturedVolumes, NewBackup, Repository, RepositoryTask, StoredBackup, UploadSummary,
+    BackupRepository, BackupTree, BackupUpload, Backups, CapturedVolumes, RepositoryTask, StoredBackup, UploadSummary,
 };
 use seedbed_host::{ByteStream, DesiredVolume, HostError, HostFuture, StepContext, VolumeId};
 use seedbed_model::{ReasonCode, Revision, Timestamp};
@@ -41,7 +41,7 @@ struct ResticSnapshot {
 }
 
 impl LinuxBackups {
-    fn restic<'a>(&self, repository: &'a Repository) -> Result<Restic<'a>, HostError> {
+    fn restic<'a>(&self, repository: &'a BackupRepository) -> Result<Restic<'a>, HostError> {
         Restic::new(repository, self.0.state.join("backup-cache"))
     }
 }
@@ -91,11 +91,11 @@ async fn maintain(restic: &Restic<'_>, task: &RepositoryTask, context: &StepCont
 }
 
 impl Backups for LinuxBackups {
-    fn initialize<'a>(&'a self, repository: &'a Repository) -> HostFuture<'a, ()> {
+    fn initialize<'a>(&'a self, repository: &'a BackupRepository) -> HostFuture<'a, ()> {
         Box::pin(async move { initialize(&self.restic(repository)?).await })
     }
 
-    fn list<'a>(&'a self, repository: &'a Repository) -> HostFuture<'a, Vec<StoredBackup>> {
+    fn list<'a>(&'a self, repository: &'a BackupRepository) -> HostFuture<'a, Vec<StoredBackup>> {
         Box::pin(async move { list(&self.restic(repository)?, OURS).await })
     }
 
@@ -110,8 +110,8 @@ impl Backups for LinuxBackups {
 
     fn upload<'a>(
         &'a self,
-        repository: &'a Repository,
-        backup: &'a NewBackup,
+        repository: &'a BackupRepository,
+        backup: &'a BackupUpload,
         context: &'a StepContext,
     ) -> HostFuture<'a, UploadSummary> {
         Box::pin(async move { upload::upload(&self.restic(repository)?, backup, context).await })
@@ -148,7 +148,7 @@ impl Backups for LinuxBackups {
 
     fn maintain<'a>(
         &'a self,
-        repository: &'a Repository,
+        repository: &'a BackupRepository,
         task: &'a RepositoryTask,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {

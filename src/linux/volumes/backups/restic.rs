@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::run::{program, start_failure};
 use crate::volumes::pipe::{CHUNK_BYTES, pipe};
-use seedbed_host::backups::Repository;
+use seedbed_host::backups::BackupRepository;
 use seedbed_host::{ByteStream, HostError, StepContext};
 use seedbed_model::{ReasonCode, dotenv};
 
@@ -43,7 +43,7 @@ const WITH_MOUNTS: &str =
 /// restic with one repository.
 #[derive(Clone)]
 pub struct Restic<'a> {
-    repository: &'a Repository,
+    repository: &'a BackupRepository,
     cache: PathBuf,
     environment: Vec<(String, String)>,
 }
@@ -79,7 +79,7 @@ impl ResticCall {
 
 impl<'a> Restic<'a> {
     /// Reads the environment file.
-    pub fn new(repository: &'a Repository, cache: PathBuf) -> Result<Self, HostError> {
+    pub fn new(repository: &'a BackupRepository, cache: PathBuf) -> Result<Self, HostError> {
         let unusable = |path: &PathBuf, cause: String| {
             let doing = format!("read `{}` of the backup target `{}`", path.display(), repository.target);
             HostError::permanent(doing, ReasonCode::FileMissing, cause).hinting("every member needs this file")
@@ -142,7 +142,10 @@ impl<'a> Restic<'a> {
         let (mut output, mut complaints) = (String::new(), Complaints::default());
         let has_ended = {
             let listen = async {
-                let read = async { Ok(read_output(stdout, &mut output, call.progress, context).await) };
+                let read = async {
+                    read_output(stdout, &mut output, call.progress, context).await;
+                    Ok(())
+                };
                 tokio::try_join!(read, complaints.read(stderr, call.retries_max))
             };
             tokio::select! {
@@ -195,7 +198,7 @@ impl<'a> Restic<'a> {
 
     fn spawn(&self, call: &ResticCall) -> Result<Child, HostError> {
         let mut command = if call.mounts.is_empty() { program(RESTIC) } else { with_mounts(&call.mounts) };
-        let Repository { location, password_file, options, .. } = self.repository;
+        let BackupRepository { location, password_file, options, .. } = self.repository;
         // ssh finds its keys without HOME, and rclone does not.
         command.env("HOME", "/root").envs(self.environment.iter().cloned()).env("TZ", "UTC");
         // In a unit without a terminal, restic reports no progress otherwise.
@@ -224,7 +227,7 @@ impl<'a> Restic<'a> {
             cause = cause.replace(value, "***");
         }
         let has = |text: &str| cause.contains(text);
-        let Repository { location, password_file, .. } = self.repository;
+        let BackupRepository { location, password_file, .. } = self.repository;
         let (reason, hint) = if code.is_none() {
             cause = "restic was ended by a signal".to_owned();
             (ReasonCode::ToolFailed, None)

@@ -5,14 +5,14 @@ use serde_json::Value;
 use super::restic::{Restic, ResticCall};
 use super::{OURS, list, maintain, short};
 use crate::Doing;
-use seedbed_host::backups::{NewBackup, RepositoryTask, UploadSummary};
+use seedbed_host::backups::{BackupUpload, RepositoryTask, UploadSummary};
 use seedbed_host::{HostError, StepContext};
 use seedbed_model::ReasonCode;
 
 /// Writes the directory with the trees mounted in it.
 pub async fn upload(
     restic: &Restic<'_>,
-    backup: &NewBackup,
+    backup: &BackupUpload,
     context: &StepContext,
 ) -> Result<UploadSummary, HostError> {
     let attempt = format!("attempt={}", uuid::Uuid::new_v4().simple());
