@@ -38,6 +38,8 @@ says '' seedbed apply target.yaml site.yaml
 eventually 'custom/data@node2 on node2: .*lost with a member' seedbed status
 expect 5 'start-empty' seedbed backup cancel $db
 expect 0 '' seedbed backup restore $db
+# An apply without `--prune` leaves the record of the volume that was lost.
+expect 0 '' seedbed storage volume delete one data --target node3
 settle "$PATIENCE"
 has_data
 expect 0 '' seedbed backup create $db
@@ -56,11 +58,12 @@ await_backup instance/$db
 
 section "one command brings the site back"
 site node1
+: >node1.log
 apply site.yaml --from-backups
 grep -q "instance/$db is restored from the backup" said
 has_data
 # The instance has not booted from its image first.
-same "$(inside $db 'busybox wc -l </boots')" 5
+same "$(grep -c "instance/$db .*step=start it" node1.log)" 1
 expect 0 'nothing to change' seedbed plan target.yaml site.yaml
 await_backup instance/$db
 

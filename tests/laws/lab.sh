@@ -118,11 +118,11 @@ wipe() {
     for id in $(ip netns pids "$1"); do
         echo "$id"
         grep -slx "PPid:.$id" /proc/[0-9]*/status | cut -d/ -f3
-    done | end_processes
+    done | end_processes || true # A process may have ended by itself.
     ip link delete "$1"
     ip netns delete "$1"
     umount --lazy "disks/$1/two"
-    umount --quiet --lazy "disks/$1"
+    ! mountpoint -q "disks/$1" || umount --lazy "disks/$1"
     within 30 rm -rf "$1" "$1.img" "disks/$1"
     machine "$1"
 }

@@ -101,6 +101,12 @@ impl Page {
         }
     }
 
+    /// Types the commands before the one that starts so, and leaves the others to another test or laboratory.
+    pub fn end_before(mut self, lab: &Lab, start: &str) {
+        self.run_until(lab, start);
+        self.left.clear();
+    }
+
     fn run_next(&mut self, lab: &Lab) {
         let machine = self.left.front().and_then(|step| step.machine.as_deref());
         let node = lab.nodes.iter().find(|node| machine.is_none_or(|name| node.name == name));

@@ -19,11 +19,11 @@ fn three_new_members_serve_the_data_of_three_destroyed_ones() {
     };
     with_cluster(3, "linux", |lab| {
         prepare(lab);
-        read_page(Page::read("docs/first-service.md"), lab).run_until(lab, "sed -i s/Hello");
+        read_page(Page::read("docs/first-service.md"), lab).end_before(lab, "sed -i s/Hello");
         let mut page = runbook(lab);
         page.run_until(lab, "sed -i");
         lab.sh(0, &format!("sed -i 's|/mnt/backups|{elsewhere}|; s|/etc/seedbed|{elsewhere}|' shop/backups.yaml"), &[]);
-        page.run_until(lab, "seedbed image import");
+        page.end_before(lab, "seedbed image import");
         lab.sh(0, &format!("cp -a {KEPT} {elsewhere}"), &[]);
     });
     with_cluster(3, "linux", |lab| {

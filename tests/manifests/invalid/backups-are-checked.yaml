@@ -1,6 +1,6 @@
 backup_targets:
 - {name: offsite, repository: 'rest:https://ops:hunter2@backup.example/site', password_file: restic.key}
-- {name: nearby, repository: backups, database_keep: daily=0}
+- {name: nearby, repository: backups, password_file: /etc/restic.key, database_keep: daily=0}
 profiles:
 - name: backed-up
   config:
