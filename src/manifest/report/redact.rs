@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use seedbed_kinds::directives::SECRETS;
-use seedbed_kinds::tables::key_table;
+use seedbed_kinds::tables::{key_table, value};
 
 const QUOTES: [char; 2] = ['"', '\''];
 
@@ -48,19 +48,19 @@ fn list_length(value: &str) -> usize {
 }
 
 fn redact_line(line: &str, listed: &BTreeSet<&str>) -> String {
-    let in_url = seedbed_kinds::tables::value::url_password(line).map(|password| password.start);
-    let (shown, covered) = line.split_at(secret_at(line, listed).into_iter().chain(in_url).min().unwrap_or(line.len()));
+    let (shown, covered) = line.split_at(secret_at(line, listed).unwrap_or(line.len()));
     let cover = |c: char| if matches!(c, '\n' | '\r') { c.to_string() } else { "*".repeat(c.len_utf8()) };
     shown.chars().map(String::from).chain(covered.chars().map(cover)).collect()
 }
 
-// The start of the value of the first secret key in a line. In JSON no space need follow the colon.
+// The start of the first secret in a line: the value of a secret key, or a URL's password. In JSON no space need follow the colon.
 fn secret_at(line: &str, listed: &BTreeSet<&str>) -> Option<usize> {
-    line.match_indices(':').find_map(|(at, _)| {
+    let of_key = line.match_indices(':').find_map(|(at, _)| {
         let (before, has_space) = (&line[..at], line[at + 1..].starts_with(' '));
         let is_key = has_space || before.ends_with(QUOTES);
         (is_key && is_secret(before, listed)).then(|| at + 1 + usize::from(has_space))
-    })
+    });
+    of_key.into_iter().chain(value::url_password(line).map(|password| password.start)).min()
 }
 
 fn is_secret(before_colon: &str, listed: &BTreeSet<&str>) -> bool {
@@ -94,6 +94,11 @@ mod tests {
             let shown = redact_with("user.c: 1\nuser.b: pin\n{\"user.b\":\"pin\"}", &listed(&file));
             assert_eq!(shown, "user.c: 1\nuser.b: ***\n{\"user.b\":******", "{list}");
         }
+    }
+
+    #[test]
+    fn the_password_of_a_url_is_covered() {
+        assert_eq!(redact("a: https://ops:pin@b/c\nd: https://ops@b:1"), "a: https://ops:*******\nd: https://ops@b:1");
     }
 
     #[test]
