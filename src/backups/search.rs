@@ -118,7 +118,12 @@ pub fn repositories(
 pub async fn list(host: &Host, repositories: &[BackupRepository]) -> Result<Vec<ListedBackup>, ApiError> {
     let mut all = Vec::new();
     for repository in repositories {
-        let stored = host.backups.list(repository).await.map_err(failed)?;
+        let stored = host.backups.list(repository).await.map_err(failed).map_err(|mut error| {
+            if repositories.len() > 1 {
+                error.message += "; to read only another target, add --from TARGET";
+            }
+            error
+        })?;
         all.extend(stored.into_iter().filter_map(|backup| ListedBackup::read(&repository.target, backup)));
     }
     all.sort_by_key(|backup| backup.taken_at);

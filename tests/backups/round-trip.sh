@@ -86,6 +86,13 @@ expect 0 'is intact: revision' seedbed backup verify database.tar
 expect 5 'used' seedbed backup target remove offsite
 await_clean
 
+section "protection and the restrictions of projects hold"
+expect 0 '' seedbed config set law901-main security.protection.delete=true
+says 'is protected' seedbed backup restore law901-main --overwrite
+follow 'to allow it'
+expect 0 '' seedbed project create tenant restricted=true
+says 'see restricted.backups' seedbed storage volume create one own backups.target=offsite --target node1 --project tenant
+
 section "restic alone restores the files"
 last=$(seedbed backup list law901-main -f json | json 'it[-1]["id"]')
 plain_restic restore --no-lock "$last" --target plain >/dev/null

@@ -7,7 +7,7 @@ use seedbed_api::ApiError;
 use seedbed_api::backup_targets::BackupRestorePost;
 use seedbed_kinds::backups::arguments;
 use seedbed_kinds::instance::power::is_up;
-use seedbed_model::{ClusterState, Key, Object};
+use seedbed_model::{ClusterState, Key, Object, read_bool};
 use seedbed_service::commit::commit_changes;
 use seedbed_service::objects::records::not_protected;
 use seedbed_service::{Caller, ServerCore};
@@ -59,6 +59,7 @@ pub async fn restore(
         let mut changes = Vec::new();
         for (object, part) in &restored {
             must_allow(object, post)?;
+            must_be_deletable(object, &state)?;
             must_be_unused(object, subject, &state)?;
             let restore = request(&chosen.backup, part, &object.key, (&state, &cluster));
             changes.extend(store(object, restore, &chosen.backup.image, &state));
@@ -68,6 +69,17 @@ pub async fn restore(
     };
     commit_changes(server, &caller.audit(), decide).await?;
     Ok(outcome)
+}
+
+/// What forbids a rebuild of an instance forbids replacing its files too.
+fn must_be_deletable(object: &Object, state: &ClusterState) -> Result<(), ApiError> {
+    const PROTECTION: &str = "security.protection.delete";
+    if has_files(object) && BackupSet::of(object, state).value(PROTECTION).and_then(read_bool) == Some(true) {
+        let (key, name) = (&object.key, arguments(&object.key));
+        let text = format!("{key} is protected; to allow it: seedbed config set {name} {PROTECTION}=false");
+        return Err(ApiError::new(403, text));
+    }
+    Ok(())
 }
 
 /// Only the instance that is restored is stopped for it.

@@ -44,8 +44,9 @@ pub async fn restore(
         let described = description.objects.get(&part.key.to_string()).cloned().unwrap_or_default();
         let key = new_key(if *part == chosen.part { named } else { &part.key }, *part == chosen.part, post, &member);
         match state.get(&key).filter(|_| *part != chosen.part && post.name.is_empty()) {
-            Some(_) => warnings
-                .push(format!("{key} exists, and keeps its files; a second restore with --overwrite replaces them")),
+            Some(_) => warnings.push(format!(
+                "{key} exists, so it keeps its files and its other users; for a separate copy, restore with --as NAME"
+            )),
             None => objects.push(NewObject { key, part, described }),
         }
     }

@@ -4,12 +4,15 @@ use std::collections::BTreeSet;
 
 use super::content::ProjectContent;
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::backups;
 use seedbed_kinds::cluster_group::{ClusterGroup, naming};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::member::Member;
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_kinds::tables::restricted::{GROUPS, POOLS, allowed_names, forbidden_in_instance};
-use seedbed_model::{ClusterState, Key, MemberName};
+use seedbed_kinds::tables::restricted::{GROUPS, POOLS, allowed_names, forbidden_in_instance, is_restricted};
+use seedbed_model::{ClusterState, Key, MemberName, Object};
+
+const BACKUPS: &str = "restricted.backups";
 
 /// Everything in a project that it forbids, one sentence each.
 pub fn violated(project: &ProjectContent) -> BTreeSet<String> {
@@ -30,8 +33,13 @@ pub fn violated(project: &ProjectContent) -> BTreeSet<String> {
         let outside = project.members.get(key).into_iter().flatten().filter(is_outside);
         found.extend(outside.map(|member| format!("{key}: its project may not use the member {member}: see {GROUPS}")));
     }
-    let volumes = project.of_kind(StorageVolume::KIND);
-    found.extend(volumes.filter_map(|volume| in_pool(&volume.key, VolumeName::of(&volume.key)?.pool)));
+    let forbids_backups = is_restricted(&project.config) && project.config.value(BACKUPS) != Some("allow");
+    for Object { key, spec, .. } in project.of_kind(StorageVolume::KIND) {
+        found.extend(VolumeName::of(key).and_then(|name| in_pool(key, name.pool)));
+        if forbids_backups && spec.config().value(backups::TARGET).is_some() {
+            found.insert(format!("{key}: its project may not make backups: see {BACKUPS}"));
+        }
+    }
     found
 }
 
