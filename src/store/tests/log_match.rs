@@ -107,7 +107,9 @@ async fn a_member_that_applied_what_its_leader_does_not_have_stops_and_says_so()
     let cluster = Cluster::of_three().await;
     create(cluster.store(1), "acknowledged").await;
     let (store, last) = (cluster.store(3), cluster.store(1).last_log_index());
-    eventually("it arrives", || names(store) == ["acknowledged"]).await;
+    // A read shows the entry a moment before the applied index does.
+    let applied = || store.inner.machine.progress().borrow().applied;
+    eventually("it is applied", || applied().is_some_and(|it| it.index >= last)).await;
     let request = |term: u64, entry_term: u64| AppendEntriesRequest {
         vote: Vote::new_committed(term, 2),
         prev_log_id: Some(codec::log_id(entry_term, 2, last)),
