@@ -124,8 +124,13 @@ fn objects_that_keep_failing_or_ending_are_backed_off_and_the_others_are_repaire
         assert!(server.has("/1.0/instances/app"));
 
         // The delay doubles with each start, until an end falls into it.
+        let mut starts = 0;
         eventually("the backoff of an instance that keeps ending", || {
-            server.try_on(1, "lxc stop --force steady");
+            // A stop before the controller has read the instance back would count as a failed start.
+            if count("repaired instance/steady") > starts {
+                starts += 1;
+                server.sh("lxc stop --force steady");
+            }
             count("instance/steady keeps ending") > 0
         });
         eventually("its next start", is_running);
