@@ -33,6 +33,7 @@
 //! | `http` | ports, authentication, the envelope, streaming, and the routes that all kinds share |
 //! | `workloads` | feature: instances, images, volumes, snapshots, backup files |
 //! | `backups` | feature: backups in restic repositories, and restores from them |
+//! | `replication` | feature: replicas on a standby, failover under leases, moves in increments |
 //! | `sources` | feature: the directories and repositories that a cluster follows |
 //! | `webhooks` | feature: events to HTTP receivers |
 //! | `membership` | feature: forming, joining, leaving, liveness, maintenance; the state directory |

@@ -13,6 +13,15 @@ pub const LIVENESS: &str = "/internal/liveness";
 /// The measurements from which the leader derives the conditions of a member.
 pub const HEALTH: &str = "/internal/health";
 
+/// The increments of volumes, for a standby or a move.
+pub const INCREMENTS: &str = "/internal/increments";
+
+/// Asks a standby to promise that it does not take over.
+pub const PROMISES: &str = "/internal/promises";
+
+/// The ages of a standby's replicas.
+pub const REPLICAS: &str = "/internal/replicas";
+
 /// Has the leader create the repository of a backup target, unless it exists.
 pub const BACKUP_REPOSITORY: &str = "/internal/backup-repository";
 

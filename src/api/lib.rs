@@ -19,6 +19,8 @@ mod operation;
 pub mod paths;
 mod peer;
 mod project;
+#[doc(hidden)]
+pub mod replication;
 mod seedbed;
 mod server;
 mod snapshot;

@@ -76,6 +76,14 @@ pub const BACKUP_RESTORE: &str = "/1.0/seedbed/backups/restore";
 pub const BACKUP_CANCEL: &str = "/1.0/seedbed/backups/cancel";
 /// Restores the objects of the next apply.
 pub const BACKUP_SITE: &str = "/1.0/seedbed/backups/site";
+/// The replicas of instances. A request here starts a failover.
+pub const FAILOVER: &str = "/1.0/seedbed/failover";
+/// Boots a clone of a replica.
+pub const FAILOVER_TEST: &str = "/1.0/seedbed/failover/test";
+/// Pauses or resumes automatic failover.
+pub const FAILOVER_PAUSE: &str = "/1.0/seedbed/failover/pause";
+/// The data that a member has kept after a failover.
+pub const KEPT: &str = "/1.0/seedbed/failover/kept";
 /// Who runs what, and the rolling restart.
 pub const UPGRADE: &str = "/1.0/seedbed/upgrade";
 /// Raises the level of the cluster.

@@ -5,9 +5,9 @@ use std::ffi::OsString;
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::command::{
-    audit, backup, cluster, completions, config, console, copy, daemon, exec, file, get, image, info, init, launch,
-    list, logs, man, monitor, noun, operation, power, publish, rebuild, snapshot, source, template, ui, undelete,
-    volume, waitready, warning, webhook,
+    audit, backup, cluster, completions, config, console, copy, daemon, exec, failover, file, get, image, info, init,
+    kept, launch, list, logs, man, monitor, noun, operation, power, publish, rebuild, snapshot, source, template, ui,
+    undelete, volume, waitready, warning, webhook,
 };
 use super::{help, sandbox};
 use seedbed_kinds::storage_pool::StoragePool;
@@ -100,12 +100,16 @@ pub enum Verb {
     Restore(snapshot::RestoreArgs),
     /// Copy an instance or a snapshot to a new instance
     Copy(copy::CopyArgs),
-    /// Move a stopped instance to another member
+    /// Move an instance to another member
     Move(copy::MoveArgs),
     /// Give an instance or a snapshot another name
     Rename(copy::RenameArgs),
     /// Back up and restore instances, volumes and the database
     Backup(backup::BackupArgs),
+    /// Run an instance on its standby member; show and test replicas
+    Failover(failover::FailoverArgs),
+    /// Read and delete the data that members have kept aside after failovers
+    Kept(kept::KeptArgs),
     /// Make an image of an instance or a snapshot
     Publish(publish::PublishArgs),
     /// Bring an LXD or Incus over: its configuration, images, volumes and containers

@@ -11,7 +11,7 @@ const GROUPS: [(&str, &str); 6] = [
     (
         "Instances",
         "launch list info exec console file start stop restart pause delete snapshot restore rebuild copy move rename \
-         backup publish template",
+         backup failover kept publish template",
     ),
     ("Diagnosis", "status top doctor logs ui audit monitor operation warning webhook"),
     ("Servers and clusters", "init cluster config remote daemon waitready shutdown sandbox"),
@@ -19,7 +19,7 @@ const GROUPS: [(&str, &str); 6] = [
 ];
 
 /// Command lines without the name of the program, by their first word.
-const EXAMPLES: [&str; 25] = [
+const EXAMPLES: [&str; 30] = [
     "validate site/",
     "validate --dialect lxd preseed.yaml",
     "plan site/",
@@ -37,6 +37,11 @@ const EXAMPLES: [&str; 25] = [
     "exec web -- ps",
     "file push notes.txt web/root/",
     "snapshot web before-upgrade",
+    "failover list",
+    "failover test db",
+    "failover db",
+    "kept list",
+    "kept export db-42 --volume data/pgdata --file pgdata.tar",
     "backup status",
     "backup create db",
     "backup restore db --as db-copy",

@@ -25,6 +25,7 @@ use session::Session;
 pub fn main() -> ExitCode {
     process::report_panics();
     let child = command::read_source::run_if_requested(std::env::args_os());
+    let child = child.or_else(|| command::lease_guard::run_if_requested(std::env::args_os()));
     match child.or_else(|| command::proxy_device::run_if_requested(std::env::args_os())) {
         Some(exit) => exit.into(),
         None => run(std::env::args_os()).into(),
@@ -96,6 +97,8 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Copy(args) => command::copy::run(&args, session).await,
             Verb::Move(args) => command::copy::relocate(&args, session).await,
             Verb::Backup(args) => command::backup::run(&args, session).await,
+            Verb::Failover(args) => command::failover::run(&args, session).await,
+            Verb::Kept(args) => command::kept::run(&args, session).await,
             Verb::Publish(args) => command::publish::run(&args, session).await,
             Verb::Migrate(args) => seedbed_lite::migrate::run(&args, session).await,
             Verb::Rename(args) => command::copy::rename(&args, session).await,

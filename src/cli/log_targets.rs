@@ -6,9 +6,9 @@ const MOVED: &[(&str, &[&str])] = &[
     ("host::fake", &["fake"]),
     ("host", &["host", "linux", "fake"]),
     ("watch", &["sync"]),
-    ("service", &["service", "backups", "membership", "recovery", "sources", "webhooks", "workloads"]),
-    ("http", &["http", "backups", "membership", "recovery", "sources", "webhooks", "workloads"]),
-    ("daemon", &["daemon", "backups", "membership", "recovery", "sources", "webhooks", "workloads"]),
+    ("service", &["service", "backups", "membership", "recovery", "replication", "sources", "webhooks", "workloads"]),
+    ("http", &["http", "backups", "membership", "recovery", "replication", "sources", "webhooks", "workloads"]),
+    ("daemon", &["daemon", "backups", "membership", "recovery", "replication", "sources", "webhooks", "workloads"]),
 ];
 
 /// Rewrites each directive for a public path into directives for the crates that have its code.

@@ -11,12 +11,14 @@ use seedbed_backups::{BackupService, StoredTargets};
 use seedbed_fake::FakeHost;
 use seedbed_host::{ClusterClock, ClusterServices, Host};
 use seedbed_http::connection::limits::ConnectionLimits;
+use seedbed_http::server::frontend::FeatureMetrics;
 use seedbed_http::{Frontend, Ports};
 use seedbed_linux::{self as linux, SystemClock, limits};
 use seedbed_membership::error::DaemonError;
 use seedbed_membership::state::Membership;
 use seedbed_membership::state_dir::StateDir;
 use seedbed_membership::{HttpsTransport, PeerRuntime, StoreOpener, machine, startup};
+use seedbed_replication::{MemberReplication, ReplicationService};
 use seedbed_service::peers::prerequisites::MemberInstances;
 use seedbed_service::peers::volumes::MemberVolumes;
 use seedbed_service::{Events, Operations, Peers, Replica, ServerCore, Trust};
@@ -44,9 +46,10 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
     let clock = Arc::new(ClusterClock::new(Arc::clone(&host.clock)));
     let replica = Arc::new(Replica::new(node, Arc::clone(&clock), Arc::clone(&host.clock)));
     let image_queue = Arc::new(ImageQueue::new(Arc::clone(&replica)));
+    let moves = Arc::new(MemberReplication::new(Arc::clone(&replica), Arc::clone(&peers)));
     let (events, ports) = (Arc::new(Events::default()), Arc::new(Ports::default()));
     let server = Arc::new(ServerCore {
-        cluster: cluster_services(&host, &replica, &peers, Arc::clone(&image_queue)),
+        cluster: cluster_services(&host, &replica, &peers, Arc::clone(&image_queue), Arc::clone(&moves)),
         host,
         replica,
         joining: watch::Sender::new(None),
@@ -68,20 +71,25 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
         environment: machine::environment(),
         crash: options.crash,
     });
+    let replication = Arc::new(ReplicationService::new(Arc::clone(&server), Arc::clone(&moves.new_pieces)));
     let frontend = Arc::new(Frontend {
         server: Arc::clone(&server),
         sessions: Arc::default(),
         connections: ConnectionLimits::new(limits::files_max()),
         bodies: Arc::default(),
         peer_runtime: stores.peer_runtime.handle().clone(),
-        metrics: vec![seedbed_sources::metrics, seedbed_backups::metrics],
+        metrics: metrics(Arc::clone(&replication)),
     });
     let (recordings, backup_locks) = Default::default();
     let workloads = Arc::new(Workloads { server: Arc::clone(&server), recordings, backup_locks, image_queue });
     let backups = Arc::new(BackupService::new(Arc::clone(&server)));
-    let start_loops = loops::of_features(Arc::clone(&workloads), Arc::clone(&backups), loader);
+    let start_loops =
+        loops::of_features(Arc::clone(&workloads), Arc::clone(&backups), Arc::clone(&replication), loader);
     let membership = Arc::new(Membership::new(server, dir, stores, start_loops));
-    let router = seedbed_http::router(&frontend, routes(&membership, &workloads, backups));
+    let router = seedbed_http::router(
+        &frontend,
+        routes(&membership, &workloads, backups).merge(seedbed_replication::routes(replication)),
+    );
     ports.serve(&frontend, router.clone());
     Ok(Assembly { membership, workloads, frontend, router })
 }
@@ -91,6 +99,7 @@ fn cluster_services(
     replica: &Arc<Replica>,
     peers: &Arc<Peers>,
     image_queue: Arc<ImageQueue>,
+    replication: Arc<MemberReplication>,
 ) -> ClusterServices {
     let (probes, containers) = (Arc::default(), Arc::clone(&host.containers));
     ClusterServices {
@@ -106,7 +115,13 @@ fn cluster_services(
         }),
         probes,
         backup_catalog: Arc::new(StoredTargets(Arc::clone(replica))),
+        replication,
     }
+}
+
+fn metrics(replication: Arc<ReplicationService>) -> Vec<FeatureMetrics> {
+    let of_replication = move |_: &Replica| seedbed_replication::metrics(&replication);
+    vec![Box::new(seedbed_sources::metrics), Box::new(seedbed_backups::metrics), Box::new(of_replication)]
 }
 
 fn routes(membership: &Arc<Membership>, workloads: &Arc<Workloads>, backups: Arc<BackupService>) -> Router {

@@ -7,6 +7,7 @@ use seedbed_host::Clock;
 use seedbed_membership::state::{Membership, StartLoops};
 use seedbed_reconcile::background::LoopDriver;
 use seedbed_reconcile::{Activity, run_leader, run_member};
+use seedbed_replication::ReplicationService;
 use seedbed_service::SystemRng;
 use seedbed_service::events::changes::ChangeEvents;
 use seedbed_service::events::members::MemberEvents;
@@ -16,7 +17,12 @@ use seedbed_webhooks::WebhookLoop;
 use seedbed_workloads::Workloads;
 
 /// The function that starts the controllers and the loops of all features.
-pub fn of_features(workloads: Arc<Workloads>, backups: Arc<BackupService>, loader: Arc<Loader>) -> StartLoops {
+pub fn of_features(
+    workloads: Arc<Workloads>,
+    backups: Arc<BackupService>,
+    replication: Arc<ReplicationService>,
+    loader: Arc<Loader>,
+) -> StartLoops {
     Box::new(move |membership, context, me| {
         let (server, store) = (&context.server, || context.node.store.clone());
         let mut driver = LoopDriver::new(store().leadership(), server.replica.loops.clone());
@@ -32,6 +38,7 @@ pub fn of_features(workloads: Arc<Workloads>, backups: Arc<BackupService>, loade
         driver.start(WebhookLoop::new(context.clone()));
         driver.start(BackupLoop::new(Arc::clone(&backups)));
         driver.start(TargetLoop::new(Arc::clone(&backups), database_of(membership)));
+        seedbed_replication::start_loops(&replication, &mut driver);
         seedbed_workloads::start_loops(&workloads, context, &mut driver);
         driver
     })

@@ -110,6 +110,8 @@ impl FakeHost {
             volumes: Arc::clone(&self.volumes) as _,
             metadata: Arc::clone(&self.volumes.metadata) as _,
             backups: Arc::new(seedbed_host::backups::NoBackups),
+            replicas: Arc::new(seedbed_host::replication::NoReplicas),
+            guard: Arc::new(seedbed_host::replication::NoReplicas),
             images: Arc::clone(&self.images) as _,
             image_locks: Arc::clone(&self.image_locks),
             containers: Arc::clone(&self.containers) as _,

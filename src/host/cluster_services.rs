@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::backups::BackupCatalog;
 use super::health::Probes;
+use super::replication::ReplicationServices;
 use super::transfer::VolumePeers;
 use super::{DesiredVolume, Host, HostError, HostFuture, ImageCatalog, ImageSource, NoSource, ObservedVolume};
 use seedbed_model::Key;
@@ -34,6 +35,8 @@ pub struct ClusterServices {
     pub prerequisites: Arc<dyn Prerequisites>,
     /// The backup targets, and the objects that wait for a restore.
     pub backup_catalog: Arc<dyn BackupCatalog>,
+    /// Leases, and moves in increments.
+    pub replication: Arc<dyn ReplicationServices>,
 }
 
 /// The instances that others name under `after`, on whichever member they are.
@@ -70,6 +73,7 @@ impl Default for ClusterServices {
             probes: Arc::default(),
             prerequisites: Arc::new(NoSource),
             backup_catalog: Arc::new(NoSource),
+            replication: Arc::new(NoSource),
         }
     }
 }

@@ -21,6 +21,7 @@ mod metadata;
 mod network;
 mod rejected_setting;
 pub mod released;
+pub mod replication;
 mod shutdown;
 mod step_context;
 mod storage;
@@ -106,6 +107,10 @@ pub struct Host {
     pub metadata: Arc<dyn MetadataFiles>,
     /// The backups of the volumes.
     pub backups: Arc<dyn backups::Backups>,
+    /// The replicas of volumes.
+    pub replicas: Arc<dyn replication::Replicas>,
+    /// The guard of containers that run under a lease.
+    pub guard: Arc<dyn replication::LeaseGuard>,
     /// The image files.
     pub images: Arc<dyn Images>,
     /// One lock for each fingerprint, held while the files of that image are fetched, imported or removed.

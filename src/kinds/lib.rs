@@ -31,6 +31,8 @@ mod ranges;
 pub mod records;
 pub mod registry;
 pub mod remote_image;
+#[doc(hidden)]
+pub mod replication;
 pub mod secrets;
 pub mod server;
 pub mod snapshots;

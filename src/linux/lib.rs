@@ -32,6 +32,7 @@ use seedbed_host::{Dirs, Host, HostError};
 
 pub use clock::SystemClock;
 pub use confine::{Bounds, confine};
+pub use containers::{GUARD_COMMAND, run_guard};
 pub use failure::{Doing, disk_full, io_failure};
 #[cfg(test)]
 pub use run::recorded::Recorded;
@@ -58,6 +59,12 @@ pub fn host_with(state_dir: &Path, runner: Arc<dyn Runner>) -> Host {
     Host {
         storage: Arc::new(storage::LinuxStorage::new(state_dir, Arc::clone(&runner))),
         backups: Arc::new(volumes::LinuxBackups(Arc::clone(&volumes))),
+        replicas: Arc::new(volumes::LinuxReplicas(Arc::clone(&volumes))),
+        guard: Arc::new(containers::LinuxGuard {
+            state: state_dir.to_owned(),
+            runner: Arc::clone(&runner),
+            kernel: Arc::clone(&kernel),
+        }),
         volumes,
         metadata: Arc::new(volumes::LinuxMetadata::new(state_dir)),
         images: Arc::new(images::LinuxImages::new(state_dir)),

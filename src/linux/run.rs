@@ -236,6 +236,7 @@ pub fn debian_package(program: &str) -> Option<&'static str> {
         "rsync" => "rsync",
         "unsquashfs" | "mksquashfs" => "squashfs-tools",
         "lxc-start" | "lxc-attach" | "lxc-freeze" | "lxc-unfreeze" | "lxc-console" => "lxc",
+        "arping" => "iputils-arping",
         "git" => "git",
         "restic" => "restic",
         _ => return None,

@@ -1,5 +1,6 @@
 //! The status on a terminal. Its facts are those of [`seedbed_status`].
 
+pub mod copies;
 mod drift;
 mod render;
 

@@ -9,6 +9,7 @@ use super::diff::object::change;
 use super::diff::outcome::DiffOutcome;
 use super::diff::projected::Projected;
 use super::diff::subject::{ObjectFinding, PlanFindings};
+use super::diff::takeovers;
 use super::impact::liveness::offline;
 use super::projects;
 use super::report::{FORMAT_VERSION, Plan, PlannedWrite, Summary};
@@ -87,6 +88,7 @@ fn compute(
     findings.all.extend(references::check(&wanted, &assumed, context.mode));
     findings.all.extend(unknown_source(&input));
     findings.all.extend(ownership::hold_notes(&input));
+    findings.all.extend(takeovers::notes(desired, &input));
     findings.all.extend(grant::dormant_notes(&input));
     findings.all.extend(adopted_image::check(&input));
     findings.all.extend(start_order::check(&input));
@@ -198,7 +200,7 @@ fn compare(input: &PlanInput<'_>, findings: &mut PlanFindings, rng: &mut dyn Rng
     let mut projected = Projected::default();
     let (mut changes, mut unchanged, mut refused) = (Vec::new(), 0, Vec::new());
     for key in order(input.wanted) {
-        let declared = &input.wanted[&key];
+        let declared = &*start_order::with_stored_names(&key, &input.wanted[&key], input);
         match change(&key, declared, input, &mut projected, rng) {
             Ok(DiffOutcome::Changed(planned, change)) => changes.push((*planned, *change)),
             Ok(DiffOutcome::Unchanged) => unchanged += 1,

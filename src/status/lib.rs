@@ -315,4 +315,5 @@ fn silent(liveness: &BTreeMap<MemberName, LastSeen>) -> BTreeMap<MemberName, Tim
 }
 
 pub mod diagnosis;
+pub mod replicas;
 pub mod time;

@@ -60,7 +60,8 @@ fn the_small_program_has_no_daemon() {
 
 #[test]
 fn only_recovery_uses_another_feature() {
-    const FEATURES: [&str; 6] = ["backups", "membership", "recovery", "sources", "webhooks", "workloads"];
+    const FEATURES: [&str; 7] =
+        ["backups", "membership", "recovery", "replication", "sources", "webhooks", "workloads"];
     let crates = dependencies();
     let pairs = FEATURES.into_iter().flat_map(|user| FEATURES.map(|used| (user, used)));
     let found: Vec<_> = pairs.filter(|(user, used)| crates[*user].contains(&format!("seedbed-{used}"))).collect();

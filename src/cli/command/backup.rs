@@ -1,7 +1,7 @@
 //! `seedbed backup`, and instances as LXD's backup files. `seedbed storage volume` does the same for volumes.
 
 mod selection;
-mod stored;
+pub mod stored;
 mod target;
 
 use std::path::{Path, PathBuf};

@@ -36,8 +36,11 @@ pub struct CopyArgs {
 /// The arguments of `seedbed move`.
 #[derive(Args, Debug)]
 pub struct MoveArgs {
-    /// The instance, which must not run
+    /// The instance, which must not run without --restart
     name: String,
+    /// Move a running instance: it is shut down, on btrfs only for the last changes, and started on the new member
+    #[arg(long, conflicts_with_all = ["storage", "target_project"])]
+    restart: bool,
     /// Its new member, or @GROUP for any member of a group
     #[arg(long, value_name = "MEMBER", required_unless_present_any = ["storage", "target_project"])]
     target: Option<String>,
@@ -98,14 +101,16 @@ pub async fn rename(args: &RenameArgs, session: &Session) -> Result<Exit, Failur
 /// # Errors
 /// When it runs, and when the member cannot take it.
 pub async fn relocate(args: &MoveArgs, session: &Session) -> Result<Exit, Failure> {
-    let MoveArgs { name, target, storage, target_project, place } = args;
-    let query = Vec::from_iter(target.iter().map(|target| format!("target={}", paths::escape(target))));
+    let MoveArgs { name, restart, target, storage, target_project, place } = args;
+    let mut query = Vec::from_iter(target.iter().map(|target| format!("target={}", paths::escape(target))));
+    query.extend(restart.then(|| "restart=true".to_owned()));
     let body = json!({ "migration": true, "pool": storage, "project": target_project });
     operate(session, (Method::POST, &place.one(name, "", &query)), &body, &format!("Moving {name}")).await?;
     let place = InProject { project: target_project.clone().or_else(|| place.project.clone()) };
     let (shown, _) = session.fetch(&place.one(name, "", &[])).await?;
     let member = shown["location"].as_str().filter(|member| *member != "none").unwrap_or("this server");
-    session.screen.say(&format!("{name} is on {member}; to start it: seedbed start {name}{}", place.option()));
+    let start = format!("; to start it: seedbed start {name}{}", place.option());
+    session.screen.say(&format!("{name} is on {member}{}", if shown["status"] == "Stopped" { &start } else { "" }));
     Ok(Exit::Done)
 }
 

@@ -84,6 +84,8 @@ impl From<Host> for MemberServices {
             volumes: released.volumes.into_current(),
             metadata: released.metadata,
             backups: Arc::new(crate::backups::NoBackups),
+            replicas: Arc::new(crate::replication::NoReplicas),
+            guard: Arc::new(crate::replication::NoReplicas),
             images: released.images,
             image_locks: released.image_locks,
             containers: released.containers.into_current(),

@@ -73,6 +73,9 @@ pub async fn receive_volume(
     transfer: &Transfer,
     context: &StepContext,
 ) -> Result<(), HostError> {
+    if cluster.replication.move_in(host, (key, transfer), volume, context).await? {
+        return Ok(());
+    }
     let accepts = host.volumes.native_format(&volume.id.pool);
     let from_member = |volume| from_member(cluster.volume_peers.as_ref(), TransferRequest { volume, accepts });
     let (import, format, stream) = match transfer {

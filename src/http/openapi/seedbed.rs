@@ -2,13 +2,29 @@
 
 use super::endpoint::{Endpoint, InlineObject, at};
 use seedbed_api as api;
-use seedbed_api::backup_targets as targets;
 use seedbed_api::maintenance::{PublicAccessPost, UnconfirmedAccess, UpgradePost, UpgradeStatus};
+use seedbed_api::{backup_targets as targets, replication};
 use seedbed_model::Key;
 
 /// All of them.
 pub fn endpoints() -> Vec<Endpoint> {
-    [changes(), upgrades(), backups(), observations()].concat()
+    [changes(), upgrades(), backups(), failover(), observations()].concat()
+}
+
+fn failover() -> Vec<Endpoint> {
+    let all = at("/seedbed/failover");
+    let id = ("id", "string", "The id of the kept data.");
+    vec![
+        all.get("List the replicas and the kept data").returns::<replication::ReplicationOverview>(),
+        all.post("Run an instance on its standby").takes::<replication::FailoverPost>().operation(),
+        all.join("test").post("Boot a clone of a replica").takes::<replication::FailoverTestPost>().operation(),
+        all.join("pause").post("Pause or resume automatic failover").takes::<replication::FailoverPausePost>().done(),
+        all.join("kept")
+            .get("Read kept data as a tar archive")
+            .query(&[id, ("volume", "string", "A volume as POOL/NAME; without it, the root.")])
+            .media("application/octet-stream"),
+        all.join("kept").delete("Delete kept data").query(&[id]).operation(),
+    ]
 }
 
 fn backups() -> Vec<Endpoint> {

@@ -12,7 +12,7 @@ use seedbed_api::ApiError;
 use seedbed_service::{Replica, ServerCore};
 
 /// Computes the metrics of a feature.
-pub type FeatureMetrics = fn(&Replica) -> Result<Vec<MetricFamily>, ApiError>;
+pub type FeatureMetrics = Box<dyn Fn(&Replica) -> Result<Vec<MetricFamily>, ApiError> + Send + Sync>;
 
 /// What the server needs to accept connections and admit requests.
 pub struct Frontend {

@@ -39,9 +39,11 @@ impl BackupRestore {
         let is_done = |over: Version| {
             over.uid != object.uid || object.placements.values().any(|it| it.applied_generation > over.generation)
         };
-        // A rename or a move passes the request on, together with the files.
-        let has_files =
-            || object.may_hold_data() || ["origin", "transfer"].iter().any(|it| object.spec.0.contains_key(*it));
+        // A rename, a move or a failover passes the request on, together with the files.
+        let has_files = || {
+            object.may_hold_data()
+                || ["origin", "transfer", crate::replication::TAKEOVER].iter().any(|it| object.spec.0.contains_key(*it))
+        };
         Self::of(&object.spec).is_some_and(|it| !it.over.map_or_else(has_files, is_done))
     }
 

@@ -20,6 +20,7 @@ use crate::never_created::observe_volume;
 use crate::registry::actuator::typed;
 use crate::registry::{Actuator, ContentInput, Inputs, Intent, Local, Notice, StartOrder};
 use crate::snapshots::lost_notice;
+use seedbed_host::replication::no_lease;
 use seedbed_host::transfer::{Transfer, receive_volume};
 use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
@@ -155,6 +156,7 @@ impl Actuator<MemberServices> for InstanceActuator {
                 host.volumes.act(volume, step, context).await.map_err(failed)
             }
             Step::Receive(volume, transfer) => receive_volume(member, &local.key, volume, transfer, context).await,
+            Step::Promote(volume, takeover) => takeover.run(host, volume, context).await,
             Step::Recover(volume, from) => from.run(member, volume, context).await,
             Step::Root(volume, step) => host.volumes.act(volume, step, context).await,
             Step::StillRoot(volume, step) => {
@@ -167,7 +169,7 @@ impl Actuator<MemberServices> for InstanceActuator {
                 host.containers.act(&container, &ContainerStep::Unfreeze).await.and(done)
             }
             Step::Reserve(wanted) => addresses::reserve(host, &machine_name(&local.key), wanted).await,
-            Step::Container(ContainerStep::Start) => start(host, local).await,
+            Step::Container(ContainerStep::Start) => start(member, local).await,
             Step::Files(_) => FileSync::new(host, local, &findable(local).root).while_running().await,
             Step::AwaitOthers => match cluster.prerequisites.unmet(&local.key, &local.spec.after).await? {
                 Some(cause) => Err(HostError::transient("start it", ReasonCode::AwaitsOthers, cause)),
@@ -176,7 +178,7 @@ impl Actuator<MemberServices> for InstanceActuator {
             Step::RestartUnhealthy => {
                 shut_down(host, &findable(local)).await?;
                 cluster.probes.record_restart(&machine_name(&local.key));
-                start(host, local).await
+                start(member, local).await
             }
             Step::Container(step) => host.containers.act(&findable(local), step).await,
             Step::Delay(delay) => {
@@ -248,7 +250,16 @@ impl Actuator<MemberServices> for InstanceActuator {
     }
 }
 
-async fn start(host: &Host, local: &Local<InstanceSpec>) -> Result<(), HostError> {
+async fn start(
+    MemberServices { host, cluster }: &MemberServices,
+    local: &Local<InstanceSpec>,
+) -> Result<(), HostError> {
+    // The machine itself refuses a start under a lease that has ended.
+    if cluster.replication.needs_lease(&local.key, local.uid)?
+        && !host.guard.leases().contains_key(&machine_name(&local.key))
+    {
+        return Err(no_lease("start it"));
+    }
     let config = expand(&local.spec, &local.inputs).config;
     check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
     await_restored_volumes(host, local).await?;

@@ -9,11 +9,11 @@ use super::expand::{Expanded, expand_with};
 use super::networking::interfaces::{OF_PARENTS, is_bridged};
 use super::networking::traffic;
 use super::{OciImage, TYPE, service, volumes};
-use crate::device;
 use crate::device::unsupported::{add_without_effect, unsupported};
 use crate::registry::Problem;
 use crate::tables::{key_table, value};
 use crate::unsupported::refused_field;
+use crate::{device, replication};
 use seedbed_host::{Cidr, RemoteImage};
 use seedbed_model::{ClusterState, Code, Config, Key};
 
@@ -37,6 +37,7 @@ pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
     problems.extend(service::check(&spec.files, &spec.health, &spec.after));
     problems.extend(device::check(&spec.devices));
     problems.extend(crate::backups::check(&spec.config));
+    problems.extend(replication::check(&spec.config));
     problems.extend(unsupported(&spec.config, &spec.devices));
     add_without_effect(&mut problems, &spec.config, &spec.devices);
     problems
@@ -55,6 +56,7 @@ pub fn expanded(key: &Key, spec: &InstanceSpec, state: &ClusterState) -> Expande
 pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -> Vec<Problem> {
     let mut problems = of_devices(key, &expanded(key, spec, state), state);
     problems.extend(of_interfaces(key, &spec.devices, state));
+    problems.extend(replication::unknown_members(&spec.config, state));
     if !spec.image.is_empty()
         && !is_fingerprint(&spec.image)
         && !is_to_be_pulled(key, &spec.image, state)
@@ -82,6 +84,10 @@ fn of_devices(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<Problem> {
         _ => problems.push(without_root("It would have several root devices: give them one name")),
     }
     problems.extend(traffic::check(all));
+    let network_type = |name: &str| {
+        Some(state.get(&effective(&Key::in_project("network", &key.project, name), state))?.spec.text("type"))
+    };
+    problems.extend(replication::obstacles((&all.config, &all.devices), state, network_type));
     problems
 }
 

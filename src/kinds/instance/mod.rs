@@ -69,6 +69,7 @@ use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
     Resource, Routes, Scope, Texts, UnknownFields, lenient,
 };
+use super::replication::{TAKEOVER, Takeover};
 use super::snapshots::RestoreRequest;
 use super::tables::restricted;
 use seedbed_host::transfer::Transfer;
@@ -188,6 +189,10 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub from_backup: Option<BackupRestore>,
+    /// The replica that its files come from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub takeover: Option<Takeover>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -290,6 +295,7 @@ impl Resource for Instance {
             "transfer",
             FOLLOW_UP,
             FROM_BACKUP,
+            TAKEOVER,
             LINEAGE,
             InstanceIdentity::FIELD,
             RootVolume::FIELD,

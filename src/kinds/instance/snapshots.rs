@@ -41,6 +41,7 @@ impl InstanceSpec {
             follow_up: None,
             lineage: Vec::new(),
             from_backup: None,
+            takeover: None,
             ..self.clone()
         }
     }
@@ -68,6 +69,7 @@ impl InstanceSpec {
             follow_up: self.follow_up.clone(),
             lineage: self.lineage.clone(),
             from_backup: self.from_backup.clone(),
+            takeover: self.takeover.clone(),
             unknown: self.unknown.clone(),
             ..snapshot.instance.clone()
         }

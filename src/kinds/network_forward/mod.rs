@@ -30,7 +30,7 @@ pub struct NetworkForwardSpec {
     /// The ports with a target of their own.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
     pub ports: Vec<ForwardedPort>,
-    /// `target_address` for all other ports, and `user.*` keys.
+    /// `target_address` for all other ports, `target_instance`, and `user.*` keys.
     #[serde(default, deserialize_with = "lenient")]
     pub config: Config,
     /// Fields that a newer version has stored.
@@ -98,7 +98,8 @@ impl Resource for NetworkForward {
     }
 
     fn check(&self, key: &Key, spec: &NetworkForwardSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
-        listen_address::problem(&PARENT, key).or_else(|| check::rules(key, spec).err()).into_iter().collect()
+        let own = listen_address::problem(&PARENT, key).or_else(|| check::rules(key, spec).err());
+        own.into_iter().chain(crate::replication::check(&spec.config)).collect()
     }
 
     fn check_with_others(&self, key: &Key, spec: &Spec, others: &mut dyn OtherObjects) -> Vec<Problem> {

@@ -82,6 +82,7 @@ impl Resource for Profile {
         }));
         problems.extend(device::check(&spec.devices));
         problems.extend(backups::check(&spec.config));
+        problems.extend(crate::replication::check(&spec.config));
         device::unsupported::add_profile_warnings(&mut problems, &spec.config, &spec.devices);
         problems
     }

@@ -9,6 +9,7 @@ pub mod vacancy;
 pub mod warning_marks;
 
 use super::backups::{AwaitedRestore, BackupStatus};
+use super::replication::{KeptData, Replication};
 use super::source::SourceStatus;
 use super::webhook::WebhookStatus;
 use confirmation::{AppliedObjects, PendingConfirmation};
@@ -44,6 +45,8 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: WebhookStatus::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: BackupStatus::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: AwaitedRestore::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: Replication::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: KeptData::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: RECOVERY, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: WarningMarks::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: vacancy::Vacancy::KIND, is_secret: false, is_auxiliary: false },

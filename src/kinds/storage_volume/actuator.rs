@@ -8,6 +8,7 @@ use crate::custom_volume::VolumeName;
 use crate::follow_up::FollowUp;
 use crate::never_created::observe_volume;
 use crate::registry::{Actuator, Intent, Local, Notice};
+use crate::replication::Takeover;
 use crate::snapshots;
 use crate::tables::value::read_size;
 use seedbed_host::transfer::{Transfer, receive_volume};
@@ -38,6 +39,8 @@ pub enum StepOn {
     Receive(DesiredVolume, Transfer),
     /// Restores its files from a backup.
     Recover(DesiredVolume, BackupRestore),
+    /// Makes it of the replica on this member.
+    Promote(DesiredVolume, Takeover),
     /// Shuts down the containers that run with the volume whose files it takes or replaces.
     ShutDownUsers(VolumeId),
 }
@@ -48,6 +51,7 @@ impl fmt::Display for StepOn {
             Self::Local(_, step) => step.fmt(f),
             Self::Receive(_, transfer) => transfer.fmt(f),
             Self::Recover(_, from) => write!(f, "restore the backup {}", from.backup),
+            Self::Promote(..) => f.write_str("make it from its replica"),
             Self::ShutDownUsers(volume) => write!(f, "shut down the users of `{volume}`"),
         }
     }
@@ -81,6 +85,10 @@ impl Actuator<MemberServices> for VolumeActuator {
         let is_new = intent == Intent::Present && !local.known && have.own.as_ref().is_none_or(|own| !own.is_made);
         if let Some(transfer) = local.spec.transfer.clone().filter(|_| is_new) {
             return Ok(vec![StepOn::Receive(wanted, transfer)]);
+        }
+        let is_from_replica = |it: &Takeover| is_new && it.member == local.member && local.spec.origin.is_none();
+        if let Some(takeover) = local.spec.takeover.clone().filter(is_from_replica) {
+            return Ok(vec![StepOn::Promote(wanted, takeover)]);
         }
         if let Some(from) = open_restore(local, have.own.as_ref()).filter(|_| intent == Intent::Present) {
             have.own.iter().try_for_each(|own| own.medium.refuse(doing(local)))?;
@@ -126,6 +134,7 @@ impl Actuator<MemberServices> for VolumeActuator {
         }
         match step {
             StepOn::Local(volume, step) => host.volumes.act(volume, step, context).await,
+            StepOn::Promote(volume, takeover) => takeover.run(host, volume, context).await,
             StepOn::Recover(volume, from) => from.run(member, volume, context).await,
             StepOn::Receive(volume, transfer) => receive_volume(member, &local.key, volume, transfer, context).await,
             StepOn::ShutDownUsers(volume) => shut_down_users(host, volume).await,
@@ -137,7 +146,7 @@ impl Actuator<MemberServices> for VolumeActuator {
         match step {
             StepOn::Local(_, step) => matches!(step, VolumeStep::Make(source) if *source != VolumeSource::Empty),
             StepOn::Receive(..) | StepOn::Recover(..) => true,
-            StepOn::ShutDownUsers(_) => false,
+            StepOn::Promote(..) | StepOn::ShutDownUsers(_) => false,
         }
     }
 

@@ -20,6 +20,7 @@ use super::registry::{
     AnyActuator, Completion, Handling, KindNames, Need, Parent, Problem, Prune, Resource, Routes, Scope, Spot, Texts,
     UnknownFields, lenient,
 };
+use super::replication::{TAKEOVER, Takeover};
 use super::snapshots::{RestoreRequest, SnapshotRecord};
 use super::tables::{key_table, value};
 use super::unsupported::{refused, refused_field, without_effect};
@@ -51,7 +52,7 @@ pub struct StorageVolumeSpec {
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
     pub source: BTreeMap<String, String>,
     /// Its snapshots by name.
-    // These seven are in no schema, so that nobody but the requests for them can write them.
+    // These eight are in no schema, so that nobody but the requests for them can write them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub snapshots: BTreeMap<String, SnapshotRecord>,
@@ -79,6 +80,10 @@ pub struct StorageVolumeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub from_backup: Option<BackupRestore>,
+    /// The replica that its files come from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub takeover: Option<Takeover>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -114,7 +119,7 @@ impl Resource for StorageVolume {
         declared_fields: &["description", "content_type", "config"],
         parent: Some(Parent { field: "pool", separator: "/custom/" }),
         moves: false,
-        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP, FROM_BACKUP, LINEAGE],
+        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP, FROM_BACKUP, TAKEOVER, LINEAGE],
         routes: Routes::Own,
         ..Handling::USUAL
     };

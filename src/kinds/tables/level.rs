@@ -5,6 +5,7 @@ use crate::backups;
 use crate::device::unsupported::filter_key;
 use crate::directives::SPREAD;
 use crate::instance::service::{AFTER, FILES, HEALTH};
+use crate::replication::{self, TARGET_INSTANCE};
 use crate::server::{MASK_ENVIRONMENT, STRICT_API};
 use crate::source::access::AGE_KEY;
 use crate::source::{ROLLBACK, STRICT_SYNC};
@@ -36,9 +37,10 @@ pub fn unavailable(key: &Key, spec: &Spec, level: Level) -> Vec<Vec<String>> {
     if key.kind.as_str() == backups::TARGET_KIND {
         paths.push(path(&["repository"]));
     }
-    if ["instance", "profile", "storage-volume"].contains(&key.kind.as_str()) {
+    if ["instance", "profile", "storage-volume", "network-forward"].contains(&key.kind.as_str()) {
         let names = spec.0.get("config").and_then(|config| config.as_object()).into_iter().flat_map(|it| it.keys());
-        paths.extend(names.filter(|name| name.starts_with("backups.")).map(|name| path(&["config", name])));
+        let is_new = |name: &str| name.starts_with("backups.") || replication::is_key(name) || name == TARGET_INSTANCE;
+        paths.extend(names.filter(|name| is_new(name)).map(|name| path(&["config", name])));
     }
     if key.kind.as_str() == "instance" {
         paths.extend(

@@ -165,6 +165,28 @@ impl Cgroups {
         state.is_some_and(|state| std::fs::write(state, "FROZEN").is_ok())
     }
 
+    /// Begins to freeze the programs of a container, or thaws them. It needs no other process, so nothing can delay it.
+    pub fn set_frozen(&self, pid: i32, is_frozen: bool) {
+        let Some(group) = self.freezer_of(pid) else { return };
+        let (file, value) = match (self.is_v2("freezer"), is_frozen) {
+            (true, _) => ("cgroup.freeze", if is_frozen { "1" } else { "0" }),
+            (false, _) => ("freezer.state", if is_frozen { "FROZEN" } else { "THAWED" }),
+        };
+        let _it_may_have_ended = std::fs::write(group.join(file), value);
+    }
+
+    /// The ids of all processes of a container.
+    pub fn processes_in(&self, pid: i32) -> Vec<i32> {
+        let (mut found, mut groups) = (Vec::new(), Vec::from_iter(self.freezer_of(pid)));
+        while let Some(group) = groups.pop() {
+            let listed = std::fs::read_to_string(group.join("cgroup.procs")).unwrap_or_default();
+            found.extend(listed.lines().filter_map(|line| line.parse::<i32>().ok()));
+            let entries = std::fs::read_dir(&group).into_iter().flatten().flatten();
+            groups.extend(entries.map(|entry| entry.path()).filter(|path| path.is_dir()));
+        }
+        found
+    }
+
     /// The memory of a container.
     pub fn memory_of(&self, pid: i32) -> MemoryUse {
         let Some(group) = self.group(pid, "memory") else { return MemoryUse::default() };
@@ -214,6 +236,12 @@ impl Cgroups {
         let total =
             listed.lines().find_map(|line| line.strip_prefix("MemTotal:")?.trim().strip_suffix(" kB")?.parse().ok());
         total.unwrap_or(0_u64).saturating_mul(1024)
+    }
+
+    /// The group that freezes a container; `None` for a process that is in none of the engine's, such as one that is ending.
+    fn freezer_of(&self, pid: i32) -> Option<PathBuf> {
+        let is_payload = |name: &std::ffi::OsStr| name.to_string_lossy().starts_with("lxc.payload");
+        self.group(pid, "freezer").filter(|group| group.file_name().is_some_and(is_payload))
     }
 
     /// The control group that has all of a container. Its own processes may be in groups below that.

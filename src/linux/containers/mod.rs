@@ -12,6 +12,7 @@ mod engine;
 mod exec;
 mod exit_watch;
 mod files;
+mod guard;
 mod guest_sockets;
 mod inside;
 mod interfaces;
@@ -50,6 +51,7 @@ use seedbed_host::{
 };
 use seedbed_model::ReasonCode;
 
+pub use guard::{GUARD_COMMAND, LinuxGuard, run_guard};
 pub use pause::RunningContainers;
 
 /// The containers of this machine.
@@ -135,7 +137,10 @@ impl LinuxContainers {
                 self.unplug(&folder).await
             }
             (ContainerStep::Kill, Some(running)) => {
-                self.unfreeze(&folder, running, &doing).await?;
+                match guard::leases::has_ended(&folder) {
+                    true => guard::process::kill_frozen(&folder, running, &self.cgroups)?,
+                    false => self.unfreeze(&folder, running, &doing).await?,
+                }
                 self.expecting_the_end(running, power::kill(running, &doing)).await?;
                 self.unplug(&folder).await
             }

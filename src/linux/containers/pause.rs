@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::cgroups::Cgroups;
+use super::guard::leases;
 use super::power;
 use super::record::{self, Folder, Running};
 use crate::Runner;
@@ -100,6 +101,8 @@ impl Pause {
     async fn begin(state: &Path, name: &str, runner: &Arc<dyn Runner>) -> Result<Option<Self>, HostError> {
         let folder = Folder::of(state, name)?;
         if is_frozen(&folder) != Some(false) {
+            // The guard would thaw it in the middle of the copy.
+            folder.running().map_or(Ok(()), |_| leases::must_hold(&folder, &format!("copy the files of `{name}`")))?;
             return Ok(None);
         }
         let daemon = Process::find(std::process::id().cast_signed());

@@ -7,6 +7,7 @@ use rustix::process::Signal;
 use tokio::time::{sleep, timeout};
 
 use super::cgroups::Cgroups;
+use super::guard::leases;
 use super::record::{Folder, Running};
 use crate::process::numbered;
 use crate::{Runner, ToolCommand};
@@ -104,6 +105,9 @@ async fn ended(running: Running) {
 
 /// Freezes or thaws the programs of a container.
 pub async fn freeze(runner: &dyn Runner, folder: &Folder, still: bool, doing: &str) -> Result<(), HostError> {
+    if !still {
+        leases::must_hold(folder, doing)?;
+    }
     let program = if still { "lxc-freeze" } else { "lxc-unfreeze" };
     let command = ToolCommand::new(program, ["-P", &*folder.home.to_string_lossy(), "-n", &folder.name]);
     runner.run(command).await?.checked(doing).map(|_| ())

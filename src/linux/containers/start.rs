@@ -7,6 +7,7 @@ pub(super) mod stability;
 use std::pin::pin;
 
 use super::devices::PreparedDisk;
+use super::guard::leases;
 use super::record::{Folder, Running};
 use super::{LinuxContainers, power};
 use crate::io_failure;
@@ -32,6 +33,7 @@ impl LinuxContainers {
         let running = match power::settle(folder).await? {
             Some(running) => running,
             None => {
+                leases::must_hold(folder, doing)?;
                 stability::count_last_run(folder)?;
                 self.unplug(folder).await?;
                 let disks = self.prepare(folder, desired, doing).await?;
@@ -77,6 +79,7 @@ impl LinuxContainers {
                 }
             }
             self.plug_settings(folder, desired.ids, init).await?;
+            leases::must_hold(folder, doing)?;
             gate.open().await.map_err(failed)
         };
         if let Err(error) = mounted.await {

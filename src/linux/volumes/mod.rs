@@ -6,6 +6,7 @@ mod backups;
 mod change;
 mod drivers;
 mod export;
+mod frames;
 mod import;
 mod make;
 mod metadata;
@@ -14,6 +15,7 @@ mod pack;
 mod pipe;
 mod place;
 mod rebuild;
+mod replicas;
 mod snapshots;
 mod step;
 mod still;
@@ -42,10 +44,14 @@ pub use drivers::Drivers;
 pub use metadata::LinuxMetadata;
 pub use ownership::{give, shifted};
 pub use place::files_of;
+pub use replicas::LinuxReplicas;
 pub use users::{Paused, VolumeUsers};
 
 /// A plan waits for this.
 const MEASURE_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(3);
+
+/// The longest wait for the locks of several volumes. It also ends a deadlock with a step that takes two of them.
+const LOCKS_MAX: std::time::Duration = std::time::Duration::from_secs(60);
 
 /// The volumes of this machine.
 pub struct LinuxVolumes {
@@ -84,6 +90,25 @@ impl LinuxVolumes {
         let site = self.site_beside_backup(desired, context).await?;
         self.readers.interrupt(&desired.id).await;
         Ok(site)
+    }
+
+    /// Locks several volumes, to capture them at one moment.
+    async fn sites_together<'a>(
+        &'a self,
+        volumes: &[&'a DesiredVolume],
+        context: &'a StepContext,
+    ) -> Result<Vec<VolumeContext<'a>>, HostError> {
+        let lock = async {
+            let mut sites = Vec::new();
+            for volume in volumes {
+                sites.push(self.site_beside_backup(volume, context).await?);
+            }
+            Ok(sites)
+        };
+        tokio::time::timeout(LOCKS_MAX, lock).await.map_err(|_| {
+            let cause = format!("other work has kept a volume busy for {} s", LOCKS_MAX.as_secs());
+            HostError::transient("capture the files", ReasonCode::Busy, cause)
+        })?
     }
 
     async fn site_beside_backup<'a>(

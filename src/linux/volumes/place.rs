@@ -39,6 +39,9 @@ pub enum SlotRole {
     SnapshotStaging(String),
 }
 
+/// The end of the name of a replica, which begins with a dot.
+pub const REPLICA_SUFFIX: &str = ".replica";
+
 /// Names are no longer than this: more would not fit beside what is added to them.
 const NAME_MAX: usize = 200;
 
@@ -97,6 +100,11 @@ impl VolumePaths {
     /// The slot in which it is made.
     pub fn staging(&self) -> VolumeSlot {
         self.slot(SlotRole::Staging)
+    }
+
+    /// The pieces of its replica.
+    pub fn replica(&self) -> PathBuf {
+        self.volume().with_file_name(format!(".{}{REPLICA_SUFFIX}", self.id.name))
     }
 
     /// Its snapshots.

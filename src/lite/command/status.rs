@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 
 use crate::session::{Session, failure};
 use crate::status_view::RenderStatus as _;
+use crate::status_view::copies::DataCopies;
 use crate::status_view::{DisplayTime, Row, StatusView, drift_lines};
 use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::{DriftItem, DriftRequest, ObjectsReply, ProblemsReply, paths};
 use seedbed_model::Key;
-use seedbed_status::backups::BackupOverview;
 use seedbed_status::problems;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -76,8 +76,8 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
         }
     }
     let unconfirmed = if keys.is_empty() { unconfirmed_access(&view, session).await } else { Vec::new() };
-    let backups = if keys.is_empty() { BackupOverview::of(&reply.objects) } else { BackupOverview::default() };
-    report(&view, view.rows.len(), (&unconfirmed, &drift(keys, session).await?, &backups), session).await
+    let copies = DataCopies::of(if keys.is_empty() { &reply.objects } else { &[] }, session).await;
+    report(&view, view.rows.len(), (&unconfirmed, &drift(keys, session).await?, &copies), session).await
 }
 
 async fn only_problems(session: &Session) -> Result<Exit, Failure> {
@@ -94,22 +94,22 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     let total = total.max(view.rows.len());
     view.rows.retain(Row::has_problem);
     let (unconfirmed, drift) = (unconfirmed_access(&view, session).await, drift(&[], session).await?);
-    let backups = BackupOverview::of(&reply.objects);
+    let copies = DataCopies::of(&reply.objects, session).await;
     if view.rows.is_empty() && session.screen.list.is_none() && session.screen.format == Format::Table {
         let display_time = session.skew().await.display_time();
-        let lines = [view.problems(&display_time), backups.problem_lines(&display_time)].concat();
+        let lines = [view.problems(&display_time), copies.problem_lines(&display_time)].concat();
         session.screen.write_advice(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())?;
         show_drift(&drift, session.screen)?;
         print_unconfirmed(&unconfirmed, session.screen);
         return Ok(conclude(&view, total, &drift, session));
     }
-    report(&view, total, (&unconfirmed, &drift, &backups), session).await
+    report(&view, total, (&unconfirmed, &drift, &copies), session).await
 }
 
 async fn report(
     view: &StatusView,
     total: usize,
-    (unconfirmed, drift, backups): (&[UnconfirmedAccess], &[DriftItem], &BackupOverview),
+    (unconfirmed, drift, copies): (&[UnconfirmedAccess], &[DriftItem], &DataCopies),
     session: &Session,
 ) -> Result<Exit, Failure> {
     let (screen, display_time) = (session.screen, session.skew().await.display_time());
@@ -119,15 +119,13 @@ async fn report(
         if let Some(notices) = value["notices"].as_array_mut() {
             notices.extend(unconfirmed.iter().map(notice));
         }
-        if !backups.rows.is_empty() {
-            value["backups"] = backups.json(&display_time);
-        }
+        copies.add_to(&mut value, &display_time);
         screen.write_value(&value)?;
     } else {
         show(view, &display_time, session)?;
         show_drift(drift, screen)?;
-        show_lines(&Vec::from_iter(backups.summary(&display_time)), screen)?;
-        show_lines(&backups.problem_lines(&display_time), screen)?;
+        show_lines(&copies.summaries(&display_time), screen)?;
+        show_lines(&copies.problem_lines(&display_time), screen)?;
         print_unconfirmed(unconfirmed, screen);
     }
     Ok(conclude(view, total, drift, session))

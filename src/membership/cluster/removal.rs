@@ -11,6 +11,7 @@ use seedbed_client::Client;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::remote_image::DeclaredImage;
+use seedbed_kinds::replication::{MEMBERS, Replication, ReplicationPhase};
 use seedbed_model::{Change, Key, MemberId, MemberName, Object, PlacementPolicy, ReadSet, Spec};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::commit_once;
@@ -65,6 +66,7 @@ pub async fn remove(
             return Err(unreachable_member(&server.replica, name));
         }
     }
+    refuse_before_failover(&server.replica, name)?;
     let one_at_a_time = membership.removals.lock().await;
     require_quorum_without(server, name).await?;
     demote_if_even(&server.replica.store(), id_of(&record)).await?;
@@ -97,6 +99,21 @@ fn unreachable_member(replica: &Replica, name: &MemberName) -> ApiError {
         true => format!("member {name} is offline: `seedbed cluster remove {name} --force` goes on without it"),
         false => format!("member {name} does not answer: try again when it is back"),
     })
+}
+
+/// Refuses to give up a member whose instances have replicas: an empty instance would take their place, and overwrite them.
+pub fn refuse_before_failover(replica: &Replica, name: &MemberName) -> Result<(), ApiError> {
+    let records = replica.store().list(Replication::KIND).map_err(store_failed)?;
+    let mut replicated = records.iter().filter_map(Replication::of);
+    let Some(it) = replicated.find(|it| it.active == *name && it.phase != ReplicationPhase::Seeding) else {
+        return Ok(());
+    };
+    Err(ApiError::conflict(format!(
+        "{} is on {name}, and has a replica on {}; first: seedbed failover {} (to give the replica up, apply a manifest without `{MEMBERS}`)",
+        it.instance,
+        it.standby,
+        it.arguments()
+    )))
 }
 
 /// Refuses to remove the last member.

@@ -78,6 +78,7 @@ text_enum! {
         NoFingerprint,
         NoIds,
         NoIpv6,
+        NoLease,
         NoRepository,
         NoSnapshots,
         NoUnderlay,

@@ -18,8 +18,14 @@ use seedbed_model::{ApplyMode, ClusterState, Config, Key, Management, Object, Po
 pub const OWNER: &str = "source";
 
 /// Stored fields that are never compared. A snapshot has a copy of the configuration, with its secrets.
-const UNDECLARABLE: [&str; 5] =
-    [FOLLOW_UP, kinds::backups::FROM_BACKUP, kinds::lineage::LINEAGE, "restore", "snapshots"];
+const UNDECLARABLE: [&str; 6] = [
+    FOLLOW_UP,
+    kinds::backups::FROM_BACKUP,
+    kinds::replication::TAKEOVER,
+    kinds::lineage::LINEAGE,
+    "restore",
+    "snapshots",
+];
 
 const ENVIRONMENT: &str = "config.environment.";
 

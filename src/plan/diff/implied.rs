@@ -21,7 +21,7 @@ pub fn expand(desired: &Desired, state: &ClusterState, mode: Mode, hosts: Hosted
         // Two projects without profiles of their own may both declare the same profile of the default project. Equal
         // declarations are no conflict; different ones were reported when the files were read.
         for effective in locations::keys(effective_key(key, features), declared, (desired, hosts), state) {
-            let mut declared = locations::declaration(&effective, declared);
+            let mut declared = locations::declaration(&effective, declared, state);
             if let Some(earlier) = wanted.remove(&effective) {
                 declared = merged_declarations(earlier, declared);
             }

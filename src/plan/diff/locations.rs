@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::takeovers;
 use crate::context::{HostedBy, PlanInput};
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::tables::shared::is_of_no_member;
@@ -22,7 +23,13 @@ pub fn keys(key: Key, declared: &Declared, (desired, hosts): (&Desired, HostedBy
         return vec![key];
     }
     let is_named = declared.spec.0.contains_key(kinds::directives::RENAMED_FROM);
-    let named = |member: &MemberName| if member.is_every() { state.members() } else { vec![member.clone()] };
+    if let Some(member) = takeovers::of_follower(&key, declared, desired, state) {
+        return vec![key.located(&member)];
+    }
+    let named = |member: &MemberName| match member.is_every() {
+        true => state.members(),
+        false => vec![takeovers::instead_of(&key, member, state).unwrap_or_else(|| member.clone())],
+    };
     let mut members: BTreeSet<MemberName> = declared.members.keys().flat_map(named).collect();
     if members.is_empty() {
         let is_meant = |stored: &&Key| (&stored.project, &stored.name) == (&key.project, &key.name);
@@ -44,10 +51,10 @@ pub fn keys(key: Key, declared: &Declared, (desired, hosts): (&Desired, HostedBy
 }
 
 /// What a declaration says of one of its [`keys`].
-pub fn declaration(key: &Key, declared: &Declared) -> Declared {
+pub fn declaration(key: &Key, declared: &Declared, state: &ClusterState) -> Declared {
     match &key.location {
         Some(member) => Declared { members: [(member.clone(), declared.own(member))].into(), ..declared.clone() },
-        None => declared.clone(),
+        None => takeovers::declaration(key, declared.clone(), state),
     }
 }
 

@@ -13,3 +13,4 @@ pub mod placement;
 pub mod projected;
 mod spread;
 pub mod subject;
+pub mod takeovers;

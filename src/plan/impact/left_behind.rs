@@ -11,6 +11,7 @@ use crate::rules::references::snapshots_naming;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{Instance, expanded};
 use seedbed_kinds::network_forward::{NetworkForward, NetworkForwardSpec};
+use seedbed_kinds::replication::followed_instance;
 use seedbed_model::{ClusterState, Code, Config, Finding, Key, MemberName, Object, PartialState, ReadSet};
 
 /// Adds what [`warnings`] needs to a read set.
@@ -63,7 +64,10 @@ fn forwards(
 ) -> Vec<String> {
     let spec = state.get(key).filter(|_| is_instance(key)).and_then(|it| it.spec.read().ok());
     let devices = spec.map(|spec| expanded(key, &spec, state).devices).unwrap_or_default();
-    let there = state.of_kind(NetworkForward::KIND).filter(|it| it.key.location.as_ref() == Some(from) && stays(it));
+    let is_left = |it: &&Object| {
+        it.key.location.as_ref() == Some(from) && followed_instance(&it.spec.config()).as_ref() != Some(key)
+    };
+    let there = state.of_kind(NetworkForward::KIND).filter(is_left).filter(|it| stays(it));
     let text = |forward: &Object| {
         format!("{} stays on {from}, and no longer reaches {key}; declare a forward on {to}", forward.key)
     };

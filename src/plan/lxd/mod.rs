@@ -39,7 +39,7 @@ pub use create::{create, create_everywhere, create_on};
 pub use define::define;
 pub use delete::{delete, undelete};
 pub use import::import;
-pub use moving::move_instance;
+pub use moving::{move_instance, move_with_restart};
 pub use power::set_power;
 pub use rename::{rename, rename_instance};
 pub use replace::{delete_replaced, discard_copy, must_be_replaceable, take_over};

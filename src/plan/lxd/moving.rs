@@ -14,6 +14,18 @@ use seedbed_model::{Command, Config, MemberName, Phase, Stage};
 /// # Errors
 /// When it runs, when the target cannot take it, and when one of both members does not answer.
 pub fn move_instance(request: &ApiRequest<'_>, target: &MemberName) -> Result<Command, Refusal> {
+    assign(request, target, false)
+}
+
+/// The same for an instance that may run. Its member shuts it down for the transfer, or for the last increment of that.
+///
+/// # Errors
+/// When the target cannot take it, and when one of both members does not answer.
+pub fn move_with_restart(request: &ApiRequest<'_>, target: &MemberName) -> Result<Command, Refusal> {
+    assign(request, target, true)
+}
+
+fn assign(request: &ApiRequest<'_>, target: &MemberName, may_run: bool) -> Result<Command, Refusal> {
     let kind = guard::kind_of(request.key)?;
     let stored = request.state.get(request.key).ok_or_else(|| Messages::of(kind, request.key).not_found())?;
     if !stored.is_moving() || stored.phase == Phase::Deleting {
@@ -23,8 +35,9 @@ pub fn move_instance(request: &ApiRequest<'_>, target: &MemberName) -> Result<Co
         return Err(Refusal::new(400, "Target must be different than instance's current location"));
     }
     let cannot = |reason: &str| Refusal::new(400, format!("{} cannot move: {reason}", request.key));
-    // As in LXD. Only a manifest moves an instance that runs.
-    if stored.is_converged() && !stored.assigned().all(|(_, placement)| is_switched_off(&placement.config)) {
+    // As in LXD.
+    if !may_run && stored.is_converged() && !stored.assigned().all(|(_, placement)| is_switched_off(&placement.config))
+    {
         return Err(cannot("it is running: stop it first"));
     }
     let mut spec = kind.relocate(stored, &stored.spec).map_err(cannot)?;

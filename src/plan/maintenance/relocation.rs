@@ -1,10 +1,13 @@
-//! The way of one instance in an evacuation or a restore: stop, move, start. One that cannot move runs again where it was.
+//! The way of one instance in an evacuation or a restore: stop, move, start. On btrfs the move includes the stop. One that
+//! cannot move runs again where it was.
 
 use super::destination::{Destination, destination};
 use super::situation::Situation;
 use crate::lxd;
-use seedbed_kinds::instance::{EvacuationPolicy, PowerState, StopRequest, power};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::{EvacuationPolicy, InstanceSpec, PowerState, StopRequest, expanded, power};
 use seedbed_kinds::records::maintenance::{Displaced, Evacuation, Relocation, RelocationStage as Stage};
+use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_model::{Assignment, Command, Condition, ConditionState, MemberName, Object, PlacementPhase};
 
 /// How long a failure that may pass is given to do so.
@@ -77,6 +80,10 @@ impl Relocator<'_> {
         let cause = match decided.unwrap_or(Ok(Destination::Reached)) {
             Ok(Destination::Undecided) => return None,
             Ok(Destination::Reached) => return self.start(),
+            Ok(Destination::Member(to)) if self.moves_while_running() => {
+                return lxd::move_with_restart(&self.now.request(&self.current.key), &to)
+                    .map_or_else(|_| self.stop(self.timeout_s()), |command| Some(self.step(Stage::Moving, command)));
+            }
             Ok(Destination::Member(_) | Destination::Stays(_)) if !is_off => return self.stop(self.timeout_s()),
             Ok(Destination::Stays(reason)) => return Some(self.finish(Some(reason))),
             Ok(Destination::Member(_)) if !self.answers() => return None,
@@ -87,6 +94,17 @@ impl Relocator<'_> {
             Err(cause) => cause,
         };
         Some(self.start()?.failing(self.error("cannot move", &cause)))
+    }
+
+    /// Whether its root is copied in increments before it is stopped.
+    fn moves_while_running(&self) -> bool {
+        let Ok(spec) = self.instance.spec.read::<InstanceSpec>() else { return false };
+        let all = expanded(&self.instance.key, &spec, &self.now.state);
+        let pool = all.roots().find_map(|root| self.now.state.get(&StoragePool::key(root.value("pool")?)));
+        let runs = self.instance.is_converged() && power::wanted(self.instance) == PowerState::Running;
+        runs && power::is_up(self.instance)
+            && !spec.ephemeral
+            && pool.is_some_and(|it| it.spec.text("driver") == "btrfs")
     }
 
     fn while_stopping(&self) -> Option<EvacuationStep> {

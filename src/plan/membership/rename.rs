@@ -5,6 +5,7 @@ use crate::diff::placement::DeclaredConfigs;
 use seedbed_kinds as kinds;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::vacancy::Vacancy;
+use seedbed_kinds::replication::{KeptData, MEMBERS, Replication};
 use seedbed_model::{Change, ClusterState, Expect, Key, MemberName, Object, Phase, Put};
 
 /// The preconditions and changes that give the member with this record another name.
@@ -43,6 +44,14 @@ fn check(from: &MemberName, to: &MemberName, state: &ClusterState) -> Result<(),
         let key = &object.key;
         if object.placements.contains_key(to) {
             return Err(format!("{key} was lost with an earlier member named {to}: delete it, or place it anew first"));
+        }
+        if let Some(it) = Replication::of(object).filter(|it| [&it.active, &it.standby].contains(&from)) {
+            return Err(format!("{} is replicated with {from}: unset its `{MEMBERS}` first", it.instance));
+        }
+        if KeptData::of(object).is_some_and(|it| it.member == *from) {
+            return Err(format!(
+                "{from} has kept data of a failover, which has to be deleted first: see `seedbed kept list`"
+            ));
         }
         if object.is_moving() && object.placements.contains_key(from) {
             return Err(format!("{key} is moving: try again when it has arrived"));

@@ -1,12 +1,13 @@
 //! The order of starts after a plan: the names under `after` must exist, and form no cycle.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::context::PlanInput;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{AFTER, order};
-use seedbed_model::{ApplyMode, ClusterState, Code, Finding, Key, Object, Phase, Spec};
+use seedbed_model::{ApplyMode, ClusterState, Code, Declared, Finding, Key, Object, Phase, Spec};
 
 /// See [`order::depths`]. A declaration takes the place of the stored spec.
 pub fn depths(input: &PlanInput<'_>) -> Result<BTreeMap<Key, usize>, Vec<Key>> {
@@ -39,6 +40,22 @@ pub fn check(input: &PlanInput<'_>) -> Vec<Finding> {
         Some(order::cycle_finding(&cycle).at(declared.place(&[AFTER])))
     }));
     findings
+}
+
+/// The names under `after` of a stored instance that still mean an instance. An export has only these.
+pub fn living_names<'a>(instance: &'a Object, exists: &dyn Fn(&Key) -> bool) -> Vec<&'a str> {
+    order::names(&instance.spec).filter(|name| !order::meant(&instance.key, name, exists).is_empty()).collect()
+}
+
+/// A declaration with the stored `after`, if it differs from that only by the names of deleted instances. These hold nobody back.
+pub fn with_stored_names<'a>(key: &Key, declared: &'a Declared, input: &PlanInput<'_>) -> Cow<'a, Declared> {
+    let stored = input.state.get(key).and_then(|stored| Some((stored, stored.spec.0.get(AFTER)?)));
+    let Some((stored, after)) = stored else { return Cow::Borrowed(declared) };
+    let (living, mut declared) = (living_names(stored, &|key| exists(key, input)), Cow::Borrowed(declared));
+    if living.len() < order::names(&stored.spec).count() && order::names(&declared.spec).eq(living) {
+        declared.to_mut().spec.0.insert(AFTER.to_owned(), after.clone());
+    }
+    declared
 }
 
 /// The stored instances that start after a renamed one, each with the spec that has the new names.

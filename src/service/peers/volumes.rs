@@ -15,6 +15,7 @@ use seedbed_api::{ApiError, internal};
 use seedbed_client::{self as client, BodyReader};
 use seedbed_host::transfer::{RemoteVolume, TransferRequest, VolumePeers};
 use seedbed_host::{ByteStream, HostError, HostFuture};
+use seedbed_kinds::follow_up::FollowUp;
 use seedbed_model::{Assignment, MemberName, Object, ReasonCode};
 
 /// The time limit until a member begins to answer. It may be sending the same volume to another one.
@@ -57,6 +58,15 @@ impl VolumePeers for MemberVolumes {
 /// The object of a volume, unless it is gone or a later one has its name.
 pub fn find(replica: &Replica, volume: &RemoteVolume) -> Result<Option<Object>, ApiError> {
     Ok(replica.store().get(&volume.of).map_err(store_failed)?.filter(|object| object.uid == volume.uid))
+}
+
+/// Whether an instance or a volume is moving away from this member.
+pub fn is_leaving(replica: &Replica, object: &Object) -> Result<bool, ApiError> {
+    if let Some(FollowUp::ReplacedBy(copy)) = FollowUp::of(&object.spec) {
+        return Ok(replica.store().get(&copy).map_err(store_failed)?.is_some());
+    }
+    let own = object.placements.get(&replica.node().name);
+    Ok(object.is_moving() && own.is_some_and(|own| own.assignment == Assignment::Withdrawn))
 }
 
 /// The other members that may have the volume.

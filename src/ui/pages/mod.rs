@@ -12,6 +12,7 @@ mod members;
 mod object;
 mod overview;
 mod plans;
+mod replicas;
 mod sources;
 mod upgrade;
 mod workloads;

@@ -5,14 +5,16 @@ use serde_json::json;
 
 use super::health::{Concern, sentence};
 use super::matrix::matrix;
-use super::{backups, confirmation, members};
+use super::{backups, confirmation, members, replicas};
 use crate::budget::Excerpt;
 use crate::layout::Page;
 use crate::visit::Visit;
 use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
+use seedbed_api::replication::ReplicationOverview;
 use seedbed_api::{ApiError, ClusterMember, paths};
 use seedbed_status::StatusView;
 use seedbed_status::backups::BackupOverview;
+use seedbed_status::replicas::{is_in_use, problems};
 
 const CONCERNS_MAX: usize = 8;
 const TILES_MAX: usize = 12;
@@ -21,20 +23,22 @@ pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
     let reply = visit.backend.objects(Vec::new()).await?;
     let view = StatusView::of(&reply, &[]);
     let backups = if visit.is_administrator() { BackupOverview::of(&reply.objects) } else { BackupOverview::default() };
+    let has_replicas = visit.may_act() && is_in_use(&reply.objects);
+    let replicas = if has_replicas { visit.get(paths::FAILOVER).await? } else { ReplicationOverview::default() };
     let members = members::all(visit, &view).await?;
     let restart = if visit.may_act() { visit.get::<UpgradeStatus>(paths::UPGRADE).await?.restart } else { None };
-    Ok(render(visit, (&view, &backups), members, restart.as_ref()))
+    Ok(render(visit, (&view, &backups, &replicas), members, restart.as_ref()))
 }
 
 fn render(
     visit: &Visit,
-    (view, backups): (&StatusView, &BackupOverview),
+    (view, backups, replicas): (&StatusView, &BackupOverview, &ReplicationOverview),
     members: Vec<ClusterMember>,
     restart: Option<&RestartStatus>,
 ) -> Page {
     let mut concerns = Concern::of_maintenance(&members, restart);
     concerns.extend(Concern::all(view, &visit.display_time));
-    concerns.extend(backups.problems(&visit.display_time).into_iter().map(Concern::advised));
+    concerns.extend(backups.problems(&visit.display_time).into_iter().chain(problems(replicas)).map(Concern::advised));
     let (mut concerns, tiles) = (Excerpt::first(concerns, CONCERNS_MAX), Excerpt::first(members, TILES_MAX));
     if !visit.is_administrator() {
         concerns.items.iter_mut().for_each(|concern| concern.advice.clear());
@@ -61,6 +65,7 @@ fn render(
             }
         }
         (table)
+        (replicas::section(visit, replicas))
         (backups::section(visit, backups))
     };
     let mut data = json!({
@@ -74,6 +79,9 @@ fn render(
     });
     if !backups.rows.is_empty() {
         data["backups"] = backups.json(&visit.display_time);
+    }
+    if *replicas != ReplicationOverview::default() {
+        data["replication"] = json!(replicas);
     }
     Page::new("Overview", data, body)
 }

@@ -44,13 +44,14 @@ impl Move {
         server: &ServerCore,
         caller: &Caller,
         path: &ObjectPath,
-        target: &MemberName,
+        (target, may_run): (&MemberName, bool),
         name: Option<&str>,
     ) -> Result<Self, ApiError> {
         let mut from = None;
         let decide = |request: &lxd::ApiRequest<'_>| {
             from = request.state.get(request.key).and_then(member_of).cloned();
-            let moved = lxd::move_instance(request, target)?;
+            let moved =
+                if may_run { lxd::move_with_restart(request, target) } else { lxd::move_instance(request, target) }?;
             name.map(|name| lxd::rename_instance(request, name)).transpose().map(|_| moved)
         };
         let extent = |key: &Key, known: &PartialState| {
@@ -78,7 +79,8 @@ impl Move {
         };
         let Some(from) = self.from.as_ref().filter(|_| error.status != 404) else { return Err(error) };
         let is_refused = self.path.object(&server.replica.store()).is_ok_and(|instance| has_failed(&instance));
-        let back = async { Self::begin(server, caller, &self.path, from, None).await?.wait(server, handle).await };
+        let back =
+            async { Self::begin(server, caller, &self.path, (from, false), None).await?.wait(server, handle).await };
         let left = match is_refused && back.await.is_ok() {
             true => format!("it stays on {from}"),
             false => "its members go on by themselves: see seedbed status".to_owned(),

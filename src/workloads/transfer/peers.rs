@@ -3,13 +3,11 @@
 use seedbed_api::ApiError;
 use seedbed_host::transfer::{TransferRequest, send_volume};
 use seedbed_host::{ByteStream, VolumeKind, shut_down_users};
-use seedbed_kinds::follow_up::FollowUp;
-use seedbed_model::{Assignment, Object};
 use seedbed_service::ServerCore;
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::failed;
 use seedbed_service::objects::volume::volume_of;
-use seedbed_service::peers::volumes::find;
+use seedbed_service::peers::volumes::{find, is_leaving};
 
 /// A volume of this member, in a format that the other member accepts.
 ///
@@ -22,7 +20,7 @@ pub async fn send(server: &ServerCore, request: &TransferRequest) -> Result<Byte
     let object = find(&server.replica, volume)?.ok_or_else(|| ApiError::not_found(format!("{} is gone", volume.of)))?;
     let own = volume_of(server, &object).await?;
     // What is written after the moment of a move would be lost. A custom volume moves as a copy that is then deleted.
-    if is_leaving(server, &object)? {
+    if is_leaving(&server.replica, &object)? {
         let (host, volume) = (server.host.clone(), own.id.clone());
         // In a task of its own, because a shutdown may take longer than the other member waits.
         let stopped = tokio::spawn(async move { shut_down_users(&host, &volume).await }).await;
@@ -30,13 +28,4 @@ pub async fn send(server: &ServerCore, request: &TransferRequest) -> Result<Byte
     }
     let may_run = own.id.kind == VolumeKind::Container && !object.is_moving();
     send_volume(&server.services(), &own, volume.part, *accepts, may_run).await.map_err(failed)
-}
-
-/// Whether an instance or a volume is moving away from this member.
-fn is_leaving(server: &ServerCore, object: &Object) -> Result<bool, ApiError> {
-    if let Some(FollowUp::ReplacedBy(copy)) = FollowUp::of(&object.spec) {
-        return Ok(server.replica.store().get(&copy).map_err(store_failed)?.is_some());
-    }
-    let own = object.placements.get(&server.replica.node().name);
-    Ok(object.is_moving() && own.is_some_and(|own| own.assignment == Assignment::Withdrawn))
 }

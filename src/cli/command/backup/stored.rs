@@ -162,7 +162,7 @@ async fn work(session: &Session, (method, path): (Method, &str), body: &Value, d
 }
 
 /// Prints a result for programs, or a line for people.
-fn report(result: &Value, line: &str, session: &Session) -> Result<(), Failure> {
+pub fn report(result: &Value, line: &str, session: &Session) -> Result<(), Failure> {
     if session.screen.format.is_for_programs() {
         session.screen.write_value(result)
     } else {
@@ -234,6 +234,11 @@ async fn status(session: &Session) -> Result<Exit, Failure> {
 
 async fn pull(backup: &OneBackup, path: &str, file: Option<&Path>, session: &Session) -> Result<(), Failure> {
     let path = format!("{}&path={}", with_selector(paths::BACKUP_FILE, &backup.selector()?), paths::escape(path));
+    download(&path, file, session).await
+}
+
+/// Writes the body of a response to a new file, or to standard output.
+pub async fn download(path: &str, file: Option<&Path>, session: &Session) -> Result<(), Failure> {
     let request =
         Request::get(path).body(body(bytes::Bytes::new())).map_err(|it| Failure::because("request the file", &it))?;
     let mut bytes = BodyReader::new(session.client.download(request).await.map_err(failure)?.into_body());

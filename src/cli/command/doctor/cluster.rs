@@ -9,6 +9,7 @@ use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
 use seedbed_api::{ClusterMember, ClusterTime, paths};
 use seedbed_client::{Client, ClientError};
 use seedbed_model::{FirewallBlock, MemberName, Outdated, Phase, StaleReason};
+use seedbed_status::replicas;
 use seedbed_terminal::input::plural;
 
 /// From this usage on a pool is reported, in percent.
@@ -50,6 +51,10 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     all.extend(view.notices.iter().filter(|it| !it.is_over(&display_time)).map(|it| of_notice(it, &display_time)));
     let of_backups = seedbed_status::backups::BackupOverview::of(&reply.objects).problems(&display_time);
     all.extend(of_backups.iter().map(|(problem, advice)| CheckSeverity::Warning.of("backups", problem, advice)));
+    if replicas::is_in_use(&reply.objects) {
+        let problems = replicas::problems(&client.get(paths::FAILOVER).await?);
+        all.extend(problems.iter().map(|(problem, advice)| CheckSeverity::Warning.of("replicas", problem, advice)));
+    }
     let unconfirmed = client.unconfirmed_access().await?;
     all.extend(
         unconfirmed.iter().map(|it| CheckSeverity::Warning.of("public access", &it.message, &it.remedies.join("\n"))),

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::select_all;
 use tokio::sync::watch;
-use tokio::time::timeout;
 
 use crate::volumes::drivers::Driver;
 use crate::volumes::place::VolumeSlot;
@@ -15,9 +14,6 @@ use crate::volumes::{LinuxVolumes, VolumeContext};
 use seedbed_host::backups::CapturedVolumes;
 use seedbed_host::{DesiredVolume, Disturbance, Held, HostError, StepContext, VolumeId};
 use seedbed_model::{ReasonCode, Revision};
-
-/// The longest wait for the locks of all volumes. It also ends a deadlock with a step that takes two of them.
-const LOCKS_MAX: Duration = Duration::from_secs(60);
 
 /// The copies.
 pub struct Capture {
@@ -39,18 +35,10 @@ pub async fn capture(
     containers: &[String],
     context: &StepContext,
 ) -> Result<Capture, HostError> {
-    let busy = |_| {
-        let cause = format!("other work has kept a volume busy for {} s", LOCKS_MAX.as_secs());
-        HostError::transient("capture the files", ReasonCode::Busy, cause)
-    };
-    let lock = async {
-        let mut sites = Vec::new();
-        for volume in volumes {
-            sites.push(all.site(volume, context).await?);
-        }
-        Ok::<_, HostError>(sites)
-    };
-    let sites = timeout(LOCKS_MAX, lock).await.map_err(busy)??;
+    let sites = all.sites_together(&Vec::from_iter(volumes), context).await?;
+    for volume in volumes {
+        all.readers.interrupt(&volume.id).await;
+    }
     let mut copies = Vec::new();
     for site in &sites {
         let (driver, id) = (Arc::clone(&site.driver), &site.desired.id);

@@ -63,6 +63,11 @@ impl Driver {
         !matches!(&self.backend, PoolBackend::Lvm(pool) if !pool.abilities().is_copy_on_write)
     }
 
+    /// Whether the pool is one of btrfs.
+    pub fn is_btrfs(&self) -> bool {
+        matches!(&self.backend, PoolBackend::Tree(pool) if pool.is_btrfs)
+    }
+
     /// The pool, if it is one of ZFS.
     pub fn zfs(&self) -> Option<&ZfsPool> {
         if let PoolBackend::Zfs(pool) = &self.backend { Some(pool) } else { None }

@@ -5,8 +5,8 @@ mod lvm;
 mod mount;
 mod names;
 mod pools;
-mod subvolumes;
-mod tools;
+pub mod subvolumes;
+pub mod tools;
 mod tree;
 mod zfs;
 

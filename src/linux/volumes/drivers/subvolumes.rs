@@ -28,18 +28,23 @@ pub async fn may_have_inner(runner: &dyn Runner, volume: &Path) -> Result<bool, 
 /// Replaces the placeholders in `snapshot`, which is writable, by snapshots of the subvolumes in `source`.
 pub async fn snapshot_inner(runner: &dyn Runner, source: &Path, snapshot: &Path) -> Result<(), HostError> {
     // Names and links inside the volume are the container's, so the tool gets a descriptor and a name of ours.
-    let (next, me) = (snapshot.join(".subvolume"), Path::new("/proc/self"));
-    let descriptors = me.canonicalize().doing("resolve", me)?.join("fd");
+    let next = snapshot.join(".subvolume");
     let mut open = find(snapshot, PathBuf::new(), PLACEHOLDER_INODE).await?;
     while let Some(inner) = open.pop() {
         let Some(subvolume) = open_subvolume(source, &inner)? else { continue };
-        let from = format!("{}/{}/.", descriptors.display(), subvolume.as_raw_fd());
+        let from = path_for_tools(&subvolume)?;
         tools::run(runner, "btrfs", &["subvolume", "snapshot", &from, &next.to_string_lossy()]).await?;
         let to = snapshot.join(&inner);
         std::fs::remove_dir(&to).and_then(|()| std::fs::rename(&next, &to)).doing("replace", &to)?;
         open.extend(find(snapshot, inner, PLACEHOLDER_INODE).await?);
     }
     Ok(())
+}
+
+/// The path by which another process reaches an open directory.
+pub fn path_for_tools(directory: &OwnedFd) -> Result<String, HostError> {
+    let me = Path::new("/proc/self");
+    Ok(format!("{}/fd/{}/.", me.canonicalize().doing("resolve", me)?.display(), directory.as_raw_fd()))
 }
 
 /// Deletes a subvolume that no container uses, with those inside it. Returns whether that has worked.
@@ -60,7 +65,7 @@ async fn delete_one(runner: &dyn Runner, subvolume: &Path) -> Result<bool, HostE
 }
 
 /// `None` if it is gone, or is a placeholder itself.
-fn open_subvolume(volume: &Path, inner: &Path) -> Result<Option<OwnedFd>, HostError> {
+pub fn open_subvolume(volume: &Path, inner: &Path) -> Result<Option<OwnedFd>, HostError> {
     let (top, resolve) = (File::open(volume).doing("open", volume)?, ResolveFlags::BENEATH | ResolveFlags::NO_SYMLINKS);
     let opened = match openat2(top, inner, OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty(), resolve) {
         Err(Errno::NOENT | Errno::NOTDIR | Errno::LOOP) => return Ok(None),

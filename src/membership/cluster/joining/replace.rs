@@ -32,6 +32,7 @@ pub async fn vacate(membership: &Arc<Membership>, caller: &Caller, name: &Member
     let record = replica.member(name)?;
     records::not_protected(&record)?;
     refuse_if_online(replica, name)?;
+    removal::refuse_before_failover(replica, name)?;
     let keys = [record.key.clone(), Evacuation::key(id_of(&record))].into();
     let reads = ReadSet { keys, placed: true, ..ReadSet::default() };
     let state = store.part(&|_| reads.clone()).map_err(store_failed)?;

@@ -48,7 +48,9 @@ pub async fn migrate(
     let Some(target) = target else {
         return Err(ApiError::new(501, "instances do not move to other servers: export it, and import it there"));
     };
-    let begun = Move::begin(&server, &caller, &path, &target, new_name).await?;
+    // A rename needs a stopped instance.
+    let may_run = query.is_set("restart") && new_name.is_none();
+    let begun = Move::begin(&server, &caller, &path, (&target, may_run), new_name).await?;
     let (subject, here) = (subject(&server, "Migrating instance", &begun.instance), Arc::clone(&server));
     let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(with_warnings);
     ApiResponse::operation(&server.operations.start(subject, finish))

@@ -1,22 +1,19 @@
 //! A volume on its way between two `zfs` pools, as streams of `zfs send`.
 //!
 //! Each data set of the volume is sent as one full stream and an incremental one for each further snapshot. A stream
-//! begins with one byte, its [`Part`]. Frames follow, each with its length in four bytes; an empty frame ends it.
+//! begins with one byte, its [`Part`]. Its [frames](crate::volumes::frames) follow.
 
 use std::io;
 use std::process::Stdio;
 
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::process::Child;
+use tokio::io::AsyncReadExt as _;
 
 use super::pool::{IN_TRANSFER, ZfsPool, dataset, find, snapshot_in};
 use super::session::{PROPERTIES, history_name};
-use crate::failure::tool_failure;
-use crate::run::{program, start_failure};
-use crate::volumes::pipe::{CHUNK_BYTES, PipeWriter, in_time};
+use crate::volumes::frames::{broken, finish, read_frames, spawn, write_frames};
+use crate::volumes::pipe::{PipeWriter, in_time};
 use crate::volumes::place::{SlotRole, VolumePaths, VolumeSlot};
 use seedbed_host::{ByteStream, HostError, StepContext};
-use seedbed_model::ReasonCode;
 
 /// What a stream is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,8 +64,9 @@ impl ZfsPool {
             };
             let base = base.map(|base| format!("-i{}", self.root.full(base)));
             let args = ["send".to_owned()].into_iter().chain(base).chain([self.root.full(snapshot)]);
-            let mut child = spawn(args.collect(), (Stdio::null(), Stdio::piped()))?;
-            write_frames(part, &mut child, into).await.map_err(|cause| broken(&cause))?;
+            let mut child = spawn("zfs", args.collect(), (Stdio::null(), Stdio::piped()))?;
+            into.send(&[part as u8]).await.map_err(|cause| broken(&cause))?;
+            write_frames(&mut child, into).await.map_err(|cause| broken(&cause))?;
             finish(child, "zfs send").await?;
             last = Some(snapshot);
         }
@@ -108,7 +106,7 @@ impl ZfsPool {
             };
             let name = target.as_ref().ok_or_else(|| broken(&io::ErrorKind::InvalidData.into()))?;
             let args = args.into_iter().map(str::to_owned).chain([self.root.full(name)]);
-            let mut child = spawn(args.collect(), (Stdio::piped(), Stdio::null()))?;
+            let mut child = spawn("zfs", args.collect(), (Stdio::piped(), Stdio::null()))?;
             let read = read_frames(&mut from, &mut child, |bytes| {
                 done += bytes;
                 context.report("receiving the files", done, None);
@@ -122,55 +120,4 @@ impl ZfsPool {
             }
         }
     }
-}
-
-fn spawn(args: Vec<String>, (stdin, stdout): (Stdio, Stdio)) -> Result<Child, HostError> {
-    let mut command = program("zfs");
-    command.args(&args).stdin(stdin).stdout(stdout).stderr(Stdio::piped()).kill_on_drop(true);
-    command.spawn().map_err(|cause| start_failure(format!("run `zfs {}`", args.join(" ")), "zfs", &cause))
-}
-
-async fn finish(child: Child, command: &str) -> Result<(), HostError> {
-    let doing = format!("run `{command}`");
-    let output =
-        child.wait_with_output().await.map_err(|cause| HostError::transient(&doing, ReasonCode::ToolFailed, cause))?;
-    match output.status.success() {
-        true => Ok(()),
-        false => Err(tool_failure(doing, String::from_utf8_lossy(&output.stderr).trim())),
-    }
-}
-
-async fn write_frames(part: Part, child: &mut Child, into: &PipeWriter) -> io::Result<()> {
-    let mut output = child.stdout.take().ok_or(io::ErrorKind::BrokenPipe)?;
-    into.send(&[part as u8]).await?;
-    let mut frame = vec![0; CHUNK_BYTES];
-    loop {
-        let (header, body) = frame.split_at_mut(4);
-        let length = output.read(body).await?;
-        header.copy_from_slice(&u32::try_from(length).map_err(io::Error::other)?.to_be_bytes());
-        into.send(&frame[..4 + length]).await?;
-        if length == 0 {
-            return Ok(());
-        }
-    }
-}
-
-async fn read_frames(from: &mut ByteStream, child: &mut Child, mut progress: impl FnMut(u64)) -> io::Result<()> {
-    let mut input = child.stdin.take().ok_or(io::ErrorKind::BrokenPipe)?;
-    let mut buffer = vec![0; CHUNK_BYTES];
-    loop {
-        let length = in_time(from.read_u32()).await?;
-        let frame = buffer.get_mut(..length as usize).ok_or(io::ErrorKind::InvalidData)?;
-        if frame.is_empty() {
-            return Ok(());
-        }
-        in_time(from.read_exact(frame)).await?;
-        input.write_all(frame).await?;
-        progress(length.into());
-    }
-}
-
-fn broken(cause: &io::Error) -> HostError {
-    HostError::transient("transfer the volume", ReasonCode::TransferBroken, cause)
-        .hinting("the log of the other member may say why")
 }

@@ -3,8 +3,7 @@
 //! The configuration is written down before anything else, and removed last. So whatever a crash leaves half-made is found
 //! again, with the pool that it is in, even when a profile has changed since.
 
-use std::fmt;
-use std::time::Duration;
+mod step;
 
 use super::InstanceSpec;
 use super::autostart::Autostart;
@@ -20,9 +19,11 @@ use seedbed_host::health::CheckReport;
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredVolume, Ending, Fingerprint, HostError, ObservedContainer, ObservedVolume,
-    Power, Reservation, ServiceState, Stability, VolumeMedium, VolumeSource, VolumeStep,
+    Power, ServiceState, Stability, VolumeMedium, VolumeSource, VolumeStep,
 };
 use seedbed_model::ReasonCode;
+
+pub use step::Step;
 
 /// The observed state of an instance.
 #[derive(Clone, Debug)]
@@ -51,80 +52,6 @@ pub struct ObservedInstance {
     pub pending_files: Option<String>,
     /// Its health, if it has a check and runs.
     pub health: Option<CheckReport>,
-}
-
-/// One step.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
-    /// Finds out which image its name stands for, and stores that. The other steps follow with the next generation.
-    Resolve,
-    /// Gets the image, unless its files are on the machine.
-    Fetch(Fingerprint),
-    /// Makes the root of files that are in no pool of the machine.
-    Receive(DesiredVolume, Transfer),
-    /// Restores the root from a backup.
-    Recover(DesiredVolume, BackupRestore),
-    /// Changes the root.
-    Root(DesiredVolume, VolumeStep),
-    /// The same while the container is frozen.
-    StillRoot(DesiredVolume, VolumeStep),
-    /// Lets the DHCP servers of the machine keep exactly this for it.
-    Reserve(Vec<Reservation>),
-    /// Changes the container.
-    Container(ContainerStep),
-    /// Lets the instances wait that start after it.
-    Delay(Duration),
-    /// Removes the container that it had under its earlier name.
-    RemoveEarlier,
-    /// Asks the container to end, and kills it after its timeout.
-    ShutDown,
-    /// The same for the container that it had under its earlier name.
-    ShutDownEarlier,
-    /// Waits until it is ready.
-    AwaitReady,
-    /// Fails while an instance that it starts after is not ready.
-    AwaitOthers,
-    /// Writes and deletes files, and runs their commands. The text says which.
-    Files(String),
-    /// Restarts it because it is unhealthy.
-    RestartUnhealthy,
-}
-
-impl fmt::Display for Step {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Resolve => f.write_str("find its image"),
-            Self::Fetch(image) => write!(f, "get the image {image:.12}"),
-            Self::Receive(_, transfer) => write!(f, "root: {transfer}"),
-            Self::Recover(_, from) => write!(f, "root: restore the backup {}", from.backup),
-            Self::Root(_, step) => write!(f, "root: {step}"),
-            Self::StillRoot(_, step) => write!(f, "root: {step} while it stands still"),
-            Self::Reserve(all) if all.is_empty() => f.write_str("release its addresses"),
-            Self::Reserve(_) => f.write_str("reserve its addresses"),
-            Self::Container(step) => step.fmt(f),
-            Self::Delay(delay) => write!(f, "let the next one wait {} s", delay.as_secs()),
-            Self::RemoveEarlier => f.write_str("remove what is left under its earlier name"),
-            Self::ShutDown => f.write_str("shut it down"),
-            Self::ShutDownEarlier => f.write_str("shut it down under its earlier name"),
-            Self::AwaitReady => f.write_str("wait until it is ready"),
-            Self::AwaitOthers => f.write_str("wait for the instances that it starts after"),
-            Self::Files(work) => f.write_str(work),
-            Self::RestartUnhealthy => f.write_str("restart it, because it is unhealthy"),
-        }
-    }
-}
-
-impl Step {
-    /// Whether it leads to a root that has nothing but an image.
-    pub fn prepares_empty_root(&self) -> bool {
-        let is_made = matches!(self, Self::Root(_, VolumeStep::Make(VolumeSource::Empty | VolumeSource::Image(_))));
-        is_made || matches!(self, Self::Resolve | Self::Fetch(_))
-    }
-
-    fn starts_or_ends(&self) -> bool {
-        matches!(self, Self::Container(ContainerStep::Start | ContainerStep::Stop { .. } | ContainerStep::Kill))
-            || *self == Self::ShutDown
-    }
 }
 
 impl ObservedInstance {
@@ -351,6 +278,9 @@ fn root_steps(
         let other = have.and_then(|have| have.other.as_ref());
         let step = origin.root_step(&local.spec, &wanted, other, doing(local))?;
         return Ok(vec![Step::Root(wanted, step)]);
+    }
+    if let Some(takeover) = local.spec.takeover.clone().filter(|it| it.member == local.member) {
+        return Ok(vec![Step::Promote(wanted, takeover)]);
     }
     if local.spec.image.is_empty() {
         return Ok(vec![Step::Root(wanted, VolumeStep::Make(VolumeSource::Empty))]);

@@ -1,0 +1,211 @@
+//! What a machine does for replication and failover: replicas of volumes, and the guard of leased containers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::transfer::Transfer;
+use crate::{ByteStream, DesiredVolume, Host, HostError, HostFuture, NoSource, StepContext, VolumeId};
+use seedbed_model::{Key, ReasonCode, Revision, Version};
+
+/// The replicas on one machine. A replica consists of pieces, which never change and have the same ids on all members. The
+/// sender and the receiver both keep them, as the base of the next increment.
+pub trait Replicas: Send + Sync {
+    /// Whether a pool can send and receive increments.
+    fn supports(&self, pool: &str) -> bool;
+
+    /// The volumes of a pool that have pieces on this machine.
+    fn list(&self, pool: &str) -> Result<Vec<VolumeId>, HostError>;
+
+    /// The ids of the complete pieces of a volume.
+    fn pieces(&self, volume: &VolumeId) -> Result<BTreeSet<String>, HostError>;
+
+    /// Captures volumes at one moment, and streams the pieces that the receiver lacks. `container` is frozen for the capture
+    /// if that takes several snapshots.
+    fn send<'a>(&'a self, volumes: &'a [WantedVolume], container: Option<&'a str>) -> HostFuture<'a, ByteStream>;
+
+    /// Reads such a stream into the replicas of `volumes`, and returns their contents once they are on the disk.
+    fn receive<'a>(
+        &'a self,
+        volumes: &'a [VolumeId],
+        stream: ByteStream,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, Vec<ReplicaContent>>;
+
+    /// Deletes all other pieces of a volume.
+    fn retain<'a>(&'a self, volume: &'a VolumeId, pieces: &'a BTreeSet<String>) -> HostFuture<'a, ()>;
+
+    /// Makes a volume of the `replica` in the same pool. It appears complete or not at all, and the replica stays.
+    fn promote<'a>(
+        &'a self,
+        replica: &'a VolumeId,
+        content: &'a ReplicaContent,
+        volume: &'a DesiredVolume,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()>;
+}
+
+/// A volume that a member asks another one for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WantedVolume {
+    /// The volume on the sender.
+    pub volume: DesiredVolume,
+    /// The pieces that the receiver has.
+    pub pieces: BTreeSet<String>,
+}
+
+/// The id of the piece for each directory of one tree of files: the empty path for its top, and one for each inner subvolume.
+pub type PieceTree = BTreeMap<String, String>;
+
+/// A volume with its snapshots, at one moment.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplicaContent {
+    /// The volume itself.
+    pub volume: PieceTree,
+    /// Its snapshots by their names on the machine.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub snapshots: BTreeMap<String, PieceTree>,
+}
+
+impl ReplicaContent {
+    /// The ids of all its pieces.
+    pub fn pieces(&self) -> BTreeSet<String> {
+        self.snapshots.values().chain([&self.volume]).flat_map(|tree| tree.values().cloned()).collect()
+    }
+}
+
+/// Freezes each container whose lease has ended, and cuts its network. It does so without the daemon.
+pub trait LeaseGuard: Send + Sync {
+    /// The time since the machine has booted, including the time in which it was suspended.
+    fn now(&self) -> Duration;
+
+    /// The leases by the names of their containers. Those of an earlier boot have ended.
+    fn leases(&self) -> BTreeMap<String, ContainerLease>;
+
+    /// Replaces all leases, and starts the guard if it does not run. A container without a lease runs freely.
+    fn set_leases<'a>(&'a self, leases: &'a BTreeMap<String, ContainerLease>) -> HostFuture<'a, ()>;
+
+    /// Gives the machine exactly these addresses besides its own, and announces the new ones. The kernel removes an address
+    /// at its time, if it has one.
+    fn set_addresses<'a>(&'a self, addresses: &'a BTreeMap<IpAddr, Option<Duration>>) -> HostFuture<'a, ()>;
+}
+
+/// The permission of a container to run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ContainerLease {
+    /// The instance.
+    pub instance: Key,
+    /// Its uid, which every failover changes.
+    pub uid: Revision,
+    /// The version of the replication record that this member has asked to arm.
+    pub arming: Option<Version>,
+    /// Its end, by [`LeaseGuard::now`].
+    pub until: Duration,
+}
+
+/// What replication does for the actuators of a member.
+pub trait ReplicationServices: Send + Sync {
+    /// Whether an instance may start only under a lease.
+    fn needs_lease(&self, instance: &Key, uid: Revision) -> Result<bool, HostError>;
+
+    /// Makes a volume that moves here from increments, so that its instance runs until the last one. Returns `false` where
+    /// that is not possible.
+    fn move_in<'a>(
+        &'a self,
+        host: &'a Host,
+        object: (&'a Key, &'a Transfer),
+        volume: &'a DesiredVolume,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, bool>;
+}
+
+impl ReplicationServices for NoSource {
+    fn needs_lease(&self, _: &Key, _: Revision) -> Result<bool, HostError> {
+        Ok(false)
+    }
+
+    fn move_in<'a>(
+        &'a self,
+        _: &'a Host,
+        _: (&'a Key, &'a Transfer),
+        _: &'a DesiredVolume,
+        _: &'a StepContext,
+    ) -> HostFuture<'a, bool> {
+        Box::pin(async { Ok(false) })
+    }
+}
+
+/// The error of a container that would run without a lease.
+pub fn no_lease(doing: impl Into<String>) -> HostError {
+    HostError::transient(doing, ReasonCode::NoLease, "its lease has ended, so its standby may take over")
+        .hinting("to see why: seedbed failover list")
+}
+
+/// A machine without replication, such as a simulated one.
+pub struct NoReplicas;
+
+fn unsupported<'a, T: Send + 'a>() -> HostFuture<'a, T> {
+    let error = HostError::permanent("replicate", ReasonCode::Unsupported, "a simulated host has no replicas");
+    Box::pin(std::future::ready(Err(error)))
+}
+
+impl Replicas for NoReplicas {
+    fn supports(&self, _: &str) -> bool {
+        false
+    }
+
+    fn list(&self, _: &str) -> Result<Vec<VolumeId>, HostError> {
+        Ok(Vec::new())
+    }
+
+    fn pieces(&self, _: &VolumeId) -> Result<BTreeSet<String>, HostError> {
+        Ok(BTreeSet::new())
+    }
+
+    fn send<'a>(&'a self, _: &'a [WantedVolume], _: Option<&'a str>) -> HostFuture<'a, ByteStream> {
+        unsupported()
+    }
+
+    fn receive<'a>(
+        &'a self,
+        _: &'a [VolumeId],
+        _: ByteStream,
+        _: &'a StepContext,
+    ) -> HostFuture<'a, Vec<ReplicaContent>> {
+        unsupported()
+    }
+
+    fn retain<'a>(&'a self, _: &'a VolumeId, _: &'a BTreeSet<String>) -> HostFuture<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    fn promote<'a>(
+        &'a self,
+        _: &'a VolumeId,
+        _: &'a ReplicaContent,
+        _: &'a DesiredVolume,
+        _: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        unsupported()
+    }
+}
+
+impl LeaseGuard for NoReplicas {
+    fn now(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    fn leases(&self) -> BTreeMap<String, ContainerLease> {
+        BTreeMap::new()
+    }
+
+    fn set_leases<'a>(&'a self, _: &'a BTreeMap<String, ContainerLease>) -> HostFuture<'a, ()> {
+        unsupported()
+    }
+
+    fn set_addresses<'a>(&'a self, _: &'a BTreeMap<IpAddr, Option<Duration>>) -> HostFuture<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+}

@@ -1,0 +1,86 @@
+//! What a member can do to an instance, one step at a time.
+
+use std::fmt;
+use std::time::Duration;
+
+use crate::backups::BackupRestore;
+use crate::replication::Takeover;
+use seedbed_host::transfer::Transfer;
+use seedbed_host::{ContainerStep, DesiredVolume, Fingerprint, Reservation, VolumeSource, VolumeStep};
+
+/// One step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Finds out which image its name stands for, and stores that. The other steps follow with the next generation.
+    Resolve,
+    /// Gets the image, unless its files are on the machine.
+    Fetch(Fingerprint),
+    /// Makes the root of files that are in no pool of the machine.
+    Receive(DesiredVolume, Transfer),
+    /// Restores the root from a backup.
+    Recover(DesiredVolume, BackupRestore),
+    /// Makes the root of the replica on this member.
+    Promote(DesiredVolume, Takeover),
+    /// Changes the root.
+    Root(DesiredVolume, VolumeStep),
+    /// The same while the container is frozen.
+    StillRoot(DesiredVolume, VolumeStep),
+    /// Lets the DHCP servers of the machine keep exactly this for it.
+    Reserve(Vec<Reservation>),
+    /// Changes the container.
+    Container(ContainerStep),
+    /// Lets the instances wait that start after it.
+    Delay(Duration),
+    /// Removes the container that it had under its earlier name.
+    RemoveEarlier,
+    /// Asks the container to end, and kills it after its timeout.
+    ShutDown,
+    /// The same for the container that it had under its earlier name.
+    ShutDownEarlier,
+    /// Waits until it is ready.
+    AwaitReady,
+    /// Fails while an instance that it starts after is not ready.
+    AwaitOthers,
+    /// Writes and deletes files, and runs their commands. The text says which.
+    Files(String),
+    /// Restarts it because it is unhealthy.
+    RestartUnhealthy,
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Resolve => f.write_str("find its image"),
+            Self::Fetch(image) => write!(f, "get the image {image:.12}"),
+            Self::Receive(_, transfer) => write!(f, "root: {transfer}"),
+            Self::Recover(_, from) => write!(f, "root: restore the backup {}", from.backup),
+            Self::Promote(..) => f.write_str("root: make it from its replica"),
+            Self::Root(_, step) => write!(f, "root: {step}"),
+            Self::StillRoot(_, step) => write!(f, "root: {step} while it stands still"),
+            Self::Reserve(all) if all.is_empty() => f.write_str("release its addresses"),
+            Self::Reserve(_) => f.write_str("reserve its addresses"),
+            Self::Container(step) => step.fmt(f),
+            Self::Delay(delay) => write!(f, "let the next one wait {} s", delay.as_secs()),
+            Self::RemoveEarlier => f.write_str("remove what is left under its earlier name"),
+            Self::ShutDown => f.write_str("shut it down"),
+            Self::ShutDownEarlier => f.write_str("shut it down under its earlier name"),
+            Self::AwaitReady => f.write_str("wait until it is ready"),
+            Self::AwaitOthers => f.write_str("wait for the instances that it starts after"),
+            Self::Files(work) => f.write_str(work),
+            Self::RestartUnhealthy => f.write_str("restart it, because it is unhealthy"),
+        }
+    }
+}
+
+impl Step {
+    /// Whether it leads to a root that has nothing but an image.
+    pub fn prepares_empty_root(&self) -> bool {
+        let is_made = matches!(self, Self::Root(_, VolumeStep::Make(VolumeSource::Empty | VolumeSource::Image(_))));
+        is_made || matches!(self, Self::Resolve | Self::Fetch(_))
+    }
+
+    pub(super) fn starts_or_ends(&self) -> bool {
+        matches!(self, Self::Container(ContainerStep::Start | ContainerStep::Stop { .. } | ContainerStep::Kill))
+            || *self == Self::ShutDown
+    }
+}

@@ -1,0 +1,104 @@
+//! One transfer of increments, as the receiver asks for it and as the sender answers.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tokio::time::timeout;
+
+use crate::state::ReplicationService;
+use seedbed_api::{ApiError, internal};
+use seedbed_client::{BodyReader, Client};
+use seedbed_host::replication::{ReplicaContent, WantedVolume};
+use seedbed_host::{ByteStream, DesiredVolume, Host, HostError, StepContext, VolumeId, shut_down_users};
+use seedbed_model::{Key, MemberName, ReasonCode};
+use seedbed_service::machine::failed;
+use seedbed_service::peers::volumes::is_leaving;
+use seedbed_service::{Channel, Peers, Replica, store_failed};
+
+/// The time limit until the sender begins to answer.
+const ANSWER_MAX: Duration = Duration::from_secs(90);
+/// The same when it shuts an instance down first, which may take an hour.
+const LAST_ANSWER_MAX: Duration = Duration::from_secs(3700);
+
+/// The request for increments.
+#[derive(Serialize, Deserialize)]
+pub struct IncrementRequest {
+    pub volumes: Vec<WantedVolume>,
+    /// The container to freeze for the capture.
+    pub container: Option<String>,
+    /// For the last increment of a move, the object that moves. Its users are shut down first.
+    pub leaving: Option<Key>,
+}
+
+impl IncrementRequest {
+    /// Asks for what the replicas `own` lack of the sender's `volumes`.
+    pub fn new(host: &Host, volumes: &[DesiredVolume], own: &[VolumeId]) -> Result<Self, HostError> {
+        let wanted = |(volume, own): (&DesiredVolume, _)| {
+            Ok(WantedVolume { volume: volume.clone(), pieces: host.replicas.pieces(own)? })
+        };
+        Ok(Self {
+            volumes: volumes.iter().zip(own).map(wanted).collect::<Result<_, HostError>>()?,
+            container: None,
+            leaving: None,
+        })
+    }
+
+    /// The same request for everything.
+    pub fn without_bases(mut self) -> Self {
+        self.volumes.iter_mut().for_each(|it| it.pieces = BTreeSet::new());
+        self
+    }
+}
+
+/// The client for a member.
+pub fn client(replica: &Replica, peers: &Peers, member: &MemberName, channel: Channel) -> Result<Client, ApiError> {
+    peers.client(replica.member(member)?.spec.text("address"), channel)
+}
+
+/// Fetches increments into the replicas `own`.
+pub async fn fetch(
+    (host, replica, peers): (&Host, &Replica, &Peers),
+    (from, request): (&MemberName, &IncrementRequest),
+    own: &[VolumeId],
+    context: &StepContext,
+) -> Result<Vec<ReplicaContent>, HostError> {
+    let broken =
+        |cause: String| HostError::transient(format!("get the changes from {from}"), ReasonCode::TransferBroken, cause);
+    let client = client(replica, peers, from, Channel::Calls).map_err(|error| broken(error.message))?;
+    let limit = if request.leaving.is_some() { LAST_ANSWER_MAX } else { ANSWER_MAX };
+    let body = seedbed_client::body(json!(request).to_string().into());
+    let request = hyper::Request::post(internal::INCREMENTS).body(body).map_err(|cause| broken(cause.to_string()))?;
+    let answer = timeout(limit, client.download(request)).await;
+    let answer = answer.map_err(|_| broken(format!("no answer within {} s", limit.as_secs())))?;
+    let stream = BodyReader::new(answer.map_err(|error| broken(error.to_string()))?.into_body());
+    host.replicas.receive(own, Box::pin(stream), context).await
+}
+
+/// Answers a request. It runs in a task of its own, so that a receiver that goes away leaves no container frozen.
+pub async fn answer(service: &ReplicationService, request: IncrementRequest) -> Result<ByteStream, ApiError> {
+    let (server, host) = (&service.server, service.server.host.clone());
+    if let Some(key) = &request.leaving {
+        server.replica.store().read_index().await.map_err(store_failed)?;
+        let object = server.replica.store().get(key).map_err(store_failed)?;
+        if object.map(|object| is_leaving(&server.replica, &object)).transpose()? != Some(true) {
+            return Err(ApiError::conflict(format!("{key} is not moving away from this member")));
+        }
+    }
+    let send = async move {
+        let IncrementRequest { volumes, container, leaving } = &request;
+        let leaving = || volumes.iter().filter(|_| leaving.is_some()).map(|it| &it.volume.id);
+        for volume in leaving() {
+            shut_down_users(&host, volume).await.map_err(failed)?;
+        }
+        let stream = host.replicas.send(volumes, container.as_deref()).await.map_err(failed)?;
+        match leaving().find_map(|volume| host.containers.users_of(volume).pop()) {
+            Some(user) => Err(ApiError::conflict(format!("the container `{user}` was started during the move"))),
+            None => Ok(stream),
+        }
+    };
+    let stream = tokio::spawn(send).await.map_err(|cause| ApiError::failed(cause.to_string()))?;
+    service.new_pieces.notify_one();
+    stream
+}

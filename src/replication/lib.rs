@@ -1,0 +1,40 @@
+//! Instances that survive the loss of their member: a standby fetches increments of their volumes, and takes over.
+//!
+//! The leader derives one [record](seedbed_kinds::replication::Replication) from the keys of each instance. A failover is one
+//! entry that replaces the instance and its volumes by new objects on the standby (`failover/promotion.rs`). The files on the
+//! earlier member are marked with the earlier uids, so no actuator starts or deletes them. [`lease`] has the argument that two
+//! copies never run.
+
+mod failover;
+mod fetch;
+mod kept;
+mod leader;
+mod lease;
+mod lease_loop;
+mod moves;
+mod overview;
+mod records;
+mod routes;
+mod standby;
+mod state;
+mod sweep;
+
+use std::sync::Arc;
+
+use seedbed_reconcile::background::LoopDriver;
+
+pub use moves::MemberReplication;
+pub use overview::metrics;
+pub use routes::routes;
+pub use state::ReplicationService;
+
+/// Starts the loops of this feature.
+pub fn start_loops(service: &Arc<ReplicationService>, driver: &mut LoopDriver) {
+    let service = || Arc::clone(service);
+    driver.start(leader::RecordLoop::new(service()));
+    driver.start(lease_loop::LeaseLoop::new(service()));
+    driver.start(standby::rounds::RoundLoop::new(service()));
+    driver.start(standby::claims::ClaimLoop(service()));
+    driver.start(kept::KeptLoop(service()));
+    driver.start(sweep::SweepLoop::new(service()));
+}

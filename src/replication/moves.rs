@@ -1,0 +1,152 @@
+//! Moves that stop an instance only for the last increment. The new member copies all that moves with the instance while it
+//! runs, and repeats that until little is left.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::Notify;
+
+use crate::fetch::{IncrementRequest, fetch};
+use crate::leader::wanted::{InstanceFiles, part_of_volume};
+use crate::records::{self, ALL_KINDS, StoredReplication, member_of};
+use seedbed_host::replication::{ReplicaContent, ReplicationServices};
+use seedbed_host::transfer::Transfer;
+use seedbed_host::{DesiredVolume, Host, HostError, HostFuture, Locks, StepContext, VolumeId};
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::replication::{ReplicatedPart, Replication};
+use seedbed_model::{Assignment, ClusterState, Generation, Key, MemberName, Object, ReasonCode, Revision};
+use seedbed_service::{Peers, Replica};
+
+/// The most passes while the instance runs.
+const PASSES_MAX: usize = 4;
+/// After a pass that was quicker than this, the next one is the last.
+const QUICK_PASS: Duration = Duration::from_secs(2);
+
+/// What replication does for the actuators of this member.
+pub struct MemberReplication {
+    replica: Arc<Replica>,
+    peers: Arc<Peers>,
+    /// Tells that this member may have new pieces.
+    pub new_pieces: Arc<Notify>,
+    /// One transfer at a time for each volume.
+    locks: Locks,
+}
+
+/// A volume or a root that is on its way here.
+#[derive(Clone, PartialEq, Eq)]
+struct Arrival {
+    from: MemberName,
+    /// The object and its files there.
+    source: ReplicatedPart,
+    own: VolumeId,
+}
+
+impl Arrival {
+    fn of(object: &Object, me: &MemberName, state: &ClusterState) -> Option<Self> {
+        object.assigned().find(|(member, it)| *member == me && it.applied_generation == Generation(0))?;
+        if let Some(FollowUp::Replaces { key, uid }) = FollowUp::of(&object.spec) {
+            let earlier = state.get(&key).filter(|it| it.uid == uid)?;
+            let from = member_of(earlier).filter(|member| *member != me)?.clone();
+            return Some(Self { from, source: part_of_volume(earlier)?, own: part_of_volume(object)?.volume.id });
+        }
+        // After a move that was redirected, the plain transfer finds out who has the files.
+        let earlier = object.placements.iter().filter(|(_, it)| it.assignment == Assignment::Withdrawn);
+        let [(from, _)] = <[_; 1]>::try_from(earlier.collect::<Vec<_>>()).ok().filter(|_| object.is_moving())?;
+        let source = InstanceFiles::of(object, state)?.root()?;
+        Some(Self { from: from.clone(), own: source.volume.id.clone(), source })
+    }
+
+    /// That of `key`, and all that arrive together with it. A replica of another instance may be in the way.
+    fn with_companions(key: &Key, me: &MemberName, state: &ClusterState) -> Option<(Self, Vec<Self>)> {
+        let own = Self::of(state.get(key)?, me, state)?;
+        let mut keys = BTreeSet::from([key]);
+        for files in InstanceFiles::all(state) {
+            let together: Vec<&Key> = files.volumes.iter().chain([&files.instance]).map(|it| &it.key).collect();
+            keys.extend(together.contains(&key).then_some(together).unwrap_or_default());
+        }
+        let all: Vec<Self> = keys.into_iter().filter_map(|key| Self::of(state.get(key)?, me, state)).collect();
+        let mut replicas = StoredReplication::all(state).filter(|it| it.it.standby == *me).flat_map(|it| it.it.parts);
+        let is_taken = replicas.any(|part| all.iter().any(|it| it.own == part.volume.id && it.source != part));
+        (!is_taken).then_some((own, all))
+    }
+}
+
+impl MemberReplication {
+    /// The services of the member with this replica of the state.
+    pub fn new(replica: Arc<Replica>, peers: Arc<Peers>) -> Self {
+        Self { replica, peers, new_pieces: Arc::default(), locks: Locks::default() }
+    }
+
+    async fn pass(
+        &self,
+        host: &Host,
+        arrival: &Arrival,
+        is_last: bool,
+        context: &StepContext,
+    ) -> Result<ReplicaContent, HostError> {
+        let own = std::slice::from_ref(&arrival.own);
+        let request = IncrementRequest::new(host, std::slice::from_ref(&arrival.source.volume), own)?;
+        let request = IncrementRequest { leaving: is_last.then(|| arrival.source.key.clone()), ..request };
+        let fetched = fetch((host, &self.replica, &self.peers), (&arrival.from, &request), own, context).await;
+        self.new_pieces.notify_one();
+        Ok(fetched?.pop().unwrap_or_default())
+    }
+
+    async fn receive(
+        &self,
+        host: &Host,
+        (own, all): (&Arrival, &[Arrival]),
+        volume: &DesiredVolume,
+        context: &StepContext,
+    ) -> Result<(), HostError> {
+        for _ in 0..PASSES_MAX {
+            let begun = Instant::now();
+            for arrival in all.iter().filter(|it| host.replicas.supports(&it.own.pool)) {
+                let _held = self.locks.hold(&arrival.own.to_string()).await;
+                let passed = self.pass(host, arrival, false, context).await;
+                // The actuator of a companion reports its own failure.
+                if arrival == own {
+                    passed?;
+                }
+            }
+            if begun.elapsed() < QUICK_PASS {
+                break;
+            }
+        }
+        let _held = self.locks.hold(&own.own.to_string()).await;
+        let content = self.pass(host, own, true, context).await?;
+        host.replicas.promote(&own.own, &content, volume, context).await
+    }
+}
+
+impl ReplicationServices for MemberReplication {
+    fn needs_lease(&self, instance: &Key, uid: Revision) -> Result<bool, HostError> {
+        let unreadable = |cause| HostError::transient("read its replication", ReasonCode::NoLease, cause);
+        let record = self.replica.store().get(&Replication::key(instance)).map_err(unreadable)?;
+        Ok(record.as_ref().and_then(Replication::of).is_some_and(|it| it.uid == uid && it.needs_lease()))
+    }
+
+    fn move_in<'a>(
+        &'a self,
+        host: &'a Host,
+        (key, transfer): (&'a Key, &'a Transfer),
+        volume: &'a DesiredVolume,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, bool> {
+        Box::pin(async move {
+            if matches!(transfer, Transfer::Backup { .. }) || !host.replicas.supports(&volume.id.pool) {
+                return Ok(false);
+            }
+            let state = records::read(&self.replica, &ALL_KINDS).ok();
+            let arrivals = state.and_then(|state| Arrival::with_companions(key, &self.replica.node().name, &state));
+            let Some((own, all)) = arrivals.filter(|(own, _)| own.own == volume.id) else { return Ok(false) };
+            let received = tokio::select! {
+                received = self.receive(host, (&own, &all), volume, context) => received,
+                () = context.cancelled() => return Err(HostError::transient("receive the files", ReasonCode::Cancelled, "it was cancelled")),
+            };
+            // The other pool may have another driver, or its member an earlier release.
+            Ok(received.inspect_err(|error| tracing::info!(object = %key, %error, "it moves in one piece")).is_ok())
+        })
+    }
+}

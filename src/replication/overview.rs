@@ -1,0 +1,205 @@
+//! The state of all replicas, for people and for metrics. Ages and failures are asked of the members, and never stored.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::kept;
+use crate::records::{self, OWN_KINDS, StoredReplication, VOTERS_MIN};
+use crate::standby::files::{self, SnapshotSet};
+use crate::state::ReplicationService;
+use seedbed_api::replication::{KeptStatus, ReplicaStatus, ReplicationOverview};
+use seedbed_api::{ApiError, internal};
+use seedbed_http::figures::{MetricFamily, gauge, has_samples, seconds};
+use seedbed_kinds::replication::{KeptData, MAX_LOSS, Replication, ReplicationPhase};
+use seedbed_model::{ClusterState, Key, Object, millis};
+use seedbed_service::peers::fanout;
+use seedbed_status::time::{rfc3339, spoken};
+
+/// The time limit for the answer of a member.
+const LIMIT: Duration = Duration::from_secs(2);
+/// A replica is late when it is this much older than its interval. A single failure is not reported before that.
+const GRACE: Duration = Duration::from_secs(15);
+
+/// What one member knows.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct MemberReplicas {
+    /// As a standby, the age of each replica, by instance.
+    ages: BTreeMap<String, Duration>,
+    /// As a standby, why the last round of an instance has failed.
+    failures: BTreeMap<String, String>,
+    /// The instances here whose leases have ended.
+    frozen: Vec<Key>,
+    /// Why its leases or addresses are not renewed.
+    lease_failure: Option<String>,
+}
+
+/// What this member knows.
+pub fn here(service: &ReplicationService, state: &ClusterState) -> MemberReplicas {
+    let (host, me) = (&service.server.host, service.me());
+    let own = StoredReplication::all(state).map(|stored| stored.it).filter(|it| it.standby == me);
+    let frozen = host.guard.leases().into_values().filter(|lease| lease.until <= host.guard.now());
+    MemberReplicas {
+        ages: own
+            .filter_map(|it| Some((it.instance.to_string(), files::age(SnapshotSet::read(host, &it)?.1))))
+            .collect(),
+        failures: service.failures.lock().iter().map(|(key, failure)| (key.to_string(), failure.clone())).collect(),
+        frozen: frozen.map(|lease| lease.instance).collect(),
+        lease_failure: service.lease_failure.lock().clone(),
+    }
+}
+
+/// The state of all members' replicas.
+pub async fn everywhere(service: &ReplicationService) -> Result<ReplicationOverview, ApiError> {
+    let (server, state) = (&service.server, records::read(&service.server.replica, &OWN_KINDS)?);
+    let all: Vec<Replication> = StoredReplication::all(&state).map(|stored| stored.it).collect();
+    let members: Vec<String> =
+        all.iter().flat_map(|it| [&it.active, &it.standby]).chain([&service.me()]).map(ToString::to_string).collect();
+    let answers =
+        fanout::get_of(server, &members, internal::REPLICAS, LIMIT, async { Ok(here(service, &state)) }).await?;
+    let answers: BTreeMap<_, _> =
+        answers.into_iter().filter_map(|(member, answer)| Some((member, answer.ok()?))).collect();
+    let voters = records::voter_count(&server.replica);
+    let replicas =
+        all.iter().map(|it| status(it, (answers.get(&it.active), answers.get(&it.standby)), voters)).collect();
+    Ok(ReplicationOverview { replicas, kept: state.of_kind(KeptData::KIND).filter_map(kept_status).collect() })
+}
+
+type Answers<'a> = (Option<&'a MemberReplicas>, Option<&'a MemberReplicas>);
+
+fn status(record: &Replication, (active, standby): Answers<'_>, voters: usize) -> ReplicaStatus {
+    let age = standby.and_then(|it| it.ages.get(&record.instance.to_string())).copied();
+    let (problem, advice) = problem(record, (active, standby), age, voters).unwrap_or_default();
+    let mode = match (record.is_automatic, record.is_paused) {
+        (false, _) => "manual",
+        (true, false) => "auto",
+        (true, true) => "paused",
+    };
+    ReplicaStatus {
+        instance: record.instance.to_string(),
+        active: record.active.to_string(),
+        active_answers: active.is_some(),
+        standby: record.standby.to_string(),
+        mode: mode.to_owned(),
+        state: format!("{:?}", record.phase),
+        age_ms: age.map(millis),
+        problem,
+        advice,
+    }
+}
+
+/// What is wrong with a replica, and what to do.
+fn problem(
+    record: &Replication,
+    (of_active, of_standby): Answers<'_>,
+    age: Option<Duration>,
+    voters: usize,
+) -> Option<(String, String)> {
+    let (Replication { instance, active, standby, .. }, arguments) = (record, record.arguments());
+    let advised = |problem: String, advice: &str| Some((problem, advice.to_owned()));
+    if of_active.is_some_and(|it| it.frozen.contains(instance)) {
+        let problem = format!("{instance} is frozen on {active}, which has no lease from the quorum or from {standby}");
+        return advised(
+            problem,
+            &format!(
+                "It continues with the next lease. If {standby} is switched off, run on {active}: seedbed failover resume {arguments} --alone"
+            ),
+        );
+    }
+    if let Some(obstacle) = &record.obstacle {
+        return advised(
+            format!("{instance} cannot fail over: {obstacle}"),
+            "Change that, or its `replication.members`",
+        );
+    }
+    let Some(of_standby) = of_standby else {
+        return advised(
+            format!("{instance} is unprotected: its standby {standby} does not answer"),
+            "To see the members: seedbed cluster list",
+        );
+    };
+    let shown_age = age.map_or_else(|| "not complete".to_owned(), |age| format!("{} old", spoken(millis(age))));
+    let failure = of_standby.failures.get(&instance.to_string());
+    let Some(of_active) = of_active else {
+        let problem =
+            format!("{instance} is on {active}, which does not answer; its replica on {standby} is {shown_age}");
+        return match record.phase {
+            ReplicationPhase::Seeding => {
+                advised(problem, &format!("It can run again when {active} is back, or from a backup"))
+            }
+            ReplicationPhase::Claimed => advised(problem, &format!("{standby} takes over when the lease has ended")),
+            ReplicationPhase::Armed => advised(
+                problem,
+                &format!(
+                    "{standby} takes over by itself unless the replica exceeds `{MAX_LOSS}`. At any age: seedbed failover {arguments}"
+                ),
+            ),
+            ReplicationPhase::Ready => {
+                advised(problem, &format!("If {active} is switched off: seedbed failover {arguments}"))
+            }
+        };
+    };
+    if age.map_or(failure.is_some(), |age| age > record.interval + GRACE) {
+        let cause = failure.map_or("its round is still running", String::as_str);
+        return advised(
+            format!("the replica of {instance} on {standby} is {shown_age}: {cause}"),
+            "The standby tries again by itself. For details: seedbed logs",
+        );
+    }
+    if let Some(failure) = &of_active.lease_failure {
+        return advised(
+            format!("{active} does not renew the lease or the address of {instance}: {failure}"),
+            "For details: seedbed logs",
+        );
+    }
+    let problem = format!(
+        "{instance} does not fail over by itself: that needs {VOTERS_MIN} voters, and the cluster has {voters}"
+    );
+    advised(problem, "Add a member, or set `failover.mode` to manual")
+        .filter(|_| record.is_to_be_armed() && voters < VOTERS_MIN)
+}
+
+fn kept_status(record: &Object) -> Option<KeptStatus> {
+    let kept = KeptData::of(record)?;
+    Some(KeptStatus {
+        id: record.key.name.clone(),
+        instance: kept.instance.to_string(),
+        member: kept.member.to_string(),
+        state: format!("{:?}", kept.stage),
+        volumes: kept.parts.iter().skip(1).map(kept::name_of).collect(),
+        replica_at: rfc3339(kept.replica_at),
+        bytes: kept.bytes,
+    })
+}
+
+/// The ages of this member's replicas, and what all members know from the records.
+///
+/// # Errors
+/// When the state cannot be read.
+pub fn metrics(service: &ReplicationService) -> Result<Vec<MetricFamily>, ApiError> {
+    let state = records::read(&service.server.replica, &[Replication::KIND, KeptData::KIND])?;
+    let all: Vec<Replication> = StoredReplication::all(&state).map(|stored| stored.it).collect();
+    let of_all = |value: fn(&Replication) -> f64| {
+        all.iter().map(|it| (vec![("object", it.instance.to_string())], value(it))).collect()
+    };
+    let ages =
+        here(service, &state).ages.into_iter().map(|(object, age)| (vec![("object", object)], seconds(millis(age))));
+    let kept = state.of_kind(KeptData::KIND).filter_map(kept_status);
+    let kept = kept.map(|it| (vec![("object", it.instance), ("id", it.id)], 1.0));
+    let families = [
+        gauge("seedbed_replica_age_seconds", "The age of each replica on this member.", ages.collect()),
+        gauge(
+            "seedbed_replica_interval_seconds",
+            "The interval of an instance's replication.",
+            of_all(|it| it.interval.as_secs_f64()),
+        ),
+        gauge(
+            "seedbed_failover_armed",
+            "1 if the standby takes over by itself.",
+            of_all(|it| f64::from(u8::from(it.needs_lease()))),
+        ),
+        gauge("seedbed_kept_data", "1 for each failover whose earlier data is not deleted.", kept.collect()),
+    ];
+    Ok(families.into_iter().filter(has_samples).collect())
+}

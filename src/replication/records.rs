@@ -1,0 +1,117 @@
+//! Reads the state that this feature depends on, and writes its records.
+
+use serde::Serialize;
+use serde_json::json;
+
+use crate::lease::RecordView;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::network_forward::NetworkForward;
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::replication::{KeptData, MEMBERS, Replication, ReplicationPhase};
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_model::{Change, ClusterState, Expect, Key, MemberName, Object, ReadSet, Spec};
+use seedbed_service::blocking::block_in_place;
+use seedbed_service::commit::commit_once;
+use seedbed_service::objects::records::record;
+use seedbed_service::{Replica, ServerCore, store_failed};
+use seedbed_store::Role;
+
+/// The author of this feature's own entries.
+pub const AUTHOR: &str = "failover";
+/// The most objects that one entry of a loop changes.
+pub const CHANGES_MAX: usize = 200;
+/// With fewer voters, the loss of one member may be the loss of the quorum.
+pub const VOTERS_MIN: usize = 3;
+
+/// The kinds that leases and addresses depend on.
+pub const OWN_KINDS: [&str; 3] = [Replication::KIND, KeptData::KIND, NetworkForward::KIND];
+/// The kinds from which the records are derived.
+pub const ALL_KINDS: [&str; 8] = [
+    Replication::KIND,
+    KeptData::KIND,
+    NetworkForward::KIND,
+    Instance::KIND,
+    StorageVolume::KIND,
+    Profile::KIND,
+    Project::KIND,
+    Key::MEMBER,
+];
+
+/// One change with its precondition.
+pub type CheckedChange = (Expect, Change);
+
+/// A stored replication record.
+#[derive(Clone, Debug)]
+pub struct StoredReplication {
+    pub it: Replication,
+    pub view: RecordView,
+}
+
+impl StoredReplication {
+    pub fn of(record: &Object) -> Option<Self> {
+        let it = Replication::of(record)?;
+        Some(Self { view: RecordView { phase: it.phase, version: record.version() }, it })
+    }
+
+    pub fn all(state: &ClusterState) -> impl Iterator<Item = Self> {
+        state.of_kind(Replication::KIND).filter_map(Self::of)
+    }
+
+    /// The record of an instance that a user has named.
+    pub fn named(instance: &Key, state: &ClusterState) -> Result<Self, ApiError> {
+        if state.get(instance).is_none() {
+            return Err(ApiError::not_found(format!("there is no {instance}; to see all: seedbed list")));
+        }
+        let text = || format!("{instance} has no replica: set `{MEMBERS}`, and see: seedbed failover list");
+        state.get(&Replication::key(instance)).and_then(Self::of).ok_or_else(|| ApiError::bad_request(text()))
+    }
+
+    /// The change of this record to other content.
+    pub fn change_to(&self, next: &Replication) -> CheckedChange {
+        let key = Replication::key(&self.it.instance);
+        (Expect::at(key.clone(), Some(self.view.version)), put(key, next))
+    }
+
+    pub fn in_phase(&self, phase: ReplicationPhase) -> CheckedChange {
+        self.change_to(&Replication { phase, ..self.it.clone() })
+    }
+}
+
+/// All objects of these kinds.
+pub fn read(replica: &Replica, kinds: &[&str]) -> Result<ClusterState, ApiError> {
+    let reads = ReadSet { kinds: kinds.iter().map(|kind| (*kind).into()).collect(), ..ReadSet::default() };
+    block_in_place(|| replica.store().part(&|_| reads.clone())).map_err(store_failed)
+}
+
+/// The same with everything that was acknowledged before the call.
+pub async fn read_current(replica: &Replica, kinds: &[&str]) -> Result<ClusterState, ApiError> {
+    replica.store().read_index().await.map_err(store_failed)?;
+    read(replica, kinds)
+}
+
+/// The change that stores a record.
+pub fn put(key: Key, content: &impl Serialize) -> Change {
+    record(key, Spec(json!(content).as_object().cloned().unwrap_or_default().into_iter().collect()))
+}
+
+/// The change that drops a record or an object, without any action of its member.
+pub fn forget(object: &Object) -> CheckedChange {
+    (Expect::unchanged(object), Change::Forget { key: object.key.clone() })
+}
+
+/// Commits changes of a loop as one entry, if there are any.
+pub async fn commit(server: &ServerCore, changes: impl IntoIterator<Item = CheckedChange>) -> Result<(), ApiError> {
+    let changes: (Vec<_>, Vec<_>) = changes.into_iter().take(CHANGES_MAX).unzip();
+    if changes.1.is_empty() { Ok(()) } else { commit_once(server, AUTHOR, changes).await.map(drop) }
+}
+
+pub fn member_of(object: &Object) -> Option<&MemberName> {
+    object.assigned().next().map(|(member, _)| member)
+}
+
+pub fn voter_count(replica: &Replica) -> usize {
+    replica.store().peers().iter().filter(|peer| peer.role == Role::Voter).count()
+}

@@ -1,0 +1,169 @@
+//! `/1.0/seedbed/failover`, which is for administrators, and the routes between the two members of an instance.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::{Body, Bytes};
+use axum::extract::{Request, State};
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, post};
+use axum::{Extension, Router};
+use serde_json::Map;
+
+use crate::failover::{self, pause, rehearsal};
+use crate::records::{self, ALL_KINDS, OWN_KINDS, StoredReplication};
+use crate::standby::claims;
+use crate::state::ReplicationService;
+use crate::{fetch, kept, overview};
+use seedbed_api::replication::{FailoverPausePost, FailoverPost, FailoverTestPost};
+use seedbed_api::{ApiError, internal, paths};
+use seedbed_http::server::forwarding;
+use seedbed_http::server::query::RequestQuery;
+use seedbed_http::server::response::{ApiResponse, ApiResult};
+use seedbed_http::server::streaming::body_of;
+use seedbed_model::{Key, MemberName, Object};
+use seedbed_service::operations::handle::with_warnings;
+use seedbed_service::wire::parse;
+use seedbed_service::{Caller, commit};
+
+/// How long a member may take to delete kept data.
+const DELETE_MAX: Duration = Duration::from_secs(600);
+
+type Routed = (State<Arc<ReplicationService>>, Extension<Caller>);
+type Answer = Result<Response, ApiError>;
+
+/// All routes of this feature.
+pub fn routes(service: Arc<ReplicationService>) -> Router {
+    Router::new()
+        .route(paths::FAILOVER, get(list).post(fail_over))
+        .route(paths::FAILOVER_TEST, post(test))
+        .route(paths::FAILOVER_PAUSE, post(set_paused))
+        .route(paths::KEPT, get(export_kept).delete(delete_kept))
+        .route(internal::INCREMENTS, post(increments))
+        .route(internal::PROMISES, post(promises))
+        .route(internal::REPLICAS, get(replicas))
+        .with_state(service)
+}
+
+fn instance_key(text: &str) -> Result<Key, ApiError> {
+    text.parse().map_err(|cause| ApiError::bad_request(format!("`instance` is not a key such as instance/db: {cause}")))
+}
+
+/// Passes a request on to a member; `None` if that is this one.
+async fn forwarded(
+    service: &ReplicationService,
+    caller: &Caller,
+    member: &MemberName,
+    request: Request,
+) -> Option<Answer> {
+    if *member == service.me() {
+        return None;
+    }
+    if matches!(caller, Caller::Forwarded { .. }) {
+        return Some(Err(ApiError::conflict(
+            "the members have changed their roles meanwhile; see: seedbed failover list",
+        )));
+    }
+    Some(forwarding::to_member(&service.server, member, caller, request).await)
+}
+
+/// The record of an instance whose standby can take over.
+async fn promotable(service: &ReplicationService, instance: &str) -> Result<StoredReplication, ApiError> {
+    let state = records::read_current(&service.server.replica, &ALL_KINDS).await?;
+    let stored = StoredReplication::named(&instance_key(instance)?, &state)?;
+    failover::promotable(&stored.it, &state).map(|_| stored.clone())
+}
+
+async fn list((State(service), Extension(caller)): Routed) -> ApiResult {
+    caller.trusted()?;
+    ApiResponse::of(&overview::everywhere(&service).await?)
+}
+
+async fn fail_over((State(service), Extension(caller)): Routed, request: Request) -> Answer {
+    caller.trusted()?;
+    let (server, (head, body)) = (Arc::clone(&service.server), forwarding::read(request).await?);
+    let FailoverPost { instance, accept_loss } = parse(&body)?;
+    let stored = promotable(&service, &instance).await?;
+    if let Some(answer) =
+        forwarded(&service, &caller, &stored.it.standby, Request::from_parts(head, Body::from(body))).await
+    {
+        return answer;
+    }
+    let is_planned = server.replica.liveness().is_reachable(&stored.it.active);
+    if !is_planned && !accept_loss {
+        let (active, arguments) = (&stored.it.active, stored.it.arguments());
+        return Err(ApiError::conflict(format!(
+            "{active} does not answer, so the latest writes would be missing; to accept that: seedbed failover {arguments}"
+        )));
+    }
+    let work =
+        async move |handle| Box::pin(failover::run(&service, &stored, (&caller.audit(), is_planned), &handle)).await;
+    Ok(ApiResponse::operation(&server.operations.start(server.subject("Failing over"), work))?.into_response())
+}
+
+async fn test((State(service), Extension(caller)): Routed, request: Request) -> Answer {
+    caller.trusted()?;
+    let (server, (head, body)) = (Arc::clone(&service.server), forwarding::read(request).await?);
+    let FailoverTestPost { instance, keep } = parse(&body)?;
+    let record = promotable(&service, &instance).await?.it;
+    if let Some(answer) =
+        forwarded(&service, &caller, &record.standby, Request::from_parts(head, Body::from(body))).await
+    {
+        return answer;
+    }
+    let work = async move |handle| Box::pin(rehearsal::run(&service, &caller, (&record, keep), &handle)).await;
+    Ok(ApiResponse::operation(&server.operations.start(server.subject("Testing replica"), work))?.into_response())
+}
+
+async fn set_paused((State(service), Extension(caller)): Routed, body: Bytes) -> ApiResult {
+    caller.trusted()?;
+    let FailoverPausePost { instance, paused, alone } = parse(&body)?;
+    let instance = Some(instance.as_str()).filter(|text| !text.is_empty()).map(instance_key).transpose()?;
+    match alone {
+        true => pause::run_alone(&service, instance.as_ref(), &caller.audit())?,
+        false => pause::set_paused(&service, instance.as_ref(), paused, &caller.audit()).await?,
+    }
+    ApiResponse::done()
+}
+
+async fn export_kept((State(service), Extension(caller)): Routed, query: RequestQuery, request: Request) -> Answer {
+    caller.trusted()?;
+    let (_, data) = kept::find(&service.server, query.value("id").unwrap_or_default())?;
+    if let Some(answer) = forwarded(&service, &caller, &data.member, request).await {
+        return answer;
+    }
+    let stream = kept::export(&service.server.host, &data, query.value("volume").unwrap_or_default()).await?;
+    Ok(([(CONTENT_TYPE, "application/octet-stream")], body_of(stream)).into_response())
+}
+
+async fn delete_kept((State(service), Extension(caller)): Routed, query: RequestQuery) -> ApiResult {
+    caller.trusted()?;
+    let (server, id) = (Arc::clone(&service.server), query.value("id").unwrap_or_default());
+    let (record, data) = kept::find(&server, id)?;
+    kept::delete(&server, id, &caller.audit()).await?;
+    let work = async move |_| {
+        let replica = &service.server.replica;
+        if !replica.liveness().is_reachable(&data.member) {
+            return Ok(with_warnings(vec![format!("{} deletes it when it is back", data.member)]));
+        }
+        let is_gone = |now: Option<&Object>| now.is_none().then_some(Ok(()));
+        commit::wait(&replica.store(), &[record.key], DELETE_MAX, is_gone).await.map(|()| Map::new())
+    };
+    ApiResponse::operation(&server.operations.start(server.subject("Deleting kept data"), work))
+}
+
+async fn increments((State(service), Extension(caller)): Routed, body: Bytes) -> Answer {
+    caller.member()?;
+    Ok(Response::new(body_of(fetch::answer(&service, parse(&body)?).await?)))
+}
+
+async fn promises((State(service), Extension(caller)): Routed, body: Bytes) -> ApiResult {
+    caller.member()?;
+    ApiResponse::of(&claims::promise(&service, parse(&body)?)?)
+}
+
+async fn replicas((State(service), Extension(caller)): Routed) -> ApiResult {
+    caller.member()?;
+    ApiResponse::of(&overview::here(&service, &records::read(&service.server.replica, &OWN_KINDS)?))
+}

@@ -1,0 +1,5 @@
+//! What a member does as a standby: it fetches increments, promises not to take over, and takes over.
+
+pub mod claims;
+pub mod files;
+pub mod rounds;

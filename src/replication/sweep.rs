@@ -1,0 +1,112 @@
+//! Deletes the pieces and sets that neither a replica nor a move needs any more.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::leader::wanted::{InstanceFiles, part_of_volume};
+use crate::records::{self, ALL_KINDS, StoredReplication};
+use crate::standby::files;
+use crate::state::ReplicationService;
+use seedbed_api::ApiError;
+use seedbed_host::VolumeId;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::replication::{ReplicationSettings, Takeover};
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_model::{ClusterState, MemberName};
+use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
+use seedbed_service::machine::failed;
+use seedbed_service::store_failed;
+use seedbed_store::TopicSubscription;
+
+/// The pause between two rounds.
+const SETTLE: Duration = Duration::from_secs(1);
+/// Pools are mounted some time after a start.
+const RECHECK: Duration = Duration::from_secs(600);
+
+/// The loop.
+pub struct SweepLoop {
+    service: Arc<ReplicationService>,
+    /// Objects wake the loop only while this member has pieces.
+    objects: Option<TopicSubscription>,
+    /// The volumes that have pieces here.
+    known: Vec<VolumeId>,
+}
+
+impl SweepLoop {
+    pub fn new(service: Arc<ReplicationService>) -> Self {
+        Self { service, objects: None, known: Vec::new() }
+    }
+
+    fn with_pieces(&self) -> Result<Vec<VolumeId>, ApiError> {
+        let (server, mut found) = (&self.service.server, Vec::new());
+        for pool in server.replica.store().keys(StoragePool::KIND, None).map_err(store_failed)? {
+            if server.host.replicas.supports(&pool.name) {
+                found.extend(server.host.replicas.list(&pool.name).map_err(failed)?);
+            }
+        }
+        Ok(found)
+    }
+}
+
+impl BackgroundLoop for SweepLoop {
+    const SCHEDULE: Schedule = Schedule { settle: SETTLE, is_cancellable: true, ..Schedule::named("replica-sweep") };
+
+    async fn woken(&mut self) {
+        loop {
+            let changed = async { self.objects.as_mut()?.changed().await.ok() };
+            tokio::select! {
+                Some(()) = changed => return,
+                () = self.service.new_pieces.notified() => {}
+            }
+            if self.with_pieces().ok().as_ref() != Some(&self.known) {
+                return;
+            }
+        }
+    }
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let (server, me) = (&self.service.server, self.service.me());
+        // They are listed before the state is read, so that the state knows of all of them.
+        let sets = files::stored_sets(&server.host);
+        (self.known, self.objects) = (self.with_pieces()?, None);
+        if self.known.is_empty() && sets.is_empty() {
+            return Ok(NextRound::After(RECHECK));
+        }
+        let mut objects = server.replica.store().changes(&ALL_KINDS);
+        objects.mark_seen();
+        self.objects = Some(objects);
+        let state = records::read_current(&server.replica, &ALL_KINDS).await?;
+        let own = StoredReplication::all(&state).filter(|it| it.it.standby == me);
+        let in_use: BTreeSet<_> = own.map(|it| files::path_of(&server.host, &it.it)).collect();
+        for path in sets.iter().filter(|path| !in_use.contains(*path)) {
+            std::fs::remove_file(path)
+                .map_err(|cause| ApiError::failed(format!("cannot remove `{}`: {cause}", path.display())))?;
+        }
+        let needed = needed(&me, &state);
+        for volume in self.known.iter().filter(|volume| !needed.contains(volume)) {
+            server.host.replicas.retain(volume, &BTreeSet::new()).await.map_err(failed)?;
+        }
+        self.known.retain(|volume| needed.contains(volume));
+        Ok(NextRound::After(RECHECK))
+    }
+}
+
+/// The volumes whose pieces a member needs. Between two records of an instance they stay, as the base of the next replica.
+fn needed(me: &MemberName, state: &ClusterState) -> BTreeSet<VolumeId> {
+    let records = StoredReplication::all(state).filter(|it| [&it.it.active, &it.it.standby].contains(&me));
+    let mut parts: Vec<_> = records.flat_map(|it| it.it.parts).collect();
+    for files in InstanceFiles::all(state) {
+        let settings = ReplicationSettings::of(&files.expanded.config);
+        let is_replicated = settings.is_some_and(|it| [files.member, it.standby(files.member)].contains(&me));
+        if is_replicated || files.instance.is_moving() && files.instance.placements.contains_key(me) {
+            parts.extend(files.parts().unwrap_or_default());
+        }
+    }
+    let own = || state.objects.values().filter(|object| object.placements.contains_key(me));
+    let moving = own().filter(|it| FollowUp::of(&it.spec).is_some());
+    parts.extend(moving.filter_map(part_of_volume));
+    let promoted = own().filter(|object| !object.may_hold_data()).filter_map(Takeover::of).map(|it| it.replica);
+    parts.into_iter().map(|part| part.volume.id).chain(promoted).collect()
+}

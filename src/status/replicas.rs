@@ -1,0 +1,55 @@
+//! The state of replicas and of kept data, as `status`, `doctor` and the web page show it.
+
+use super::time::spoken;
+use seedbed_api::replication::{KeptStatus, ReplicaStatus, ReplicationOverview};
+use seedbed_kinds::replication::{KeptData, Replication};
+use seedbed_model::{ByteSize, Object, plural};
+
+/// Whether a cluster with these objects has anything to show.
+pub fn is_in_use(objects: &[Object]) -> bool {
+    objects.iter().any(|object| Replication::of(object).is_some() || KeptData::of(object).is_some())
+}
+
+/// The age of a replica: `8 s old`.
+pub fn age(replica: &ReplicaStatus) -> String {
+    match replica.age_ms {
+        Some(ms) => format!("{} old", spoken(ms)),
+        None if replica.state == "Seeding" => "none".to_owned(),
+        None => "unknown".to_owned(),
+    }
+}
+
+/// The size of kept data.
+pub fn size(kept: &KeptStatus) -> String {
+    const MEBIBYTE: u64 = 1 << 20;
+    kept.bytes.map_or_else(|| "unknown".to_owned(), |bytes| ByteSize(bytes.next_multiple_of(MEBIBYTE)).to_string())
+}
+
+/// One line with the age of the oldest replica; `None` without any.
+pub fn summary(overview: &ReplicationOverview) -> Option<String> {
+    let oldest = overview.replicas.iter().max_by_key(|it| it.age_ms.unwrap_or(u64::MAX))?;
+    let count = plural(overview.replicas.len(), "instance");
+    Some(format!("replicas of {count}; the oldest is that of {}: {}", oldest.instance, age(oldest)))
+}
+
+/// Each problem of a replica, and each kept data, with what to do about it.
+pub fn problems(overview: &ReplicationOverview) -> Vec<(String, String)> {
+    let of_replicas = overview.replicas.iter().filter(|it| !it.problem.is_empty());
+    let of_kept = overview.kept.iter().filter(|it| it.state != "Deleting").map(|kept| {
+        let KeptStatus { id, instance, member, replica_at, .. } = kept;
+        let problem = format!("{instance} has failed over: what it wrote after {replica_at} is only on {member}");
+        match kept.state.as_str() {
+            "Pending" => (problem, format!("{member} keeps that data aside when it is back")),
+            _ => (
+                format!("{problem} (size: {})", size(kept)),
+                format!("To read it: seedbed kept export {id} --file kept.tar. To delete it: seedbed kept delete {id}"),
+            ),
+        }
+    });
+    of_replicas.map(|it| (it.problem.clone(), it.advice.clone())).chain(of_kept).collect()
+}
+
+/// The same as lines, in which the advice is indented.
+pub fn problem_lines(overview: &ReplicationOverview) -> Vec<String> {
+    problems(overview).into_iter().flat_map(|(problem, advice)| [problem, format!("  {advice}")]).collect()
+}
