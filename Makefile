@@ -46,7 +46,7 @@ test: packages toolchain lint-scripts lxd incus
 	cargo fmt --check
 	cargo build --bins --tests --bench load
 	tests/run
-	$(MAKE) laws-quick backups-quick PROGRAM=target/debug/seedbed
+	$(MAKE) laws-quick backups-quick failover-quick PROGRAM=target/debug/seedbed
 
 # Every target that tests, one after the other. Only `corpus` and `oracle` are left out: they need files and servers from outside.
 TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian service backups \
@@ -66,6 +66,7 @@ lint-scripts: packages
 include tests/machine/targets.mk
 include tests/laws/targets.mk
 include tests/backups/targets.mk
+include tests/failover/targets.mk
 
 # Licences, doubled crates and where crates come from; known holes and crates that nobody keeps, where the database of
 # advisories can be had. cargo-deny is built once, without optimising: it runs for a second.

@@ -1,0 +1,119 @@
+# shellcheck shell=bash
+# What the tests of replication share. Their containers count (counter-init.sh), and an observer records each number with the
+# member that it came from. DRIVER is btrfs or zfs.
+# shellcheck source=tests/laws/checks.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../laws/checks.sh"
+
+# site MEMBER…: a cluster with the image `counter` and the bridge `lan`, and the observer.
+site() {
+    local root=images/counter/rootfs
+    cluster "$@" >cluster.out 2>&1 || fail "no cluster: $(cat cluster.out)"
+    cp -r images/box images/counter
+    install "$here/../failover/counter-init.sh" $root/sbin/init
+    tar -C images/counter -cf images/counter.tar metadata.yaml rootfs
+    expect 0 '' import_image images/counter.tar counter
+    echo 'networks: [{name: lan, type: bridge, config: {ipv4.address: 10.88.0.1/24, ipv4.nat: "true", ipv6.address: none}}]' >lan.yaml
+    apply lan.yaml
+    : >reports
+    python3 "$here/../failover/observer.py" &
+    disown
+}
+
+apply() { expect 0 '' seedbed apply "$@" --timeout "${PATIENCE}s"; }
+
+# service NAME MEMBER NUMBER [KEYS]: the manifest of an instance with its own volume. Clients reach it at 10.87.0.10NUMBER.
+service() {
+    cat <<END
+storage_volumes: [{name: $1, pool: three, members: {$2: {}}}]
+network_forwards:
+- {network: lan, name: 10.87.0.10$3, config: {target_instance: $1, target_address: 10.88.0.10$3}}
+instances:
+- name: $1
+  image: counter
+  state: running
+  members: {$2: {}}
+  config: {${4:-}}
+  health: {tcp: 80, interval: 2s, timeout: 10s}
+  devices:
+    eth0: {type: nic, name: eth0, network: lan, ipv4.address: 10.88.0.10$3}
+    data: {type: disk, path: /srv, pool: three, source: $1}
+END
+}
+
+# replica NAME FIELD…: these fields of its row in `failover list`.
+replica() {
+    local fields
+    fields=$(printf "row['%s'], " "${@:2}")
+    { seedbed failover list -f json 2>/dev/null || true; } | json "*[field for row in it if row['instance'] == 'instance/$1' for field in ($fields)]"
+}
+# await_replica NAME MEMBER STANDBY STATE
+await_replica() { eventually "^$2 $3 $4\$" replica "$1" active standby state; }
+kept_id() { seedbed kept list -f json | json "*[row['id'] for row in it if (row['instance'], row['member']) == ('instance/$1', '$2')]"; }
+kept_state() { seedbed kept list -f json | json "*[row['state'] for row in it if row['instance'] == 'instance/$1']"; }
+
+last_report() { awk -v name="$1" '$3 == name { last = $2 " " $4 } END { print last }' reports; }
+reports_of() { grep -c " $2 $1 " reports || true; }
+has_reported_more() { [ "$(reports_of "$1" "$2")" -gt "$3" ]; }
+# await_reports NAME MEMBER: it reports a new number from there.
+await_reports() { within "$PATIENCE" has_reported_more "$1" "$2" "$(reports_of "$1" "$2")" || fail "$1 is silent on $2"; }
+# senders NAME: its members in the order of their reports. Two copies that ran at once would alternate.
+senders() { awk -v name="$1" '$3 == name { print $2 }' reports | uniq | xargs; }
+# is_silent_for SECONDS NAME
+is_silent_for() { awk -v name="$2" -v now="$(date +%s)" -v least="$1" '$3 == name { last = $1 } END { exit now - last < least }' reports; }
+serves() { [ "$(curl -s --max-time 2 "http://10.87.0.10$2/")" = "$1" ]; }
+# await_address NAME NUMBER MEMBER: clients reach it, and only this member has its address.
+await_address() {
+    within "$PATIENCE" serves "$1" "$2" || fail "$1 is not reached at 10.87.0.10$2"
+    eventually "^$3\$" holders "$2"
+}
+holders() {
+    local member
+    for member in /run/netns/node?; do ip -n "${member##*/}" address | grep -q "10.87.0.10$1/" && echo "${member##*/}"; done | xargs
+}
+boots() { inside "$1" 'busybox wc -l </boots'; }
+
+init_of() { sed -n '3s/ .*//p' "$1/containers/$2/run"; }
+is_frozen() { grep -qsE '^(FROZEN|frozen 1)' "$(group_of "$@")"/{freezer.state,cgroup.events}; }
+group_of() {
+    local group
+    group=$(grep -oE '/.*lxc\.payload[^/]*' "/proc/$(init_of "$@")/cgroup" | head -n 1)
+    if [ -d /sys/fs/cgroup/freezer ]; then echo "/sys/fs/cgroup/freezer$group"; else echo "/sys/fs/cgroup$group"; fi
+}
+guard_of() { json 'it["pid"]' <"$1/guard/process.json"; }
+
+cut_off() { ip link set "$1" nomaster; }
+reconnect() { ip link set "$1" master hub; }
+# power_off MEMBER: ends all its processes, and leaves its disks. `start_member` boots it again.
+power_off() {
+    local id
+    cut_off "$1"
+    for id in $(ip netns pids "$1"); do
+        echo "$id"
+        grep -slx "PPid:.$id" /proc/[0-9]*/status | cut -d/ -f3
+    done | end_processes || true
+    ip -n "$1" address flush dev eth0 && ip -n "$1" address add "10.87.0.${1#node}/24" dev eth0
+    nsenter --net="/run/netns/$1" nft flush ruleset
+    rm -f "$1/guard/leases.json" "$1"/containers/*/{run,ended}
+    reconnect "$1"
+}
+
+# check_data NAME EARLIER_MEMBER: the volume is neither ahead of the root nor more than one number behind it, the root did not
+# come from the image, and every reported number of that member is in the kept data.
+check_data() {
+    local id
+    id=$(kept_id "$1" "$2")
+    seedbed kept export "$id" | tar -xO kept/rootfs/count >kept-root
+    seedbed kept export "$id" --volume "three/$1" | tar -xO kept/files/count >kept-volume
+    same "$(awk -v name="$1" -v member="$2" '$3 == name && $2 == member { print $4 }' reports | grep -cvxFf kept-volume || true)" 0
+    [ "$(wc -l <kept-root)" -ge "$(wc -l <kept-volume)" ]
+    check_live_data "$1"
+}
+check_live_data() {
+    inside "$1" 'busybox cat /srv/count' >volume
+    inside "$1" 'busybox cat /count' >root
+    same "$(head -n 1 root) $(awk '$1 != NR' root)" "1 "
+    [ "$(boots "$1")" -gt 1 ]
+    same "$(awk -v gaps="$(boots "$1")" '$1 <= last || $1 - NR >= gaps; { last = $1 }' volume)" ""
+}
+
+passed() { echo "passed in $SECONDS s"; }

@@ -1,0 +1,96 @@
+#!/usr/bin/env bash
+# Replicas, their test, a switchover, a manual failover, and the data that the earlier member keeps.
+# shellcheck source=tests/failover/lib.sh
+. "$(dirname "$0")/lib.sh"
+db=law910-db
+
+revision() { seedbed status -f json | json 'it["revision"]'; }
+is_fresh() { [ "$(replica $db age_ms)" -lt "$((($(date +%s) - $1) * 1000))" ]; }
+await_round() { within "$PATIENCE" is_fresh "$(($(date +%s) + 1))"; }
+has_no_pieces() { [ -z "$(find disks node?/replicas -maxdepth 4 \( -name '.*.replica' -o -name '*.json' \))" ]; }
+
+site node1 node2 node3
+
+section "other drivers are refused in the plan"
+service $db node2 1 'replication.members: "node2,node3", replication.interval: 2s' >site.yaml
+sed 's/pool: three/pool: two/' site.yaml >dir.yaml
+expect 1 'driver.* .two. has the driver dir' seedbed plan dir.yaml
+
+section "a round writes nothing to the log"
+apply site.yaml
+await_replica $db node2 node3 Ready
+await_address $db 1 node2
+expect 0 'replicas of 1 instance' seedbed status
+before=$(revision)
+await_round
+await_round
+same "$(revision)" "$before"
+curl -s --unix-socket node3/unix.socket localhost/1.0/metrics | grep -q "^seedbed_replica_age_seconds.*instance/$db"
+
+section "snapshots and inner subvolumes are replicated, and a lost base is seeded again"
+expect 0 '' seedbed snapshot $db early
+if [ "$DRIVER" = btrfs ]; then
+    witness disks/node2/one/containers/$db/rootfs seen
+    await_round
+    find disks/node2/one/containers/.$db.replica -maxdepth 1 -name '*.complete' -delete
+    await_round
+    for piece in disks/node3/three/custom/.default_"$db".replica/*/; do btrfs -q subvolume delete "$piece"; done
+fi
+await_round
+
+section "the clone of a test has the data and no network"
+expect 0 'boots, and passes its health check' seedbed failover test $db --keep
+[ "$(inside $db-failover-test 'busybox wc -l </srv/count')" -gt 1 ]
+same "$(inside $db-failover-test 'ip -o link' | wc -l)" 1
+expect 0 '' seedbed delete --force $db-failover-test
+expect 0 '' seedbed storage volume delete three $db-failover-test --target node3
+expect 0 'boots' seedbed failover test $db
+same "$(seedbed status | grep -c failover-test || true)" 0
+
+section "a switchover loses nothing, and the manifest does not move the instance back"
+hwaddr=$(inside $db 'busybox cat /sys/class/net/eth0/address')
+expect 5 'not confirmed' seedbed failover $db
+expect 0 'is on node3; no data was lost' seedbed failover $db --yes
+await_reports $db node3
+await_address $db 1 node3
+same "$(awk '{ print $4 }' reports | uniq -d)" ""
+same "$(inside $db 'busybox cat /sys/class/net/eth0/address')" "$hwaddr"
+[ "$DRIVER" != btrfs ] || same "$(inside $db 'busybox cat /inner/seen-inner')" seen-inner
+await_replica $db node3 node2 Ready
+expect 0 "stays on node3" seedbed plan site.yaml
+eventually '^$' kept_state $db
+seedbed export >export.yaml
+expect 0 'nothing to change' seedbed plan export.yaml
+
+section "a manual failover shows the age first"
+await_round
+power_off node3
+within "$PATIENCE" is_offline node3
+expect 5 "first: seedbed failover $db" seedbed cluster remove node3 --force --yes
+expect 5 "first: seedbed failover $db" seedbed cluster replace node3 --yes
+expect 4 "If node3 is switched off: seedbed failover $db" seedbed status
+expect 5 "replica of instance/$db on node2 is [0-9]+ (s|min) old" seedbed failover $db
+expect 0 'node3 keeps its data aside' seedbed failover $db --yes
+await_reports $db node2
+await_address $db 1 node2
+
+section "the member that returns keeps its data aside, and becomes the standby"
+start_member node3
+eventually '^Kept$' kept_state $db
+await_replica $db node2 node3 Ready
+same "$(senders $db)" "node2 node3 node2"
+check_data $db node3
+settle "$PATIENCE"
+expect 0 'is only on node3' seedbed status
+expect 0 'nothing to change' seedbed plan site.yaml
+expect 0 '' seedbed restore $db early
+await_round
+
+section "only a person deletes kept data"
+expect 0 '' seedbed delete --force $db
+same "$(kept_state $db)" Kept
+expect 5 'only copy' seedbed kept delete "$(kept_id $db node3)"
+expect 0 '' seedbed kept delete "$(kept_id $db node3)" --yes
+same "$(find disks -maxdepth 4 -name 'kept.*')" ""
+within "$PATIENCE" has_no_pieces
+passed

@@ -1,0 +1,44 @@
+# shellcheck shell=bash
+# What scripted tests share. Each runs in a laboratory of lab.sh, with real containers.
+export PROGRAM=${PROGRAM:-target/debug/seedbed} HOST=linux DRIVER=${DRIVER:-btrfs}
+self=$(realpath "$0")
+# shellcheck source=tests/laws/lab.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lab.sh" && enter bash "$self" "$@"
+set -eE
+trap 'fail "lines $LINENO ${BASH_LINENO[*]}: $BASH_COMMAND"' ERR
+
+# A busy machine only makes a test longer.
+PATIENCE=${PATIENCE:-240}
+
+fail() {
+    echo "FAILED: $*" >&2
+    [ "$BASHPID" != $$ ] || tail -n 15 node*.log >&2
+    exit 1
+}
+
+section() { echo "-- $* (at $SECONDS s)"; }
+
+# expect CODE PATTERN COMMAND…: the command exits with this code, and its output matches. The output is left in `said`.
+expect() {
+    local code=0
+    "${@:3}" >said 2>&1 || code=$?
+    cat said >>all-said
+    if [ $code != "$1" ] || ! { [ -z "$2" ] || grep -qE -- "$2" said; }; then
+        fail "${*:3}: wanted exit $1 and /$2/, got $code: $(cat said)"
+    fi
+}
+
+says() { "${@:2}" >said 2>&1 || true; cat said >>all-said; grep -qE -- "$1" said; }
+# eventually PATTERN COMMAND…
+eventually() { within "$PATIENCE" says "$@" || fail "${*:2}: wanted /$1/, got: $(cat said)"; }
+same() { [ "$1" = "$2" ] || fail "wanted '$2', got '$1'"; }
+# follow PATTERN: runs the command of Seedbed that the last output names after this text, as it is printed.
+follow() {
+    local words
+    read -ra words < <(grep -oP -- "$1: seedbed \K[^;(]*" said) || fail "no command after /$1/ in: $(cat said)"
+    expect 0 '' seedbed "${words[@]}"
+}
+
+# json EXPRESSION: evaluates Python on the JSON of standard input, which is `it`.
+json() { python3 -c "import json, sys; it = json.load(sys.stdin); print($1)"; }
+inside() { seedbed exec "$1" -- sh -c "$2"; }
