@@ -13,17 +13,22 @@ use seedbed_model::{Key, ReasonCode, Revision, Version};
 /// The replicas on one machine. A replica consists of pieces, which never change and have the same ids on all members. The
 /// sender and the receiver both keep them, as the base of the next increment.
 pub trait Replicas: Send + Sync {
+    /// The format of a pool's increments, if it has any.
+    fn format(&self, pool: &str) -> Option<IncrementFormat>;
+
     /// Whether a pool can send and receive increments.
-    fn supports(&self, pool: &str) -> bool;
+    fn supports(&self, pool: &str) -> bool {
+        self.format(pool).is_some()
+    }
 
     /// The volumes of a pool that have pieces on this machine.
-    fn list(&self, pool: &str) -> Result<Vec<VolumeId>, HostError>;
+    fn list<'a>(&'a self, pool: &'a str) -> HostFuture<'a, Vec<VolumeId>>;
 
-    /// The ids of the complete pieces of a volume.
-    fn pieces(&self, volume: &VolumeId) -> Result<BTreeSet<String>, HostError>;
+    /// The ids of the complete pieces of a volume that this machine need not receive again.
+    fn pieces<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, BTreeSet<String>>;
 
     /// Captures volumes at one moment, and streams the pieces that the receiver lacks. `container` is frozen for the capture
-    /// if that takes several snapshots.
+    /// if that takes several snapshots. Nothing is captured for a receiver with another format.
     fn send<'a>(&'a self, volumes: &'a [WantedVolume], container: Option<&'a str>) -> HostFuture<'a, ByteStream>;
 
     /// Reads such a stream into the replicas of `volumes`, and returns their contents once they are on the disk.
@@ -37,7 +42,8 @@ pub trait Replicas: Send + Sync {
     /// Deletes all other pieces of a volume.
     fn retain<'a>(&'a self, volume: &'a VolumeId, pieces: &'a BTreeSet<String>) -> HostFuture<'a, ()>;
 
-    /// Makes a volume of the `replica` in the same pool. It appears complete or not at all, and the replica stays.
+    /// Makes a volume of the `replica` in the same pool. It appears complete or not at all. The replica stays, except that
+    /// on ZFS a volume of the same name takes over its pieces.
     fn promote<'a>(
         &'a self,
         replica: &'a VolumeId,
@@ -47,6 +53,16 @@ pub trait Replicas: Send + Sync {
     ) -> HostFuture<'a, ()>;
 }
 
+/// What the stream of a piece is. Sender and receiver must have the same.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum IncrementFormat {
+    /// That of `btrfs send`.
+    Btrfs,
+    /// That of `zfs send`.
+    Zfs,
+}
+
 /// A volume that a member asks another one for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WantedVolume {
@@ -54,6 +70,8 @@ pub struct WantedVolume {
     pub volume: DesiredVolume,
     /// The pieces that the receiver has.
     pub pieces: BTreeSet<String>,
+    /// The format of the receiver's pool.
+    pub format: Option<IncrementFormat>,
 }
 
 /// The id of the piece for each directory of one tree of files: the empty path for its top, and one for each inner subvolume.
@@ -152,16 +170,16 @@ fn unsupported<'a, T: Send + 'a>() -> HostFuture<'a, T> {
 }
 
 impl Replicas for NoReplicas {
-    fn supports(&self, _: &str) -> bool {
-        false
+    fn format(&self, _: &str) -> Option<IncrementFormat> {
+        None
     }
 
-    fn list(&self, _: &str) -> Result<Vec<VolumeId>, HostError> {
-        Ok(Vec::new())
+    fn list<'a>(&'a self, _: &'a str) -> HostFuture<'a, Vec<VolumeId>> {
+        Box::pin(async { Ok(Vec::new()) })
     }
 
-    fn pieces(&self, _: &VolumeId) -> Result<BTreeSet<String>, HostError> {
-        Ok(BTreeSet::new())
+    fn pieces<'a>(&'a self, _: &'a VolumeId) -> HostFuture<'a, BTreeSet<String>> {
+        Box::pin(async { Ok(BTreeSet::new()) })
     }
 
     fn send<'a>(&'a self, _: &'a [WantedVolume], _: Option<&'a str>) -> HostFuture<'a, ByteStream> {

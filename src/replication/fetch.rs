@@ -34,15 +34,13 @@ pub struct IncrementRequest {
 
 impl IncrementRequest {
     /// Asks for what the replicas `own` lack of the sender's `volumes`.
-    pub fn new(host: &Host, volumes: &[DesiredVolume], own: &[VolumeId]) -> Result<Self, HostError> {
-        let wanted = |(volume, own): (&DesiredVolume, _)| {
-            Ok(WantedVolume { volume: volume.clone(), pieces: host.replicas.pieces(own)? })
-        };
-        Ok(Self {
-            volumes: volumes.iter().zip(own).map(wanted).collect::<Result<_, HostError>>()?,
-            container: None,
-            leaving: None,
-        })
+    pub async fn new(host: &Host, volumes: &[DesiredVolume], own: &[VolumeId]) -> Result<Self, HostError> {
+        let mut wanted = Vec::new();
+        for (volume, own) in volumes.iter().zip(own) {
+            let (pieces, format) = (host.replicas.pieces(own).await?, host.replicas.format(&own.pool));
+            wanted.push(WantedVolume { volume: volume.clone(), pieces, format });
+        }
+        Ok(Self { volumes: wanted, container: None, leaving: None })
     }
 
     /// The same request for everything.

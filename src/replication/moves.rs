@@ -86,7 +86,7 @@ impl MemberReplication {
         context: &StepContext,
     ) -> Result<ReplicaContent, HostError> {
         let own = std::slice::from_ref(&arrival.own);
-        let request = IncrementRequest::new(host, std::slice::from_ref(&arrival.source.volume), own)?;
+        let request = IncrementRequest::new(host, std::slice::from_ref(&arrival.source.volume), own).await?;
         let request = IncrementRequest { leaving: is_last.then(|| arrival.source.key.clone()), ..request };
         let fetched = fetch((host, &self.replica, &self.peers), (&arrival.from, &request), own, context).await;
         self.new_pieces.notify_one();

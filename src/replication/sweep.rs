@@ -39,11 +39,11 @@ impl SweepLoop {
         Self { service, objects: None, known: Vec::new() }
     }
 
-    fn with_pieces(&self) -> Result<Vec<VolumeId>, ApiError> {
+    async fn with_pieces(&self) -> Result<Vec<VolumeId>, ApiError> {
         let (server, mut found) = (&self.service.server, Vec::new());
         for pool in server.replica.store().keys(StoragePool::KIND, None).map_err(store_failed)? {
             if server.host.replicas.supports(&pool.name) {
-                found.extend(server.host.replicas.list(&pool.name).map_err(failed)?);
+                found.extend(server.host.replicas.list(&pool.name).await.map_err(failed)?);
             }
         }
         Ok(found)
@@ -60,7 +60,7 @@ impl BackgroundLoop for SweepLoop {
                 Some(()) = changed => return,
                 () = self.service.new_pieces.notified() => {}
             }
-            if self.with_pieces().ok().as_ref() != Some(&self.known) {
+            if self.with_pieces().await.ok().as_ref() != Some(&self.known) {
                 return;
             }
         }
@@ -70,7 +70,7 @@ impl BackgroundLoop for SweepLoop {
         let (server, me) = (&self.service.server, self.service.me());
         // They are listed before the state is read, so that the state knows of all of them.
         let sets = files::stored_sets(&server.host);
-        (self.known, self.objects) = (self.with_pieces()?, None);
+        (self.known, self.objects) = (self.with_pieces().await?, None);
         if self.known.is_empty() && sets.is_empty() {
             return Ok(NextRound::After(RECHECK));
         }

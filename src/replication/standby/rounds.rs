@@ -112,7 +112,10 @@ async fn scheduled(service: &ReplicationService, instance: &Key, seeds: &Semapho
 pub async fn round(service: &ReplicationService, record: &Replication) -> Result<(), ApiError> {
     let host = &service.server.host;
     let own: Vec<VolumeId> = record.parts.iter().map(|part| part.volume.id.clone()).collect();
-    let before: Vec<_> = own.iter().map(|id| host.replicas.pieces(id)).collect::<Result<_, _>>().map_err(failed)?;
+    let mut before = Vec::new();
+    for id in &own {
+        before.push(host.replicas.pieces(id).await.map_err(failed)?);
+    }
     // The capture is later than this, so an age is never too low.
     let as_of = SystemTime::now();
     let fetched = fetch_set(service, record, &own).await;
@@ -143,7 +146,7 @@ async fn fetch_set(
     );
     let request = IncrementRequest {
         container: Some(machine_name(&record.instance)),
-        ..IncrementRequest::new(&server.host, &volumes, own)?
+        ..IncrementRequest::new(&server.host, &volumes, own).await?
     };
     let has_bases = request.volumes.iter().any(|it| !it.pieces.is_empty());
     match fetch(member, (&record.active, &request), own, &context).await {
@@ -163,7 +166,7 @@ async fn discard_earlier_attempts(
 ) -> Result<(), HostError> {
     let set = SnapshotSet::read(host, record);
     for (part, before) in record.parts.iter().zip(before) {
-        let new = &host.replicas.pieces(&part.volume.id)? - before;
+        let new = &host.replicas.pieces(&part.volume.id).await? - before;
         let in_use =
             set.as_ref().and_then(|(set, _)| set.content_of(part)).map(ReplicaContent::pieces).unwrap_or_default();
         if !new.is_empty() {

@@ -14,7 +14,7 @@ use super::pipe::pipe;
 use super::place::REPLICA_SUFFIX;
 use crate::storage::{names_in, pool_mount_point};
 use pieces::PieceStore;
-use seedbed_host::replication::{ReplicaContent, Replicas, WantedVolume};
+use seedbed_host::replication::{IncrementFormat, ReplicaContent, Replicas, WantedVolume};
 use seedbed_host::{ByteStream, DesiredVolume, Held, HostError, HostFuture, StepContext, VolumeId, VolumeKind};
 use stream::VolumeShipment;
 
@@ -55,22 +55,24 @@ impl LinuxReplicas {
 }
 
 impl Replicas for LinuxReplicas {
-    fn supports(&self, pool: &str) -> bool {
-        self.0.drivers.of(pool).is_ok_and(|driver| driver.is_btrfs())
+    fn format(&self, pool: &str) -> Option<IncrementFormat> {
+        self.0.drivers.of(pool).ok()?.is_btrfs().then_some(IncrementFormat::Btrfs)
     }
 
-    fn list(&self, pool: &str) -> Result<Vec<VolumeId>, HostError> {
-        let mut found = Vec::new();
-        for kind in [VolumeKind::Container, VolumeKind::Custom] {
-            let names = names_in(&pool_mount_point(&self.0.state, pool).join(kind.folder()))?;
-            let names = names.iter().filter_map(|name| name.strip_prefix('.')?.strip_suffix(REPLICA_SUFFIX));
-            found.extend(names.map(|name| VolumeId { pool: pool.to_owned(), kind, name: name.to_owned() }));
-        }
-        Ok(found)
+    fn list<'a>(&'a self, pool: &'a str) -> HostFuture<'a, Vec<VolumeId>> {
+        Box::pin(async move {
+            let mut found = Vec::new();
+            for kind in [VolumeKind::Container, VolumeKind::Custom] {
+                let names = names_in(&pool_mount_point(&self.0.state, pool).join(kind.folder()))?;
+                let names = names.iter().filter_map(|name| name.strip_prefix('.')?.strip_suffix(REPLICA_SUFFIX));
+                found.extend(names.map(|name| VolumeId { pool: pool.to_owned(), kind, name: name.to_owned() }));
+            }
+            Ok(found)
+        })
     }
 
-    fn pieces(&self, volume: &VolumeId) -> Result<BTreeSet<String>, HostError> {
-        PieceStore::of(&self.0, volume)?.complete()
+    fn pieces<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, BTreeSet<String>> {
+        Box::pin(async move { PieceStore::of(&self.0, volume)?.complete() })
     }
 
     fn send<'a>(&'a self, volumes: &'a [WantedVolume], container: Option<&'a str>) -> HostFuture<'a, ByteStream> {
