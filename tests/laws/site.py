@@ -12,7 +12,7 @@ SOURCES = ("red", "blue")
 OWNERS = ("hand", *SOURCES)
 SERVERS = ("lxd", "incus")
 RENAMEABLE = ("instances", "storage_volumes", "profiles", "networks")
-REFERENCE = re.compile(r"<([\w-]+)\.(\w+)>")
+REFERENCE = re.compile(r"(\w+/)?<([\w-]+)\.(\w+)>")
 
 
 @dataclass
@@ -114,8 +114,10 @@ class Site:
                 return None
             return {name: it for name, it in fields.items() if it is not None}
         if isinstance(value, str) and (reference := REFERENCE.fullmatch(value)):
-            entry = self.entries.get(reference[1])
-            return entry and self._resolved(entry.body.get(reference[2]))
+            prefix, identity, name = reference.groups()
+            entry = self.entries.get(identity)
+            found = entry and self._resolved(entry.body.get(name))
+            return prefix + found if prefix and found else found
         return value
 
 

@@ -30,6 +30,7 @@ laws-quick: lxd incus
 	@if [ "$$(id -u)" != 0 ] && [ -z "$$SEEDBED_REQUIRE_ROOT" ]; then echo "The laws were not checked: they need root."; else \
 	    $(LAWS) --shrink 60 --host fake $(addprefix --seed ,38 49 78 198 57) && \
 	    $(LAWS) --shrink 60 --host linux $(addprefix --seed ,441 358) && \
+	    $(LAWS) --shrink 0 --host linux --length 3 --seed 444 && \
 	    $(LAWS) --shrink 0 --host lxd --seed 14 && \
 	    $(LAWS) --shrink 0 --host incus --seed 8; \
 	fi

@@ -50,11 +50,37 @@ def no_crash_loop(view):
             yield broken(f"{store.key} is converged, but it keeps ending")
 
 
-def nothing_is_doubled(view):
-    for one, other in combinations(view.hosts.containers, 2):
+def runs_once(hosts, down):
+    """The guard of a member that is down freezes its copy. Only the daemon ends it."""
+    active = [it for it in hosts.containers if not (it.is_frozen and it.member in down)]
+    for one, other in combinations(active, 2):
         if one.key == other.key:
             yield broken(f"{one.key} runs on two members")
-        elif one.macs.get("eth0", one) == other.macs.get("eth0") and one.member == other.member:
+
+
+def kept_roots_stay_down(before, after, late):
+    """Each start leaves a line in the root. `late` has the witness by which a kept root is known."""
+    starts = {it.key: it.starts for it in before.hosts.stores}
+    for store in after.hosts.kept:
+        if late.get(store.key) in store.witnesses and store.starts > starts[store.key]:
+            yield broken(f"{store.key} was started on {store.member} after it had failed over")
+
+
+def kept_data_rests(rows):
+    for row in rows:
+        if row["state"] != "Kept":
+            yield broken(f"the kept data of {row['instance']} stays {row['state']}")
+
+
+def no_clone_is_left(before, after):
+    for key in sorted(after.stored.keys() - before.stored.keys()):
+        yield broken(f"the test of a failover has left {key}")
+
+
+def nothing_is_doubled(view, down=()):
+    yield from runs_once(view.hosts, down)
+    for one, other in combinations(view.hosts.containers, 2):
+        if one.key != other.key and one.macs.get("eth0", one) == other.macs.get("eth0") and one.member == other.member:
             if all(view.is_converged(it.key) and "MAC" not in str(view.status[it.key]) for it in (one, other)):
                 yield broken(f"{one.key} and {other.key} run with one MAC address, and their status does not say so")
 

@@ -44,6 +44,34 @@ def losses_are_listed(before, after, listing):
             yield broken(f"{store.key} is lost with its member, and the removal did not name it")
 
 
+def removal_waits_for_failover(keys, result):
+    if result.code == 0 or "seedbed failover" not in result.text:
+        yield broken(f"the removal of the member of {keys[0]} does not ask for its failover")
+
+
+def replicas_are_complete(before, after, moves):
+    """What is older than the replica is live on the standby. `moves` has the new key and member of each old key."""
+    for old, (new, member) in moves.items():
+        live = {each for it in after.hosts.stores if (it.key, it.member) == (new, member) for each in it.witnesses}
+        for kind in kinds(before.hosts.witnesses(old) - live):
+            if kind != "backup":
+                yield broken(f"a {kind} of {old} is older than its replica, and is not on {member}")
+
+
+def late_writes_are_kept(late, after):
+    found = after.hosts.witnesses().union(*(it.witnesses for it in after.hosts.kept))
+    for key, witness in late.items():
+        if witness not in found:
+            yield broken(f"the last write to {key} is neither in the live nor in the kept data")
+
+
+def kept_data_stays(before, after):
+    found = {it.path: it.witnesses for it in after.hosts.kept}
+    for store in before.hosts.kept:
+        for kind in kinds(store.witnesses - found.get(store.path, set())):
+            yield broken(f"the kept data of {store.key} has lost a {kind}")
+
+
 def empty_starts_are_announced(before, after, promise):
     had_files = {it.key for it in before.hosts.stores}
     for store in after.hosts.stores:

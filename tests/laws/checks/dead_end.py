@@ -26,6 +26,33 @@ def source_recovers(name, status):
         yield broken(f"the source {name} stays {status['state']}: {(reasons or [status['message']])[0]}")
 
 
+def has_obstacle(replica):
+    """Whether the manifests keep an instance from failing over, as the manual describes."""
+    return "would be left without it" in replica.get("problem", "")
+
+
+def replicas_recover(replicas):
+    for key, replica in replicas.items():
+        if not has_obstacle(replica) and (replica.get("problem") or replica["state"] == "Seeding"):
+            yield broken(f"the replica of {key} does not recover: {replica.get('problem') or replica['state']}")
+
+
+def replica_catches_up(key, replica, age_limit_ms):
+    if replica.get("age_ms") is None or replica["age_ms"] >= age_limit_ms:
+        yield broken(f"the replica of {key} gets no new round")
+    if replica["mode"] == "auto" and replica["state"] != "Armed":
+        yield broken(f"the automatic failover of {key} is not armed")
+
+
+def standbys_take_over(before, after, moves):
+    running = {(it.key, it.member) for it in after.hosts.containers}
+    for old, (new, member) in moves.items():
+        if after.stored.get(new, {}).get("location") != member:
+            yield broken(f"{old} does not fail over to {member}")
+        elif before.hosts.container(old) and (new, member) not in running:
+            yield broken(f"{old} has failed over, and does not run on {member}")
+
+
 def is_possible(what, refusals):
     for refusal in refusals:
         if not DOCUMENTED.search(" ".join([refusal["message"], *refusal.get("help", [])])):

@@ -6,8 +6,9 @@ A step is a map. `do` names a function of `drive`, and the other entries are its
 import random
 
 from ..site import SERVERS, SOURCES, Site
-from . import backups, edits, services, sites
+from . import backups, edits, replication, services, sites
 
+LENGTH = 14
 WAYS = ("apply", "apply", "canary", "plan file", "named plan", "watch")
 # There `watch` always owns what it applies, so only the sources use it.
 WAYS_TO_A_SERVER = ("apply", "apply", "plan file", "apply")
@@ -180,7 +181,7 @@ IN_A_CLUSTER = {absent_member: 1.5, lost_member: 0.5}
 ON_REAL_HOSTS = {full_pool: 1.5, crash: 1, bad_release: 3, lost_device: 1.5}
 
 
-def history(seed, host, length=14):
+def history(seed, host, length=LENGTH):
     draw = Draw(seed, host)
     found(draw, "base", sites.base(draw))
     for number, file in enumerate(draw.files):
@@ -191,9 +192,11 @@ def history(seed, host, length=14):
     weights = draw.skewed(weights) | {edit: ANYWHERE[edit] * 1.5}
     while len(draw.steps) < length:
         draw.weighted(weights)(draw, draw.choice(draw.files))
+    driver = draw.choice(["dir", "dir", "btrfs"])
     if host == "linux":
         draw.steps = backups.added(seed, draw.steps, draw.files)
+    if host == "linux" and driver == "btrfs" and len(draw.members) == 3:
+        draw.steps = replication.added(seed, draw.steps, draw.files, draw.members)
     draw.step("restore_snapshots")
     draw.step("rebuild_from_export")
-    driver = draw.choice(["dir", "dir", "btrfs"])
     return {"seed": seed, "host": host, "driver": driver, "members": draw.members, "steps": draw.steps}

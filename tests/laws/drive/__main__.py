@@ -5,7 +5,7 @@ import os
 import sys
 import traceback
 
-from . import acts, closing, editing, faults, undoing
+from . import acts, closing, editing, failovers, faults, undoing
 from .world import Derailed, World
 
 STEPS = {
@@ -22,6 +22,7 @@ STEPS = {
         ),
         *(faults.kill_member, faults.remove_member, faults.evacuate, faults.fill_pool, faults.crash),
         *(faults.lose_device, faults.linger, faults.mend, closing.restore_snapshots, closing.rebuild_from_export),
+        *(failovers.switch_over, failovers.test_failover, failovers.move_by_hand, failovers.lose_member),
     )
 }
 

@@ -18,10 +18,18 @@ LINGER_S = 11
 
 def kill_member(world, member):
     if world.is_calm and member in world.members:
+        world.faults[member] = f"start_member {member}"
+        pause_failover(world)
         world.lab.must(f"kill_member {member}; await_silence {member}")
         world.down.add(member)
-        world.faults[member] = f"start_member {member}"
         judge(world)
+
+
+def pause_failover(world):
+    """Otherwise the speed of the machine would decide whether instances fail over before the fault ends."""
+    if any(it["mode"] == "auto" for it in world.replicas().values()):
+        world.lab.must("seedbed failover pause; within 120 eval '! seedbed failover list | grep Armed'")
+        world.faults["failover"] = "seedbed failover resume"
 
 
 def evacuate(world, member):
@@ -114,6 +122,10 @@ def remove_member(world, member, during_move, relocate):
     if during_move:
         begin_move(world, member)
     world.lab.must(f"kill_member {member}; within 120 is_offline {member}")
+    replace_member(world, member, relocate, during_move)
+
+
+def replace_member(world, member, relocate, during_move=False):
     listing = world.lab.must(f"within 120 seedbed cluster replace {member} --yes").text
     world.lab.must(f"wipe {member}")
     world.faults[member] = f"join_member {member}"

@@ -33,6 +33,7 @@ def await_rest(world):
             yield from dead_end.source_recovers(name, world.source(name)["status"])
         if not all(it["converged"] for it in world.read(lambda: view.status(world.lab)).values()):
             yield from dead_end.converges(world.look())
+        yield from dead_end.replicas_recover(world.replicas())
 
     if world.eventually(unrest):
         raise Derailed
@@ -49,6 +50,7 @@ def at_rest(world, previous):
     step = world.baseline, world.look(), world.promise
     yield from dead_end.converges(world.latest)
     yield from data.survives(*step)
+    yield from data.kept_data_stays(world.baseline, world.latest)
     yield from data.empty_starts_are_announced(*step)
     yield from interruptions.only_the_named(*step)
     yield from interruptions.all_the_named(previous, world.latest, world.promise)
@@ -63,7 +65,7 @@ def at_rest(world, previous):
 def during_faults(world):
     step = world.baseline, world.look(), world.promise
     yield from data.survives(*step, is_calm=False)
-    yield from converged.nothing_is_doubled(world.latest)
+    yield from converged.nothing_is_doubled(world.latest, world.down)
     yield from converged.running_is_reported(world.latest, world.down)
     if not world.down:
         yield from interruptions.only_the_named(*step)

@@ -5,7 +5,7 @@ from itertools import count
 
 from ..lab import Lab, LabError, attempts
 from ..observe import view
-from ..observe.plans import Plan
+from ..observe.plans import Plan, without_project
 from ..promise import Promise
 from ..site import SERVERS, SOURCES, Site
 
@@ -83,6 +83,16 @@ class World:
 
     def source(self, name):
         return self.read(lambda: view.answer(self.lab, "source", "show", name))
+
+    def replicas(self):
+        """The rows of `failover list` by the key of their instance."""
+        if not any("replication.members" in it["expanded_config"] for it in self.latest.of("instance").values()):
+            return {}
+        rows = self.read(lambda: view.answer(self.lab, "failover", "list"))
+        return {without_project(it["instance"]): it for it in rows}
+
+    def kept(self):
+        return self.read(lambda: view.answer(self.lab, "kept", "list"))
 
     def history(self):
         return self.read(lambda: view.answer(self.lab, "history"))

@@ -9,6 +9,8 @@ from pathlib import Path
 
 from ..site import volume_key
 
+KEPT = re.compile(r"^kept\.\d+\.")
+
 
 @dataclass
 class Container:
@@ -20,6 +22,7 @@ class Container:
     environment: dict = field(default_factory=dict)
     macs: dict = field(default_factory=dict)
     mounts: set = field(default_factory=set)
+    is_frozen: bool = False
 
 
 @dataclass
@@ -31,6 +34,8 @@ class Store:
     witnesses: set
     path: Path | None = None
     crashes: int = 0
+    starts: int = 0
+    is_kept: bool = False
 
 
 @dataclass
@@ -38,6 +43,7 @@ class Hosts:
     containers: list[Container] = field(default_factory=list)
     stores: list[Store] = field(default_factory=list)
     bridges: dict[str, set] = field(default_factory=dict)
+    kept: list[Store] = field(default_factory=list)  # What members have set aside after failovers.
 
     def container(self, key):
         return next((it for it in self.containers if it.key == key), None)
@@ -52,7 +58,8 @@ def read(host, members):
     for member in members:
         machine = reader(member)
         hosts.containers += machine.containers()
-        hosts.stores += machine.stores()
+        for store in machine.stores():
+            (hosts.kept if store.is_kept else hosts.stores).append(store)
         hosts.bridges[member] = machine.bridges()
     return hosts
 
@@ -133,20 +140,21 @@ class RealMachine:
             macs = {it.parent.name: it.read_text().strip() for it in init.glob("root/sys/class/net/eth*/address")}
             mounts = {line.split()[4] for line in (init / "mountinfo").read_text().splitlines()}
             key = f"instance/{without_project(monitor[1])}"
-            yield Container(key, self.member, init.name, environment, macs, mounts)
+            yield Container(key, self.member, init.name, environment, macs, mounts, is_frozen(init))
 
     def stores(self):
         for directory, inner in (("containers", "rootfs"), ("custom", self.volume_files)):
             for volume in sorted(Path("disks", self.member).glob(f"*/{directory}/*")):
                 path, pool, name = volume / inner, volume.parents[1], volume.name
-                if not path.exists():
+                if name.endswith(".replica") or not path.exists():
                     continue
                 witnesses = {f"file {it}" for it in intact_witnesses(path)}
                 for snapshot in pool.glob(f"{directory}-snapshots/{name}/*"):
                     witnesses |= {f"snapshot {snapshot.name} {it}" for it in intact_witnesses(snapshot / inner)}
                 boots = (path / "boots").read_text().split() if (path / "boots").exists() else []
                 crashes = len(list(takewhile("crash".__eq__, reversed(boots))))
-                yield Store(store_key(self.member, pool.name, directory, name), self.member, witnesses, path, crashes)
+                key = store_key(self.member, pool.name, directory, KEPT.sub("", name))
+                yield Store(key, self.member, witnesses, path, crashes, len(boots), bool(KEPT.match(name)))
 
     def bridges(self):
         links = subprocess.check_output(["ip", "-n", self.member, "-json", "link", "show", "type", "bridge"])
@@ -157,6 +165,13 @@ class ServerMachine(RealMachine):
     """A member of LXD or Incus."""
 
     volume_files = ""
+
+
+def is_frozen(process):
+    groups = dict(line.split(":", 2)[1:] for line in (process / "cgroup").read_text().splitlines())
+    if "freezer" in groups:
+        return "FROZEN" in Path(f"/sys/fs/cgroup/freezer{groups['freezer']}/freezer.state").read_text()
+    return "frozen 1" in Path(f"/sys/fs/cgroup{groups['']}/cgroup.events").read_text()
 
 
 def intact_witnesses(directory):

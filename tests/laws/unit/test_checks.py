@@ -40,6 +40,26 @@ class Checks(unittest.TestCase):
         self.assertEqual({it.law for it in check(wrong)}, {law})
         self.assertEqual(list(check(right)), [])
 
+    def test_a_replica_that_lacks_an_older_witness(self):
+        def check(witnesses):
+            after = View(Hosts(stores=[*view().hosts.stores, Store(KEY, "node2", witnesses)]))
+            return data.replicas_are_complete(view(), after, {KEY: (KEY, "node2")})
+
+        self.tells_apart("data", check, set(), {"file a"})
+
+    def test_a_late_write_that_is_not_kept(self):
+        def check(witnesses):
+            return data.late_writes_are_kept({KEY: "file b"}, View(Hosts(kept=[Store(KEY, "node1", witnesses)])))
+
+        self.tells_apart("data", check, {"file a"}, {"file a", "file b"})
+
+    def test_a_second_copy_that_is_not_frozen(self):
+        def check(is_frozen):
+            copies = [Container(KEY, "node1", 1), Container(KEY, "node2", 2, is_frozen=is_frozen)]
+            return converged.runs_once(Hosts(copies), down={"node2"})
+
+        self.tells_apart("converged", check, False, True)
+
     def test_data_that_is_lost(self):
         def check(promise):
             return data.survives(view(), view(witnesses=[]), promise)
