@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use super::diff::merge::is_unset;
 use super::diff::placement::DeclaredConfigs;
+use crate::rules::start_order;
 use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::instance::service::AFTER;
 use seedbed_kinds::instance::without_image_keys;
 use seedbed_kinds::{self as kinds, Export as Exported, Kind, directives, secrets};
 use seedbed_model::{
@@ -39,6 +41,9 @@ pub fn export(state: &ClusterState) -> ExportedManifest {
         }
         let mut declared = declare(object);
         declared.spec.0.extend(unresolved(object));
+        let exists = |key: &Key| state.get(key).is_some_and(|stored| stored.phase != Phase::Deleting);
+        let after = declared.spec.0.remove(AFTER).map(|_| start_order::living_names(object, &exists));
+        declared.spec.0.extend(after.filter(|names| !names.is_empty()).map(|names| (AFTER.to_owned(), names.into())));
         let secrets = remove_secrets(object, &mut declared);
         escape_references(&object.key, &mut declared.spec);
         if !is_clustered {

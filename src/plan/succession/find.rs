@@ -9,7 +9,7 @@ use crate::rules::{ownership, references};
 use seedbed_kinds::custom_volume::{self, VolumeName};
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::instance::Instance;
+use seedbed_kinds::instance::{Instance, power};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::{self as kinds, Resource as _};
@@ -199,11 +199,13 @@ fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Op
     let takes_its_data = |(key, theirs): &(&Key, &Declared)| {
         named(key, theirs).is_some() && self::namesakes(key, theirs, input.state).iter().any(|it| it.key == *new)
     };
+    let delete =
+        if power::is_up(stored) { "delete --force".to_owned() } else { format!("{} delete", kind.words().noun) };
     let finding = Code::ImpossibleRename.error(format!("{new} is renamed from {}, but both exist", old.key));
     let finding = match input.wanted.iter().find(takes_its_data) {
         Some((next, _)) => finding.helping(in_two_applies(new, next)),
         None => finding
-            .helping(format!("to replace {new} with it: seedbed {} delete {}", kind.words().noun, kind.arguments(new)))
+            .helping(format!("to replace {new} with it: seedbed {delete} {}", kind.arguments(new)))
             .helping(format!("to keep {new} as it is: remove `renamed_from`")),
     };
     Some(finding.at(declared.place(&[RENAMED_FROM])))

@@ -1,6 +1,6 @@
 //! The names under `after`, when the instances that they mean are renamed.
 
-use seedbed::model::{Key, SyncPolicy};
+use seedbed::model::{Change, Command, Key, SyncPolicy, Write};
 use seedbed::plan::lxd::{ApiRequest, Stamp, rename_instance};
 use seedbed::plan::{Mode, Plan, read_set};
 
@@ -61,6 +61,26 @@ fn an_after_that_leaves_its_declaration_with_the_rename_is_removed() {
     let mut world = world_with("{name: db}, {name: web, after: [db]}");
     apply(&mut world, &format!("{RENAMED}, {{name: web}}"));
     assert!(after(&world, "web").is_empty());
+}
+
+#[test]
+fn an_export_leaves_out_the_names_of_deleted_instances_and_changes_nothing() {
+    for (names, left) in [("[db]", None), ("[db, app]", Some(serde_json::json!(["app"])))] {
+        let mut world = world_with(&format!("{{name: db}}, {{name: app}}, {{name: web, after: {names}}}"));
+        let changes = vec![Change::Forget { key: Key::new("instance", "db") }];
+        world.commit(&Command::Write(Write {
+            request: "delete".to_owned(),
+            at: Default::default(),
+            by: "test".to_owned(),
+            origin: None,
+            expect: Vec::new(),
+            changes,
+        }));
+        let exported = seedbed::plan::export(world.state()).desired;
+        assert_eq!(exported.objects[&Key::new("instance", "web")].spec.0.get("after"), left.as_ref());
+        let plan = world.plan(&exported, Mode::Declarative).expect("a plan");
+        assert!(plan.changes.iter().all(|change| change.key.name != "web"), "{:#?}", plan.changes);
+    }
 }
 
 #[test]

@@ -104,6 +104,13 @@ fn a_rename_that_cannot_be_meant_is_refused() {
 }
 
 #[test]
+fn the_hint_to_replace_a_running_instance_stops_it() {
+    let text = SITE.replace("- {name: db,", "# ").replace("name: web,", "name: web, renamed_from: db,");
+    let findings = format!("{:?}", site().plan(&manifest(&text), Mode::Declarative).expect_err("both exist"));
+    assert!(findings.contains("seedbed delete --force web"), "{findings}");
+}
+
+#[test]
 fn an_earlier_name_that_matches_nothing_and_a_secret_without_a_value_are_noted() {
     let plan = shown(
         &mut site(),
