@@ -3,6 +3,7 @@
 mod interfaces;
 mod start_order;
 mod successions;
+mod takeovers;
 
 use seedbed::kinds::instance::{LAST_POWER, PowerState};
 use seedbed::manifest::{self, EmitOptions};

@@ -19,17 +19,14 @@ pub fn keys(key: Key, declared: &Declared, (desired, hosts): (&Desired, HostedBy
     };
     // Seedbed's own members have no shared pools or networks, and store such objects with a member like any other.
     let is_shared = || hosts == HostedBy::Lxd && (state.get(&key).is_some() || is_of_no_member(&key, variant));
+    if let Some(member) = takeovers::location(&key, declared, desired, state) {
+        return vec![key.located(&member)];
+    }
     if !kinds::is_local(&key) || is_shared() {
         return vec![key];
     }
     let is_named = declared.spec.0.contains_key(kinds::directives::RENAMED_FROM);
-    if let Some(member) = takeovers::of_follower(&key, declared, desired, state) {
-        return vec![key.located(&member)];
-    }
-    let named = |member: &MemberName| match member.is_every() {
-        true => state.members(),
-        false => vec![takeovers::instead_of(&key, member, state).unwrap_or_else(|| member.clone())],
-    };
+    let named = |member: &MemberName| if member.is_every() { state.members() } else { vec![member.clone()] };
     let mut members: BTreeSet<MemberName> = declared.members.keys().flat_map(named).collect();
     if members.is_empty() {
         let is_meant = |stored: &&Key| (&stored.project, &stored.name) == (&key.project, &key.name);

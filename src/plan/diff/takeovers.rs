@@ -1,32 +1,39 @@
 //! Declarations that leave an object where a failover has put it, and forwards that are where their instance is.
 
 use crate::context::PlanInput;
+use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::replication::{Takeover, followed_instance};
 use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Phase, Severity};
 
-/// The member that has an object, if it has failed over from the `named` one. `key` has no location.
-pub fn instead_of(key: &Key, named: &MemberName, state: &ClusterState) -> Option<MemberName> {
-    let took_over = |object: &Object| Takeover::of(object).filter(|it| it.former.contains(named)).map(|it| it.member);
-    match state.get(key) {
-        Some(instance) => took_over(instance),
-        None if state.get(&key.clone().located(named)).is_some() => None,
-        None => state.members().iter().find_map(|member| took_over(state.get(&key.clone().located(member))?)),
-    }
+/// The member of a volume or a forward, if that is not the one in its key.
+pub fn location(key: &Key, declared: &Declared, desired: &Desired, state: &ClusterState) -> Option<MemberName> {
+    of_follower(key, declared, desired, state).or_else(|| {
+        let named = key.location.as_ref().filter(|_| state.get(key).is_none())?;
+        let mut namesakes = state.members().into_iter().map(|member| key.clone().located(&member));
+        // Two declarations stand for two volumes.
+        namesakes.find_map(|key| instead_of(state.get(&key).filter(|_| !desired.objects.contains_key(&key))?, named))
+    })
 }
 
 /// The declaration of an instance, with the member that has taken it over in place of the one that it names.
 pub fn declaration(key: &Key, mut declared: Declared, state: &ClusterState) -> Declared {
-    if state.get(key).and_then(Takeover::of).is_some() {
-        let place = |(named, own)| (instead_of(key, &named, state).unwrap_or(named), own);
+    if let Some(stored) = state.get(key).filter(|stored| Takeover::of(stored).is_some()) {
+        let place = |(named, own)| (instead_of(stored, &named).unwrap_or(named), own);
         declared.members = std::mem::take(&mut declared.members).into_iter().map(place).collect();
     }
     declared
 }
 
+/// The member that has an object, if it has failed over from the `named` one.
+fn instead_of(object: &Object, named: &MemberName) -> Option<MemberName> {
+    Takeover::of(object).filter(|it| it.came_from.contains(named)).map(|it| it.member)
+}
+
 /// The member of a forward that follows an instance: where it is stored, or else where its instance is.
-pub fn of_follower(key: &Key, declared: &Declared, desired: &Desired, state: &ClusterState) -> Option<MemberName> {
+fn of_follower(key: &Key, declared: &Declared, desired: &Desired, state: &ClusterState) -> Option<MemberName> {
+    NetworkForward::split(key)?;
     let instance = followed_instance(&declared.spec.config())?;
-    let is_it = |stored: &&Object| stored.key.unlocated() == *key && stored.phase != Phase::Deleting;
+    let is_it = |stored: &&Object| stored.key.unlocated() == key.unlocated() && stored.phase != Phase::Deleting;
     let stored = state.of_kind(key.kind.as_str()).find(is_it).and_then(|stored| stored.key.location.clone());
     let placed = || Some(state.get(&instance)?.assigned().next()?.0.clone());
     let named = || desired.objects.get(&instance)?.members.keys().find(|member| !member.is_every()).cloned();
@@ -37,7 +44,7 @@ pub fn of_follower(key: &Key, declared: &Declared, desired: &Desired, state: &Cl
 pub fn notes(desired: &Desired, input: &PlanInput<'_>) -> Vec<Finding> {
     let note = |(key, declared): (&Key, &Declared)| {
         let takeover = Takeover::of(input.state.get(key)?)?;
-        let named = declared.members.keys().find(|named| takeover.former.contains(*named))?;
+        let named = declared.members.keys().find(|named| takeover.came_from.contains(*named))?;
         let text = format!("{key} stays on {} with its volumes: it has failed over from {named}", takeover.member);
         let help = format!(
             "to switch back once {named} is its standby: seedbed failover {}{}",

@@ -7,6 +7,7 @@ use crate::lxd;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{EvacuationPolicy, InstanceSpec, PowerState, StopRequest, expanded, power};
 use seedbed_kinds::records::maintenance::{Displaced, Evacuation, Relocation, RelocationStage as Stage};
+use seedbed_kinds::replication::sends_increments;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_model::{Assignment, Command, Condition, ConditionState, MemberName, Object, PlacementPhase};
 
@@ -104,7 +105,7 @@ impl Relocator<'_> {
         let runs = self.instance.is_converged() && power::wanted(self.instance) == PowerState::Running;
         runs && power::is_up(self.instance)
             && !spec.ephemeral
-            && pool.is_some_and(|it| it.spec.text("driver") == "btrfs")
+            && pool.is_some_and(|it| sends_increments(it.spec.text("driver")))
     }
 
     fn while_stopping(&self) -> Option<EvacuationStep> {
