@@ -65,6 +65,7 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/cli/command/launch.rs", 1, "an option"),
     ("src/cli/command/noun/mod.rs", 2, "an option"),
     ("src/cli/command/source.rs", 1, "a field"),
+    ("src/cli/sandbox/mod.rs", 1, "an option"),
     ("src/cli/sandbox/show.rs", 2, "a word for people"),
     ("src/linux/storage/mod.rs", 1, "a key of pools"),
     ("src/http/seedbed/metrics/figures.rs", 2, "labels"),

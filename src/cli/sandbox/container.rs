@@ -32,8 +32,7 @@ pub async fn show(screen: Screen, image: &Path, members: &[SandboxMember]) -> Re
         &["exec", "c1", "--", "ps"],
         &["delete", "c1", "--force"],
     ] {
-        screen.say(&format!("{}# seedbed {}", first.name, words.join(" ")));
-        run(first, words).await?;
+        type_in(screen, first, words).await?;
     }
     screen.say(&format!("From an image file to a container and back in {}", duration::show(begun.elapsed())));
     Ok(())
@@ -50,7 +49,18 @@ pub async fn end_all(member: &SandboxMember) {
     }
 }
 
-async fn lack(member: &SandboxMember) -> Option<&'static str> {
+/// Detaches the loop devices of a member's pools, which outlive its daemon.
+pub async fn detach_pools(member: &SandboxMember) {
+    for file in std::fs::read_dir(member.state_dir.join("disks")).into_iter().flatten().flatten() {
+        let list = ToolCommand::new("losetup", ["-n", "-O", "NAME", "-j", &file.path().to_string_lossy()]);
+        for device in Tools.run(list).await.unwrap_or_default().stdout.split_whitespace() {
+            let _may_be_detached = Tools.run(ToolCommand::new("losetup", ["--detach", device])).await;
+        }
+    }
+}
+
+/// What the machine lacks to run containers.
+pub async fn lack(member: &SandboxMember) -> Option<&'static str> {
     if member.namespace.is_none() {
         return Some("that needs root, and real hosts");
     }
@@ -58,7 +68,9 @@ async fn lack(member: &SandboxMember) -> Option<&'static str> {
     engine.is_err().then_some("that needs the package lxc")
 }
 
-async fn run(member: &SandboxMember, words: &[&str]) -> Result<(), Failure> {
+/// Shows a command, and runs it on a member.
+pub async fn type_in(screen: Screen, member: &SandboxMember, words: &[&str]) -> Result<(), Failure> {
+    screen.say(&format!("{}# seedbed {}", member.name, words.join(" ")));
     let doing = format!("run `seedbed {}` on {}", words.join(" "), member.name);
     let failed = |cause: std::io::Error| Failure::because(doing.clone(), &cause);
     let mut command = tokio::process::Command::new(std::env::current_exe().map_err(failed)?);

@@ -1,6 +1,7 @@
 //! `seedbed sandbox`: runs a whole cluster on this machine from one manifest, shows it, and removes it again.
 
 mod container;
+mod failover;
 mod form;
 mod member;
 mod netns;
@@ -38,6 +39,9 @@ pub struct SandboxArgs {
     /// End with a container of this image: launched, used and deleted again
     #[arg(long, value_name = "FILE")]
     image: Option<PathBuf>,
+    /// After that, crash the second member, and show how a container of the image fails over to the third
+    #[arg(long, requires = "image", conflicts_with = "keep")]
+    failover: bool,
     /// What the daemons work on: this machine (root only), or a simulated one
     #[arg(long, value_enum)]
     host: Option<HostChoice>,
@@ -121,6 +125,9 @@ impl Sandbox<'_> {
         show::ending(exit, &invocation, &first.session).await?;
         if let Some(image) = self.args.image.as_ref().filter(|_| exit == Exit::Done) {
             container::show(self.screen, image, &self.record.members).await?;
+            if self.args.failover {
+                failover::show(self.screen, &self.record).await?;
+            }
         }
         Ok(exit)
     }

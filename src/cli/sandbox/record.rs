@@ -57,6 +57,7 @@ impl SandboxRecord {
             self.pids.iter().copied().zip(self.members.iter().map(|member| member.state_dir.as_path())).collect();
         super::process::end(&daemons).await;
         futures_util::future::join_all(self.members.iter().map(super::container::end_all)).await;
+        futures_util::future::join_all(self.members.iter().map(super::container::detach_pools)).await;
         let namespaces = self.members.iter().filter_map(|member| member.namespace.clone());
         super::netns::remove(&namespaces.chain(self.bridge_namespace.clone()).collect::<Vec<_>>()).await;
         std::fs::remove_dir_all(dir).map_err(|cause| Failure::because(format!("remove {}", dir.display()), &cause))
