@@ -148,3 +148,16 @@ tests:
     exp_alerts:
     - exp_labels: {job: seedbed, object: instance/db, severity: warning}
       exp_annotations: {summary: "The backup of instance/db is overdue by 1h 10m 0s", description: "seedbed backup status"}
+- interval: 1m
+  input_series:
+  - series: 'seedbed_replica_interval_seconds{job="seedbed",instance="a",object="instance/db"}'
+    values: 10x30
+  - series: 'seedbed_replica_age_seconds{job="seedbed",instance="b",object="instance/db"}'
+    values: 5x9 65+60x20
+  alert_rule_test:
+  - {alertname: SeedbedReplicaLate, eval_time: 12m, exp_alerts: []}
+  - alertname: SeedbedReplicaLate
+    eval_time: 20m
+    exp_alerts:
+    - exp_labels: {job: seedbed, object: instance/db, severity: warning}
+      exp_annotations: {summary: "instance/db has no recent replica", description: "seedbed failover list"}

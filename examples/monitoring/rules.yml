@@ -72,6 +72,16 @@ groups:
     annotations:
       summary: "The backup of {{ $labels.object }} is overdue by {{ $value | humanizeDuration }}"
       description: "seedbed backup status"
+  - alert: SeedbedReplicaLate
+    # A standby that is down or has no replica reports no age.
+    expr: >-
+      max by (job, object) (seedbed_replica_interval_seconds) unless on (job, object)
+      max by (job, object) (seedbed_replica_age_seconds) < max by (job, object) (seedbed_replica_interval_seconds) + 60
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.object }} has no recent replica"
+      description: "seedbed failover list"
   - alert: SeedbedPoolNearlyFull
     expr: seedbed_storage_pool_used_bytes / seedbed_storage_pool_size_bytes > 0.9
     for: 10m
