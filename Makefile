@@ -32,11 +32,12 @@ DENY_VERSION := 0.20.2
 
 .PHONY: demo test clients deny soak chaos oracle bench bench-validate bench-objects fuzz packages toolchain
 
+# With FAILOVER=1 it ends with the crash of a member.
 # The profile is in Cargo.toml: a release is optimised for much longer, and this is to be shown soon.
 demo: packages toolchain
 	cargo build --profile demo
 	./target/demo/seedbed sandbox examples/three-members.yaml \
-	    $$(examples/busybox-image.sh target/busybox.tar.gz && echo --image target/busybox.tar.gz)
+	    $$(examples/busybox-image.sh target/busybox.tar.gz && echo --image target/busybox.tar.gz $(if $(FAILOVER),--failover))
 
 # tests/compile lints the code while it builds it.
 # A plain `cargo test` is built incrementally and without optimising: sooner there after an edit, and slower to run.
@@ -49,7 +50,7 @@ test: packages toolchain lint-scripts lxd incus
 	$(MAKE) laws-quick backups-quick failover-quick PROGRAM=target/debug/seedbed
 
 # Every target that tests, one after the other. Only `corpus` and `oracle` are left out: they need files and servers from outside.
-TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian service backups \
+TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian service backups failover \
     deb-test test-machine check-portable reproducible soak chaos laws-members laws-remote
 .PHONY: test-all test-docs
 test-all:

@@ -33,6 +33,6 @@ crash_and_return node1 node3 1:node2
 crash_and_return node2 node3 1:node1 2:node3
 crash_and_return node3 node1 2:node2 3:node1
 same "$(senders law911-1), $(senders law911-2), $(senders law911-3)" "node1 node2 node1, node2 node3 node2, node3 node1"
-settle "$PATIENCE"
+await_convergence
 expect 0 'nothing to change' seedbed plan site?.yaml
 passed

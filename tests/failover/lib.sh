@@ -19,6 +19,7 @@ site() {
     disown
 }
 
+await_convergence() { settle "$PATIENCE" 2>/dev/null || fail "it does not converge: $(seedbed status 2>&1)"; }
 apply() { expect 0 '' seedbed apply "$@" --timeout "${PATIENCE}s"; }
 
 # service NAME MEMBER NUMBER [KEYS]: the manifest of an instance with its own volume. Clients reach it at 10.87.0.10NUMBER.
@@ -81,20 +82,25 @@ group_of() {
 }
 guard_of() { json 'it["pid"]' <"$1/guard/process.json"; }
 
-cut_off() { ip link set "$1" nomaster; }
-reconnect() { ip link set "$1" master hub; }
+# cut_off MEMBER [OTHER…]: it reaches none of these members, or none at all. Its containers still reach the observer.
+cut_off() {
+    local other others=("${@:2}")
+    [ $# -gt 1 ] || others=(node?)
+    for other in "${others[@]}"; do [ "$other" = "$1" ] || ip -n "$1" route replace blackhole "10.87.0.${other#node}"; done
+}
+reconnect() { ip -n "$1" route flush type blackhole; }
 # power_off MEMBER: ends all its processes, and leaves its disks. `start_member` boots it again.
 power_off() {
     local id
-    cut_off "$1"
+    ip link set "$1" nomaster
     for id in $(ip netns pids "$1"); do
         echo "$id"
         grep -slx "PPid:.$id" /proc/[0-9]*/status | cut -d/ -f3
     done | end_processes || true
-    ip -n "$1" address flush dev eth0 && ip -n "$1" address add "10.87.0.${1#node}/24" dev eth0
+    ip -n "$1" address flush dev eth0 to 10.87.0.96/27
     nsenter --net="/run/netns/$1" nft flush ruleset
     rm -f "$1/guard/leases.json" "$1"/containers/*/{run,ended}
-    reconnect "$1"
+    ip link set "$1" master hub
 }
 
 # check_data NAME EARLIER_MEMBER: the volume is neither ahead of the root nor more than one number behind it, the root did not
@@ -103,7 +109,7 @@ check_data() {
     local id
     id=$(kept_id "$1" "$2")
     seedbed kept export "$id" | tar -xO kept/rootfs/count >kept-root
-    seedbed kept export "$id" --volume "three/$1" | tar -xO kept/files/count >kept-volume
+    seedbed kept export "$id" --volume "three/$1" | tar -xO kept/count >kept-volume
     same "$(awk -v name="$1" -v member="$2" '$3 == name && $2 == member { print $4 }' reports | grep -cvxFf kept-volume || true)" 0
     [ "$(wc -l <kept-root)" -ge "$(wc -l <kept-volume)" ]
     check_live_data "$1"

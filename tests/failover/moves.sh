@@ -37,7 +37,7 @@ await_address $db 1 node2
 same "$(senders $db) $(awk '{ print $4 }' reports | uniq -d)" "node1 node2 "
 same "$(inside $db 'busybox md5sum /ballast')" "$sum"
 check_live_data $db
-settle "$PATIENCE"
+await_convergence
 expect 0 'nothing to change' seedbed plan site.yaml
 expect 0 '' seedbed restore $db early
 expect 1 '' inside $db 'busybox ls /ballast'
