@@ -108,7 +108,7 @@ pub struct Host {
     /// The backups of the volumes.
     pub backups: Arc<dyn backups::Backups>,
     /// The replicas of volumes.
-    pub replicas: Arc<dyn replication::Replicas>,
+    pub replicas: Arc<dyn replication::VolumeReplicas>,
     /// The guard of containers that run under a lease.
     pub guard: Arc<dyn replication::LeaseGuard>,
     /// The image files.

@@ -12,7 +12,7 @@ use seedbed_model::{Key, ReasonCode, Revision, Version};
 
 /// The replicas on one machine. A replica consists of pieces, which never change and have the same ids on all members. The
 /// sender and the receiver both keep them, as the base of the next increment.
-pub trait Replicas: Send + Sync {
+pub trait VolumeReplicas: Send + Sync {
     /// The format of a pool's increments, if it has any.
     fn format(&self, pool: &str) -> Option<IncrementFormat>;
 
@@ -169,7 +169,7 @@ fn unsupported<'a, T: Send + 'a>() -> HostFuture<'a, T> {
     Box::pin(std::future::ready(Err(error)))
 }
 
-impl Replicas for NoReplicas {
+impl VolumeReplicas for NoReplicas {
     fn format(&self, _: &str) -> Option<IncrementFormat> {
         None
     }

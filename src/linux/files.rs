@@ -52,6 +52,20 @@ impl Files {
         self.write_text(name, &text)
     }
 
+    /// The same, and waits for the disk.
+    pub fn save<T: Serialize>(&self, name: &str, content: &T) -> Result<(), HostError> {
+        let (unsynced, path) = (format!("{name}.unsynced"), self.path(name));
+        self.write(&unsynced, content)?;
+        let (new, sync) = (self.path(&unsynced), |path: &Path| fs::File::open(path)?.sync_all());
+        sync(&new).and_then(|()| fs::rename(&new, &path)).and_then(|()| sync(&self.dir)).doing("write", &path)
+    }
+
+    /// The names of all files.
+    pub fn names(&self) -> Vec<String> {
+        let entries = fs::read_dir(&self.dir).into_iter().flatten().flatten();
+        entries.filter_map(|entry| entry.file_name().into_string().ok()).collect()
+    }
+
     /// Writes a text to a file. A crash leaves the old or the new content.
     pub fn write_text(&self, name: &str, text: &str) -> Result<(), HostError> {
         self.make()?;

@@ -2,6 +2,7 @@
 //! deleted only on request.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::records;
 use crate::state::ReplicationService;
@@ -17,10 +18,14 @@ use seedbed_kinds::instance::machine_name;
 use seedbed_kinds::replication::{KeptData, KeptStage, ReplicatedPart};
 use seedbed_model::{Expect, Key, Object};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
-use seedbed_service::commit::commit_changes;
+use seedbed_service::commit::{self, commit_changes};
 use seedbed_service::machine::failed;
+use seedbed_service::operations::handle::{Outcome, with_warnings};
 use seedbed_service::{ServerCore, store_failed};
 use seedbed_store::TopicSubscription;
+
+/// How long a member may take to delete kept data.
+const DELETE_MAX: Duration = Duration::from_secs(600);
 
 /// The loop.
 pub struct KeptLoop(pub Arc<ReplicationService>);
@@ -117,6 +122,15 @@ pub async fn delete(server: &ServerCore, id: &str, by: &str) -> Result<(), ApiEr
         ))
     };
     commit_changes(server, by, decide).await.map(drop)
+}
+
+/// Waits until the member has deleted the data, unless it is away.
+pub async fn until_deleted(server: &ServerCore, record: Key, kept: &KeptData) -> Outcome {
+    if !server.replica.liveness().is_reachable(&kept.member) {
+        return Ok(with_warnings(vec![format!("{} deletes it when it is back", kept.member)]));
+    }
+    let is_gone = |now: Option<&Object>| now.is_none().then_some(Ok(()));
+    commit::wait(&server.replica.store(), &[record], DELETE_MAX, is_gone).await.map(|()| Default::default())
 }
 
 /// How requests name a volume of kept data; empty for the root.

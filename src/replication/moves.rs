@@ -35,14 +35,14 @@ pub struct MemberReplication {
 
 /// A volume or a root that is on its way here.
 #[derive(Clone, PartialEq, Eq)]
-struct Arrival {
+struct IncomingVolume {
     from: MemberName,
     /// The object and its files there.
     source: ReplicatedPart,
     own: VolumeId,
 }
 
-impl Arrival {
+impl IncomingVolume {
     fn of(object: &Object, me: &MemberName, state: &ClusterState) -> Option<Self> {
         object.assigned().find(|(member, it)| *member == me && it.applied_generation == Generation(0))?;
         if let Some(FollowUp::Replaces { key, uid }) = FollowUp::of(&object.spec) {
@@ -81,7 +81,7 @@ impl MemberReplication {
     async fn pass(
         &self,
         host: &Host,
-        arrival: &Arrival,
+        arrival: &IncomingVolume,
         is_last: bool,
         context: &StepContext,
     ) -> Result<ReplicaContent, HostError> {
@@ -96,7 +96,7 @@ impl MemberReplication {
     async fn receive(
         &self,
         host: &Host,
-        (own, all): (&Arrival, &[Arrival]),
+        (own, all): (&IncomingVolume, &[IncomingVolume]),
         volume: &DesiredVolume,
         context: &StepContext,
     ) -> Result<(), HostError> {
@@ -139,7 +139,8 @@ impl ReplicationServices for MemberReplication {
                 return Ok(false);
             }
             let state = records::read(&self.replica, &ALL_KINDS).ok();
-            let arrivals = state.and_then(|state| Arrival::with_companions(key, &self.replica.node().name, &state));
+            let arrivals =
+                state.and_then(|state| IncomingVolume::with_companions(key, &self.replica.node().name, &state));
             let Some((own, all)) = arrivals.filter(|(own, _)| own.own == volume.id) else { return Ok(false) };
             let received = tokio::select! {
                 received = self.receive(host, (&own, &all), volume, context) => received,

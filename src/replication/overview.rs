@@ -29,6 +29,8 @@ pub struct MemberReplicas {
     ages: BTreeMap<String, Duration>,
     /// As a standby, why the last round of an instance has failed.
     failures: BTreeMap<String, String>,
+    /// As a standby, why it cannot take an instance over.
+    takeover_failures: Vec<(Key, String)>,
     /// The instances here whose leases have ended.
     frozen: Vec<Key>,
     /// Why its leases or addresses are not renewed.
@@ -45,6 +47,7 @@ pub fn here(service: &ReplicationService, state: &ClusterState) -> MemberReplica
             .filter_map(|it| Some((it.instance.to_string(), files::age(SnapshotSet::read(host, &it)?.1))))
             .collect(),
         failures: service.failures.lock().iter().map(|(key, failure)| (key.to_string(), failure.clone())).collect(),
+        takeover_failures: service.takeover_failures.lock().clone().into_iter().collect(),
         frozen: frozen.map(|lease| lease.instance).collect(),
         lease_failure: service.lease_failure.lock().clone(),
     }
@@ -66,9 +69,9 @@ pub async fn everywhere(service: &ReplicationService) -> Result<ReplicationOverv
     Ok(ReplicationOverview { replicas, kept: state.of_kind(KeptData::KIND).filter_map(kept_status).collect() })
 }
 
-type Answers<'a> = (Option<&'a MemberReplicas>, Option<&'a MemberReplicas>);
+type BothMembers<'a> = (Option<&'a MemberReplicas>, Option<&'a MemberReplicas>);
 
-fn status(record: &Replication, (active, standby): Answers<'_>, voters: usize) -> ReplicaStatus {
+fn status(record: &Replication, (active, standby): BothMembers<'_>, voters: usize) -> ReplicaStatus {
     let age = standby.and_then(|it| it.ages.get(&record.instance.to_string())).copied();
     let (problem, advice) = problem(record, (active, standby), age, voters).unwrap_or_default();
     let mode = match (record.is_automatic, record.is_paused) {
@@ -92,7 +95,7 @@ fn status(record: &Replication, (active, standby): Answers<'_>, voters: usize) -
 /// What is wrong with a replica, and what to do.
 fn problem(
     record: &Replication,
-    (of_active, of_standby): Answers<'_>,
+    (of_active, of_standby): BothMembers<'_>,
     age: Option<Duration>,
     voters: usize,
 ) -> Option<(String, String)> {
@@ -119,6 +122,9 @@ fn problem(
             "To see the members: seedbed cluster list",
         );
     };
+    if let Some((_, failure)) = of_standby.takeover_failures.iter().find(|(key, _)| key == instance) {
+        return advised(format!("{standby} cannot take {instance} over: {failure}"), "It tries again by itself");
+    }
     let shown_age = age.map_or_else(|| "not complete".to_owned(), |age| format!("{} old", spoken(millis(age))));
     let failure = of_standby.failures.get(&instance.to_string());
     let Some(of_active) = of_active else {

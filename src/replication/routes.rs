@@ -1,7 +1,6 @@
 //! `/1.0/seedbed/failover`, which is for administrators, and the routes between the two members of an instance.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
@@ -9,7 +8,6 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
-use serde_json::Map;
 
 use crate::failover::{self, pause, rehearsal};
 use crate::records::{self, ALL_KINDS, OWN_KINDS, StoredReplication};
@@ -22,16 +20,12 @@ use seedbed_http::server::forwarding;
 use seedbed_http::server::query::RequestQuery;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_http::server::streaming::body_of;
-use seedbed_model::{Key, MemberName, Object};
-use seedbed_service::operations::handle::with_warnings;
+use seedbed_model::{Key, MemberName};
+use seedbed_service::Caller;
 use seedbed_service::wire::parse;
-use seedbed_service::{Caller, commit};
 
-/// How long a member may take to delete kept data.
-const DELETE_MAX: Duration = Duration::from_secs(600);
-
-type Routed = (State<Arc<ReplicationService>>, Extension<Caller>);
-type Answer = Result<Response, ApiError>;
+type RouteInput = (State<Arc<ReplicationService>>, Extension<Caller>);
+type RouteResult = Result<Response, ApiError>;
 
 /// All routes of this feature.
 pub fn routes(service: Arc<ReplicationService>) -> Router {
@@ -56,7 +50,7 @@ async fn forwarded(
     caller: &Caller,
     member: &MemberName,
     request: Request,
-) -> Option<Answer> {
+) -> Option<RouteResult> {
     if *member == service.me() {
         return None;
     }
@@ -75,12 +69,12 @@ async fn promotable(service: &ReplicationService, instance: &str) -> Result<Stor
     failover::promotable(&stored.it, &state).map(|_| stored.clone())
 }
 
-async fn list((State(service), Extension(caller)): Routed) -> ApiResult {
+async fn list((State(service), Extension(caller)): RouteInput) -> ApiResult {
     caller.trusted()?;
     ApiResponse::of(&overview::everywhere(&service).await?)
 }
 
-async fn fail_over((State(service), Extension(caller)): Routed, request: Request) -> Answer {
+async fn fail_over((State(service), Extension(caller)): RouteInput, request: Request) -> RouteResult {
     caller.trusted()?;
     let (server, (head, body)) = (Arc::clone(&service.server), forwarding::read(request).await?);
     let FailoverPost { instance, accept_loss } = parse(&body)?;
@@ -102,7 +96,7 @@ async fn fail_over((State(service), Extension(caller)): Routed, request: Request
     Ok(ApiResponse::operation(&server.operations.start(server.subject("Failing over"), work))?.into_response())
 }
 
-async fn test((State(service), Extension(caller)): Routed, request: Request) -> Answer {
+async fn test((State(service), Extension(caller)): RouteInput, request: Request) -> RouteResult {
     caller.trusted()?;
     let (server, (head, body)) = (Arc::clone(&service.server), forwarding::read(request).await?);
     let FailoverTestPost { instance, keep } = parse(&body)?;
@@ -116,7 +110,7 @@ async fn test((State(service), Extension(caller)): Routed, request: Request) -> 
     Ok(ApiResponse::operation(&server.operations.start(server.subject("Testing replica"), work))?.into_response())
 }
 
-async fn set_paused((State(service), Extension(caller)): Routed, body: Bytes) -> ApiResult {
+async fn set_paused((State(service), Extension(caller)): RouteInput, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let FailoverPausePost { instance, paused, alone } = parse(&body)?;
     let instance = Some(instance.as_str()).filter(|text| !text.is_empty()).map(instance_key).transpose()?;
@@ -127,7 +121,11 @@ async fn set_paused((State(service), Extension(caller)): Routed, body: Bytes) ->
     ApiResponse::done()
 }
 
-async fn export_kept((State(service), Extension(caller)): Routed, query: RequestQuery, request: Request) -> Answer {
+async fn export_kept(
+    (State(service), Extension(caller)): RouteInput,
+    query: RequestQuery,
+    request: Request,
+) -> RouteResult {
     caller.trusted()?;
     let (_, data) = kept::find(&service.server, query.value("id").unwrap_or_default())?;
     if let Some(answer) = forwarded(&service, &caller, &data.member, request).await {
@@ -137,33 +135,26 @@ async fn export_kept((State(service), Extension(caller)): Routed, query: Request
     Ok(([(CONTENT_TYPE, "application/octet-stream")], body_of(stream)).into_response())
 }
 
-async fn delete_kept((State(service), Extension(caller)): Routed, query: RequestQuery) -> ApiResult {
+async fn delete_kept((State(service), Extension(caller)): RouteInput, query: RequestQuery) -> ApiResult {
     caller.trusted()?;
     let (server, id) = (Arc::clone(&service.server), query.value("id").unwrap_or_default());
     let (record, data) = kept::find(&server, id)?;
     kept::delete(&server, id, &caller.audit()).await?;
-    let work = async move |_| {
-        let replica = &service.server.replica;
-        if !replica.liveness().is_reachable(&data.member) {
-            return Ok(with_warnings(vec![format!("{} deletes it when it is back", data.member)]));
-        }
-        let is_gone = |now: Option<&Object>| now.is_none().then_some(Ok(()));
-        commit::wait(&replica.store(), &[record.key], DELETE_MAX, is_gone).await.map(|()| Map::new())
-    };
+    let work = async move |_| kept::until_deleted(&service.server, record.key, &data).await;
     ApiResponse::operation(&server.operations.start(server.subject("Deleting kept data"), work))
 }
 
-async fn increments((State(service), Extension(caller)): Routed, body: Bytes) -> Answer {
+async fn increments((State(service), Extension(caller)): RouteInput, body: Bytes) -> RouteResult {
     caller.member()?;
     Ok(Response::new(body_of(fetch::answer(&service, parse(&body)?).await?)))
 }
 
-async fn promises((State(service), Extension(caller)): Routed, body: Bytes) -> ApiResult {
+async fn promises((State(service), Extension(caller)): RouteInput, body: Bytes) -> ApiResult {
     caller.member()?;
     ApiResponse::of(&claims::promise(&service, parse(&body)?)?)
 }
 
-async fn replicas((State(service), Extension(caller)): Routed) -> ApiResult {
+async fn replicas((State(service), Extension(caller)): RouteInput) -> ApiResult {
     caller.member()?;
     ApiResponse::of(&overview::here(&service, &records::read(&service.server.replica, &OWN_KINDS)?))
 }

@@ -19,6 +19,8 @@ pub struct ReplicationService {
     pub(crate) clocks: Mutex<BTreeMap<(Key, Revision), StandbyClock>>,
     /// As a standby, why the last round of an instance has failed.
     pub(crate) failures: Mutex<BTreeMap<Key, String>>,
+    /// As a standby, why the last attempt to take an instance over has failed.
+    pub(crate) takeover_failures: Mutex<BTreeMap<Key, String>>,
     /// As the active member, why the last renewal has failed.
     pub(crate) lease_failure: Mutex<Option<String>>,
     /// The instances that an operator lets run here without a lease.
@@ -36,8 +38,20 @@ pub struct ReplicationService {
 impl ReplicationService {
     /// A state that remembers nothing. `new_pieces` is that of the member's moves.
     pub fn new(server: Arc<ServerCore>, new_pieces: Arc<Notify>) -> Self {
-        let (clocks, failures, lease_failure, alone, is_stopping, locks, urgent) = Default::default();
-        Self { server, clocks, failures, lease_failure, alone, is_stopping, new_pieces, locks, urgent }
+        let (clocks, failures, takeover_failures, lease_failure, alone, is_stopping, locks, urgent) =
+            Default::default();
+        Self {
+            server,
+            clocks,
+            failures,
+            takeover_failures,
+            lease_failure,
+            alone,
+            is_stopping,
+            new_pieces,
+            locks,
+            urgent,
+        }
     }
 
     pub(crate) fn me(&self) -> MemberName {

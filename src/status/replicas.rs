@@ -2,6 +2,8 @@
 
 use super::time::spoken;
 use seedbed_api::replication::{KeptStatus, ReplicaStatus, ReplicationOverview};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
 use seedbed_kinds::replication::{KeptData, Replication};
 use seedbed_model::{ByteSize, Object, plural};
 
@@ -28,7 +30,7 @@ pub fn size(kept: &KeptStatus) -> String {
 /// One line with the age of the oldest replica; `None` without any.
 pub fn summary(overview: &ReplicationOverview) -> Option<String> {
     let oldest = overview.replicas.iter().max_by_key(|it| it.age_ms.unwrap_or(u64::MAX))?;
-    let count = plural(overview.replicas.len(), "instance");
+    let count = plural(overview.replicas.len(), Instance::WORDS.spoken);
     Some(format!("replicas of {count}; the oldest is that of {}: {}", oldest.instance, age(oldest)))
 }
 

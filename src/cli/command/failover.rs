@@ -94,7 +94,10 @@ pub async fn run(args: &FailoverArgs, session: &Session) -> Result<Exit, Failure
                 .screen
                 .say("This member cannot tell whether a standby has taken over. If one has, two copies will run.");
             ask(*yes, session)?;
-            instances.request(FailoverPausePost { alone: true, ..FailoverPausePost::default() }, session).await?;
+            // With a session of its own, the lost quorum does not change the exit code.
+            let own = Session::open(&session.state_dir, session.remote.clone(), session.screen)?;
+            own.hush();
+            instances.request(FailoverPausePost { alone: true, ..FailoverPausePost::default() }, &own).await?;
             session.screen.say("They run without a lease until this member reaches the quorum again");
         }
     }
@@ -132,6 +135,7 @@ async fn fail_over(args: &FailoverArgs, session: &Session) -> Result<(), Failure
         overview(session).await?.replicas.into_iter().find(|it| it.instance == instance && it.age_ms.is_some());
     if let Some(replica) = &replica {
         session.screen.say(&consequences(replica));
+        session.screen.say(&format!("Any staged backups of {instance} and its volumes stay on {}.", replica.active));
         ask(args.yes, session)?;
     }
     let post = FailoverPost { instance, accept_loss: replica.is_some_and(|it| !it.active_answers) };
@@ -158,7 +162,7 @@ fn consequences(replica: &ReplicaStatus) -> String {
 async fn test(post: &FailoverTestPost, session: &Session) -> Result<(), Failure> {
     let result = work(session, paths::FAILOVER_TEST, &json!(post), "Booting a clone").await?;
     let (member, age) =
-        (result["member"].as_str().unwrap_or_default(), spoken(result["age_ms"].as_u64().unwrap_or_default()));
+        (result["standby"].as_str().unwrap_or_default(), spoken(result["age_ms"].as_u64().unwrap_or_default()));
     let health = if result["health_checked"] == true { "passes its health check" } else { "has no health check" };
     let kept: Vec<&str> = result["kept"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
     let kept = if kept.is_empty() { String::new() } else { format!("\nThe clone stays: {}", kept.join(", ")) };

@@ -3,18 +3,19 @@
 pub mod confirmation;
 pub mod history;
 pub mod maintenance;
+pub(crate) mod replication;
 pub mod saved_plan;
 pub mod trial;
 pub mod vacancy;
 pub mod warning_marks;
 
 use super::backups::{AwaitedRestore, BackupStatus};
-use super::replication::{KeptData, Replication};
 use super::source::SourceStatus;
 use super::webhook::WebhookStatus;
 use confirmation::{AppliedObjects, PendingConfirmation};
 use history::{ApplyRecord, PriorObjects};
 use maintenance::{Evacuation, Finalization, PublicAccessReview, RollingRestart};
+use replication::{KeptData, Replication};
 use saved_plan::SavedPlan;
 use warning_marks::WarningMarks;
 

@@ -2,7 +2,6 @@
 //! folders of the kinds, because several of them use it.
 
 mod obstacles;
-mod records;
 mod takeover;
 
 use std::time::Duration;
@@ -11,8 +10,8 @@ use crate::registry::Problem;
 use crate::tables::value::{hostname_fault, member_name_fault};
 use seedbed_model::{Code, Config, Key, MemberName, ProjectName, read_duration};
 
-pub use obstacles::{obstacles, unknown_members};
-pub use records::{KeptData, KeptStage, ReplicatedPart, Replication, ReplicationPhase};
+pub use crate::records::replication::{KeptData, KeptStage, ReplicatedPart, Replication, ReplicationPhase};
+pub use obstacles::{obstacles, sends_increments, unknown_members};
 pub use takeover::{TAKEOVER, Takeover};
 
 /// The two members. Without it, the other keys have no effect.

@@ -6,6 +6,11 @@ use super::{INTERVAL, MAX_LOSS, MEMBERS, MODE, ReplicationSettings};
 use crate::registry::Problem;
 use seedbed_model::{ClusterState, Code, Config, Key};
 
+/// Whether the pools of a driver can send the changes since a snapshot.
+pub fn sends_increments(driver: &str) -> bool {
+    ["btrfs", "zfs"].contains(&driver)
+}
+
 /// The obstacles of an instance with these keys and devices, its own and inherited ones. `network_type` reads that of a
 /// stored network.
 pub fn obstacles<'a>(
@@ -22,9 +27,9 @@ pub fn obstacles<'a>(
     let of_pool = |pool: &str| {
         let driver = state.get(&Key::new("storage-pool", pool))?.spec.text("driver");
         let text = format!(
-            "`{MEMBERS}` needs storage pools of the driver btrfs, whose snapshots are sent as increments; `{pool}` has the driver {driver}"
+            "`{MEMBERS}` needs storage pools of the driver btrfs or zfs, because only these can send the changes since a snapshot; `{pool}` has the driver {driver}"
         );
-        (driver != "btrfs").then(|| problem(MEMBERS, text))
+        (!sends_increments(driver)).then(|| problem(MEMBERS, text))
     };
     let mut problems: Vec<Problem> = pools.into_iter().filter_map(of_pool).collect();
     if !settings.is_automatic {

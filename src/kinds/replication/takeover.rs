@@ -18,7 +18,7 @@ pub struct Takeover {
     pub member: MemberName,
     /// The members that the object has failed over from. A manifest that still names one does not move it back.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub former: BTreeSet<MemberName>,
+    pub came_from: BTreeSet<MemberName>,
     /// The replica.
     pub replica: VolumeId,
     /// Its pieces.

@@ -44,6 +44,7 @@ const PRIVILEGES: &[Privilege] = &[
     privilege("instance", "linux.kernel_modules", "loads code into the kernel of the host"),
     privilege("storage-pool", "source.wipe", "empties a disk, whatever is on it"),
     privilege("storage-pool", "linstor.raw.*", "is passed to LINSTOR unchanged"),
+    privilege("network-forward", "target_instance", "adds an address to an interface of the host"),
     privilege("backup-target", "", "receives the files of instances and the database with its secrets"),
     privilege("source", "", "applies manifests from elsewhere"),
     privilege("certificate", "", "grants access to the holder of its key"),

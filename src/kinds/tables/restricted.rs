@@ -160,6 +160,9 @@ impl Restrictions<'_> {
             "security.nesting" if is_on && !self.allows("containers.nesting") => {
                 forbidden("Container nesting is forbidden")
             }
+            crate::replication::MEMBERS if !self.allows("cluster.target") => {
+                forbidden("Replication is forbidden unless restricted.cluster.target is allow")
+            }
             crate::backups::TARGET if !self.allows("backups") => forbidden("Backups are forbidden"),
             "security.privileged" if is_on && privilege != "allow" => forbidden("Privileged containers are forbidden"),
             "security.idmap.isolated" if !is_on && privilege == "isolated" => {

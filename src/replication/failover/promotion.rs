@@ -34,7 +34,7 @@ pub fn objects<'a>(
             ))
         })?;
         let takeover =
-            Takeover { member: record.standby.clone(), former: [].into(), replica: part.volume.id.clone(), content };
+            Takeover { member: record.standby.clone(), came_from: [].into(), replica: part.volume.id.clone(), content };
         Ok(ReplicatedObject { object, part, takeover })
     };
     [files.instance]
@@ -110,12 +110,12 @@ fn promoted(
 ) -> Put {
     let key = Key { location: object.key.location.as_ref().map(|_| to.clone()), ..object.key.clone() };
     let mut put = successor(object, key, to);
-    let mut former = Takeover::of(object).map(|earlier| earlier.former).unwrap_or_default();
-    former.insert(from.clone());
-    former.remove(to);
+    let mut came_from = Takeover::of(object).map(|earlier| earlier.came_from).unwrap_or_default();
+    came_from.insert(from.clone());
+    came_from.remove(to);
     let spec = &mut put.spec.0;
     spec.retain(|field, _| !["origin", "transfer"].contains(&field.as_str()));
-    spec.insert(TAKEOVER.to_owned(), json!(Takeover { former, ..takeover.clone() }));
+    spec.insert(TAKEOVER.to_owned(), json!(Takeover { came_from, ..takeover.clone() }));
     // A snapshot that is newer than the replica is only in the kept data.
     let is_there = |request: &Value| takeover.content.snapshots.contains_key(&request.to_string());
     if let Some(Value::Object(snapshots)) = spec.get_mut("snapshots") {

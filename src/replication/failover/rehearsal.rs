@@ -81,7 +81,7 @@ pub async fn run(
     let (age_ms, is_checked) = (server.replica.now().since_ms(at), files.instance.spec.0.contains_key(HEALTH));
     let kept: Vec<String> = made.iter().rev().filter(|_| keep).map(Key::to_string).collect();
     let shown = [
-        ("member", json!(record.standby)),
+        ("standby", json!(record.standby)),
         ("age_ms", json!(age_ms)),
         ("health_checked", json!(is_checked)),
         ("kept", json!(kept)),

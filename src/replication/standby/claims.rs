@@ -1,5 +1,6 @@
 //! The standby's side of the [lease protocol](crate::lease): its promises, its claims and its wait.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -22,7 +23,7 @@ const TICK: Duration = Duration::from_millis(500);
 pub type Tenure = (Key, Revision);
 
 /// The tenures for which this member promises not to take over during the next lease.
-pub fn promise(service: &ReplicationService, asked: Vec<Tenure>) -> Result<Vec<Tenure>, ApiError> {
+pub fn promise(service: &ReplicationService, requested: Vec<Tenure>) -> Result<Vec<Tenure>, ApiError> {
     let (host, me) = (&service.server.host, service.me());
     let mut clocks = service.clocks.lock();
     let state = records::read(&service.server.replica, &[Replication::KIND])?;
@@ -33,7 +34,7 @@ pub fn promise(service: &ReplicationService, asked: Vec<Tenure>) -> Result<Vec<T
         let clock = clocks.entry(tenure.clone()).or_insert_with(|| StandbyClock::new(now));
         clock.promise(stored.view, state.revision, recorded, now) && !service.is_stopping.load(Ordering::Relaxed)
     };
-    Ok(asked.into_iter().filter(is_promised).collect())
+    Ok(requested.into_iter().filter(is_promised).collect())
 }
 
 /// The loop.
@@ -92,13 +93,13 @@ impl BackgroundLoop for ClaimLoop {
         let own: Vec<_> =
             StoredReplication::all(&state).filter(|it| it.it.standby == me && it.it.needs_lease()).collect();
         self.0.clocks.lock().retain(|(key, uid), _| own.iter().any(|it| (&it.it.instance, it.it.uid) == (key, *uid)));
+        // The backoff of a failed round would delay the other instances.
+        let mut failures = BTreeMap::new();
         for stored in &own {
-            // The backoff of a failed round would delay the other instances.
-            if let Err(error) = self.act(stored, state.revision).await {
-                tracing::debug!(object = %stored.it.instance, error = error.message, "the takeover is tried again");
-                self.0.failures.lock().insert(stored.it.instance.clone(), error.message);
-            }
+            let failure = self.act(stored, state.revision).await.err();
+            failures.extend(failure.map(|error| (stored.it.instance.clone(), error.message)));
         }
+        *self.0.takeover_failures.lock() = failures;
         Ok(if own.is_empty() { NextRound::OnChange } else { NextRound::After(TICK) })
     }
 }

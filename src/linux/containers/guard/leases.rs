@@ -7,11 +7,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::Doing;
 use crate::background::in_background;
 use crate::containers::record::{Folder, boot_id};
 use crate::files::Files;
-use crate::storage::sync_names;
 use seedbed_host::replication::{ContainerLease, no_lease};
 use seedbed_host::{HostError, StepContext};
 
@@ -52,11 +50,7 @@ pub async fn write(state: &Path, leases: &BTreeMap<String, ContainerLease>) -> R
     if files.read(AFTER_BOOT).as_ref() == Some(&ended) {
         return Ok(());
     }
-    let save = move |_: &_| {
-        let (new, path) = (files.path("unsynced.json"), files.path(AFTER_BOOT));
-        files.write("unsynced.json", &ended).and_then(|()| sync_names(&new))?;
-        std::fs::rename(&new, &path).doing("write", &path).and_then(|()| sync_names(files.dir()))
-    };
+    let save = move |_: &_| files.save(AFTER_BOOT, &ended);
     in_background(&StepContext::detached(), "saving the leases", save).await
 }
 

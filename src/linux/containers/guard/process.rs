@@ -14,7 +14,6 @@ use crate::containers::cgroups::Cgroups;
 use crate::containers::record::{Folder, Running};
 use crate::files::Files;
 use crate::process::Process;
-use crate::storage::names_in;
 use crate::{SEARCH_PATH, io_failure};
 use seedbed_host::HostError;
 
@@ -51,7 +50,7 @@ pub fn run_guard(state: &Path) {
         // All are frozen before any tool runs.
         let links: Vec<String> = folders.iter().flat_map(|folder| freeze(state, folder, &cgroups)).collect();
         set_links(&links, "down");
-        for name in names_in(fenced(state).dir()).unwrap_or_default().iter().filter(|name| !ended.contains(name)) {
+        for name in fenced(state).names().iter().filter(|name| !ended.contains(name)) {
             thaw(state, name, &cgroups);
         }
         if all.is_empty() || leases::files(state).read(PROCESS) != me {

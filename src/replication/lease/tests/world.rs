@@ -88,9 +88,9 @@ impl SimMilestone {
 }
 
 /// SplitMix64.
-pub struct SimDice(u64);
+pub struct SimRng(u64);
 
-impl SimDice {
+impl SimRng {
     pub fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -172,7 +172,7 @@ pub enum SimNote {
 
 pub struct SimWorld {
     pub now: u64,
-    pub dice: SimDice,
+    pub rng: SimRng,
     pub mutation: Option<SimMutation>,
     /// Whether messages are late or lost at random, members lag, and standbys claim although the leader hears the active.
     pub is_rough: bool,
@@ -201,7 +201,7 @@ impl SimWorld {
         let member = SimMember { daemon: SimDaemon::Running, applied: 1, booted: 0, rate: 1_000, proposal_delay: 0 };
         Self {
             now: 0,
-            dice: SimDice(seed),
+            rng: SimRng(seed),
             mutation,
             is_rough: false,
             log: vec![empty, SimState { record: Some(RecordView { phase: Phase::Ready, version }), ..empty }],
@@ -219,7 +219,7 @@ impl SimWorld {
 
     pub fn with_drift(mut self) -> Self {
         for member in &mut self.members {
-            member.rate = self.dice.pick(&[950, 950, 990, 1_000, 1_050, 1_050]);
+            member.rate = self.rng.pick(&[950, 950, 990, 1_000, 1_050, 1_050]);
         }
         self
     }
@@ -264,7 +264,7 @@ impl SimWorld {
             }
             while self.members[member].applied + 1 < self.log.len()
                 && !self.is_cut[LEADER][member]
-                && (!self.is_rough || self.dice.one_in(3))
+                && (!self.is_rough || self.rng.one_in(3))
             {
                 self.members[member].applied += 1;
             }
@@ -279,13 +279,13 @@ impl SimWorld {
     }
 
     pub fn send(&mut self, from: usize, to: usize, round: u64, message: SimMessage) {
-        if self.is_cut[from][to] || (self.is_rough && self.dice.one_in(40)) {
+        if self.is_cut[from][to] || (self.is_rough && self.rng.one_in(40)) {
             return;
         }
         let mut due = self.now + TICK;
-        if self.is_rough && self.dice.one_in(8) {
-            let longest = self.dice.pick(&[500, 1_500, 3_000, 30_000]);
-            due += self.dice.below(longest);
+        if self.is_rough && self.rng.one_in(8) {
+            let longest = self.rng.pick(&[500, 1_500, 3_000, 30_000]);
+            due += self.rng.below(longest);
         }
         if let SimMessage::Propose(..) = message {
             due += self.members[from].proposal_delay;

@@ -112,4 +112,4 @@ impl StandbyClock {
 }
 
 #[cfg(test)]
-mod simulation;
+mod tests;

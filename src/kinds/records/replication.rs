@@ -23,11 +23,11 @@ pub struct Replication {
     pub phase: ReplicationPhase,
     /// The root, then the attached volumes.
     pub parts: Vec<ReplicatedPart>,
-    /// See [`INTERVAL`](super::INTERVAL).
+    /// See [`INTERVAL`](crate::replication::INTERVAL).
     pub interval: Duration,
-    /// See [`MAX_LOSS`](super::MAX_LOSS).
+    /// See [`MAX_LOSS`](crate::replication::MAX_LOSS).
     pub max_loss: Duration,
-    /// See [`MODE`](super::MODE).
+    /// See [`MODE`](crate::replication::MODE).
     pub is_automatic: bool,
     /// Whether an operator has paused automatic failover.
     pub is_paused: bool,

@@ -185,7 +185,7 @@ impl SimWorld {
     fn reconcile(&mut self, now: Duration) {
         let state = self.local(ACTIVE);
         if state.is_promoted {
-            if !self.active.has_killed && self.dice.one_in(50) {
+            if !self.active.has_killed && self.rng.one_in(50) {
                 self.active.lose_container();
                 self.active.has_killed = true;
                 self.reach(SimMilestone::Kill);

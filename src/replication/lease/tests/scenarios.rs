@@ -40,10 +40,10 @@ pub fn scripted(world: SimWorld, script: &[(u64, SimFault)]) -> SimWorld {
 /// Faults come at random, and more often just after a proposal or a commit.
 pub fn random(seed: u64, mutation: Option<SimMutation>) -> SimWorld {
     let mut world = SimWorld::calm(seed, mutation).with_drift();
-    world.is_rough = !world.dice.one_in(4);
-    let period = world.dice.pick(&[20, 50, 100]);
+    world.is_rough = !world.rng.one_in(4);
+    let period = world.rng.pick(&[20, 50, 100]);
     run(world, Vec::new(), |world, script| {
-        if world.dice.one_in(if world.now <= world.changed + 2 * TICK { 8 } else { period }) {
+        if world.rng.one_in(if world.now <= world.changed + 2 * TICK { 8 } else { period }) {
             script.extend(episode(world));
         }
         !world.committed().is_promoted || world.now < world.reached[&SimMilestone::Promotion] + AFTERMATH
@@ -53,15 +53,15 @@ pub fn random(seed: u64, mutation: Option<SimMutation>) -> SimWorld {
 /// A script with shifted times, drifting clocks and a few more faults.
 pub fn disturbed(seed: u64, script: &[(u64, SimFault)], mutation: Option<SimMutation>) -> SimWorld {
     let mut world = SimWorld::calm(seed, mutation).with_drift();
-    world.is_rough = world.dice.one_in(2);
+    world.is_rough = world.rng.one_in(2);
     let mut shift = 0;
     let shifted = script.iter().map(|(time, fault)| {
-        shift += world.dice.below(600);
+        shift += world.rng.below(600);
         (time + shift, *fault)
     });
     let script = shifted.collect();
     run(world, script, |world, script| {
-        if world.dice.one_in(200) {
+        if world.rng.one_in(200) {
             script.extend(episode(world));
         }
         true
@@ -70,40 +70,40 @@ pub fn disturbed(seed: u64, script: &[(u64, SimFault)], mutation: Option<SimMuta
 
 /// A fault that begins now, and its repair.
 fn episode(world: &mut SimWorld) -> SimScript {
-    let (now, standby, dice) = (world.now, world.committed().standby, &mut world.dice);
-    let member = dice.pick(&[ACTIVE, ACTIVE, ACTIVE, standby, standby, 3 - standby]);
+    let (now, standby, rng) = (world.now, world.committed().standby, &mut world.rng);
+    let member = rng.pick(&[ACTIVE, ACTIVE, ACTIVE, standby, standby, 3 - standby]);
     let peer = if member == ACTIVE { standby } else { ACTIVE };
-    let other = dice.pick(&[LEADER, peer]);
-    let longest = dice.pick(&[3_000, 15_000, 40_000, 80_000]);
-    let length = dice.below(longest);
-    let (soon, end) = (now + dice.below(5_000), now + length);
-    let power_cut = PowerCut { member, lost: dice.pick(&[0, 1, 2, 2, 3, 4, 6]) };
-    match dice.below(20) {
+    let other = rng.pick(&[LEADER, peer]);
+    let longest = rng.pick(&[3_000, 15_000, 40_000, 80_000]);
+    let length = rng.below(longest);
+    let (soon, end) = (now + rng.below(5_000), now + length);
+    let power_cut = PowerCut { member, lost: rng.pick(&[0, 1, 2, 2, 3, 4, 6]) };
+    match rng.below(20) {
         0 => vec![(now, Cut(member, other)), (end, Mend(member, other))],
         1 => vec![(now, Cut(other, member)), (end, Mend(other, member))],
         2..=5 => {
             let mut script = vec![(now, Isolate(member)), (end, Join(member, other))];
-            let last = end + dice.below(longest);
+            let last = end + rng.below(longest);
             script.extend((0..=LEADER).map(|other| (last, Join(member, other))));
             script
         }
         6 => vec![(now, LoseQuorum), (end, RegainQuorum)],
         7 | 8 => vec![(now, DelayProposals(member, length)), (end, DelayProposals(member, 0))],
-        9 => vec![(now, Kill(member)), (dice.pick(&[soon, end]), Start(member))],
+        9 => vec![(now, Kill(member)), (rng.pick(&[soon, end]), Start(member))],
         10 => vec![(now, Stop(member)), (end, Start(member))],
         11 => vec![(now, power_cut), (end, Start(member))],
         12 | 13 => vec![
             (now, power_cut),
             (now, Cut(LEADER, member)),
             (soon, Start(member)),
-            (soon + dice.below(longest), ApplyOne(member)),
+            (soon + rng.below(longest), ApplyOne(member)),
             (soon + length, Mend(LEADER, member)),
         ],
         14 => vec![(now, ContainerExit)],
         15 | 16 => vec![(now, OperatorClaim)],
         17 => vec![(now, Disarm)],
         18 => vec![(now, Rewrite)],
-        _ => vec![(now, Recreate(dice.pick(&[1, 2]))), (soon, FinishSeeding), (soon + length, FinishSeeding)],
+        _ => vec![(now, Recreate(rng.pick(&[1, 2]))), (soon, FinishSeeding), (soon + length, FinishSeeding)],
     }
 }
 
