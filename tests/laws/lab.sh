@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # The commands of a history. The generator runs them, and the scripts that it prints source this file.
-# PROGRAM names the program, HOST is fake, linux, lxd or incus, and DRIVER is dir or btrfs.
+# PROGRAM names the program, HOST is fake, linux, lxd or incus, and DRIVER is dir, btrfs or zfs.
+# With zfs, the pools are made below the data set ZFS_PARENT, and the caller destroys them.
 
 # enter COMMAND…: runs the command in network, mount and process namespaces of its own, which have no route out.
 # It does nothing inside them, so a script can name itself.
@@ -87,7 +88,10 @@ machine() {
     ip -n "$1" link set eth0 up
     plug "$1"
     if [ "$HOST" != fake ] && [ "$DRIVER" = btrfs ]; then
-        truncate --size 1G "$1.img" && mkfs.btrfs -q "$1.img" >/dev/null && mount --mkdir -o loop "$1.img" "disks/$1"
+        truncate --size "${DISK_SIZE:-1G}" "$1.img" && mkfs.btrfs -q "$1.img" >/dev/null && mount --mkdir -o loop "$1.img" "disks/$1"
+    elif [ "$HOST" != fake ] && [ "$DRIVER" = zfs ]; then
+        ! zfs list "${ZFS_PARENT:?}/$1" >/dev/null 2>&1 || zfs destroy -R "$ZFS_PARENT/$1"
+        zfs create -o mountpoint=none "$ZFS_PARENT/$1"
     fi
     mkdir -p "disks/$1/"{one,two,three}
     mount -t tmpfs -o size=64m,mode=755 none "disks/$1/two"
@@ -149,12 +153,13 @@ form() {
 
 # storage MEMBER…: prints the manifest of the pools, and of the profile with a root disk.
 storage() {
-    local member pool
+    local member pool parent
     echo 'profiles: [{name: default, devices: {root: {type: disk, path: /, pool: one}}}]'
     echo 'storage_pools:'
     for pool in "one:$DRIVER" two:dir "three:$DRIVER"; do
         printf -- '- name: %s\n  driver: %s\n  members:\n' "${pool%:*}" "${pool#*:}"
-        for member; do echo "    $member: {source: $LAB/disks/$member/${pool%:*}}"; done
+        if [ "${pool#*:}" = zfs ]; then parent=$ZFS_PARENT; else parent=$LAB/disks; fi
+        for member; do echo "    $member: {source: $parent/$member/${pool%:*}}"; done
     done
 }
 

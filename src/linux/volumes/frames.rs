@@ -4,6 +4,7 @@
 use std::io;
 use std::process::Stdio;
 
+use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::Child;
 
@@ -12,6 +13,19 @@ use crate::failure::tool_failure;
 use crate::run::{program, start_failure};
 use seedbed_host::{ByteStream, HostError};
 use seedbed_model::ReasonCode;
+
+/// The stream of one piece of a replica.
+#[derive(Serialize, Deserialize)]
+pub struct Increment {
+    pub id: String,
+    /// The piece that it is the difference to; `None` for a full stream.
+    pub base: Option<String>,
+    /// Whether ZFS can receive it only as a clone of its base.
+    pub is_clone: bool,
+    /// The arguments of the tool that writes it.
+    #[serde(skip)]
+    pub args: Vec<String>,
+}
 
 /// Starts a tool that writes or reads a stream.
 pub fn spawn(tool: &str, args: Vec<String>, (stdin, stdout): (Stdio, Stdio)) -> Result<Child, HostError> {

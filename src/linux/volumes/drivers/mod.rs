@@ -13,3 +13,4 @@ mod zfs;
 pub use driver::Driver;
 pub use pools::Drivers;
 pub use tree::sync_parent;
+pub use zfs::ZfsReplica;

@@ -1,12 +1,14 @@
 //! Turns volumes and their snapshots into pieces. The volumes are captured at one moment.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::fd::OwnedFd;
 use std::path::Path;
 
 use super::ioctl;
 use super::pieces::{PieceRole, PieceStore, id_of, open};
+use super::stream::VolumeShipment;
 use crate::Doing;
+use crate::volumes::drivers::ZfsReplica;
 use crate::volumes::drivers::subvolumes::open_subvolume;
 use crate::volumes::users::VolumeUsers;
 use crate::volumes::{LinuxVolumes, foreign};
@@ -22,12 +24,12 @@ struct TreePart {
     id: String,
 }
 
-/// Captures what has changed. `stores` are those of `volumes`.
+/// Captures what has changed, and plans the increments. `stores` are those of `volumes`.
 pub async fn capture(
     all: &LinuxVolumes,
     (volumes, stores): (&[WantedVolume], &[PieceStore]),
     container: Option<&str>,
-) -> Result<Vec<ReplicaContent>, HostError> {
+) -> Result<Vec<VolumeShipment>, HostError> {
     let context = StepContext::detached();
     let desired: Vec<_> = volumes.iter().map(|it| &it.volume).collect();
     let _no_step_changes_them = all.sites_together(&desired, &context).await?;
@@ -36,24 +38,52 @@ pub async fn capture(
         if store.driver.read_mark(&main).await?.uid != volume.uid {
             foreign(&main.id, &main.path, true).refuse("capture the files")?;
         }
-        store.prepare().await?;
-    }
-    sync(stores, &context).await?;
-    let mut contents = Vec::new();
-    for store in stores {
-        let mut content = ReplicaContent::default();
-        for name in store.driver.snapshot_names(&store.place).await? {
-            let tree = capture_tree(store, &store.place.snapshot(&name)?.path, PieceRole::Snapshot).await?;
-            content.snapshots.insert(name, tree);
+        if store.driver.is_btrfs() {
+            store.prepare().await?;
         }
-        contents.push(content);
+    }
+    sync(stores.iter().collect(), &context).await?;
+    let mut snapshots = Vec::new();
+    for store in stores {
+        snapshots.push(capture_snapshots(store).await?);
     }
     let trees = capture_volumes(all.users.as_ref(), stores, container, &context).await?;
-    for ((content, tree), store) in contents.iter_mut().zip(trees).zip(stores) {
-        content.volume = tree;
-        store.mark(&content.pieces(), &context).await?;
+    let mut shipments = Vec::new();
+    for ((volume, snapshots), (store, wanted)) in trees.into_iter().zip(snapshots).zip(stores.iter().zip(volumes)) {
+        let shipment = if let Some((replica, head)) = store.zfs().zip(volume.get("")) {
+            let (content, pieces) = replica.plan(head, &wanted.pieces).await?;
+            VolumeShipment { content, pieces }
+        } else {
+            let (content, before) = (ReplicaContent { volume, snapshots }, store.complete().await?);
+            store.mark(&content.pieces(), &context).await?;
+            VolumeShipment::of_subvolumes(store, content, wanted, &before)
+        };
+        shipments.push(shipment);
     }
-    Ok(contents)
+    Ok(shipments)
+}
+
+/// On ZFS the snapshots are pieces as they are.
+async fn capture_snapshots(store: &PieceStore) -> Result<BTreeMap<String, PieceTree>, HostError> {
+    let mut trees = BTreeMap::new();
+    if store.driver.is_btrfs() {
+        for name in store.driver.snapshot_names(&store.place).await? {
+            let tree = capture_tree(store, &store.place.snapshot(&name)?.path, PieceRole::Snapshot).await?;
+            trees.insert(name, tree);
+        }
+    }
+    Ok(trees)
+}
+
+/// The pieces that a volume needs, and whether all of them exist.
+async fn current_tree(store: &PieceStore) -> Result<(PieceTree, bool), HostError> {
+    if let Some(replica) = store.zfs() {
+        let id = replica.current().await?;
+        return Ok((PieceTree::from_iter(id.clone().map(|id| (String::new(), id))), id.is_some()));
+    }
+    let parts = parts_of(&store.place.volume(), PieceRole::Volume)?;
+    let exist = parts.iter().all(|part| store.at.join(&part.id).exists());
+    Ok((parts.into_iter().map(|part| (part.path, part.id)).collect(), exist))
 }
 
 async fn capture_volumes(
@@ -62,16 +92,18 @@ async fn capture_volumes(
     container: Option<&str>,
     context: &StepContext,
 ) -> Result<Vec<PieceTree>, HostError> {
-    let (mut trees, mut has_changed) = (Vec::new(), false);
+    let (mut trees, mut has_changed, mut subvolumes) = (Vec::new(), false, 0);
     for store in stores {
-        let parts = parts_of(&store.place.volume(), PieceRole::Volume)?;
-        has_changed |= parts.iter().any(|part| !store.at.join(&part.id).exists());
-        trees.push(PieceTree::from_iter(parts.into_iter().map(|part| (part.path, part.id))));
+        let (tree, exists) = current_tree(store).await?;
+        has_changed |= !exists;
+        subvolumes += if store.driver.is_btrfs() { tree.len() } else { 0 };
+        trees.push(tree);
     }
     if !has_changed {
         return Ok(trees);
     }
-    let is_atomic = trees.iter().map(PieceTree::len).sum::<usize>() == 1;
+    let on_zfs: Vec<ZfsReplica<'_>> = stores.iter().filter_map(PieceStore::zfs).collect();
+    let is_atomic = subvolumes + BTreeSet::from_iter(on_zfs.iter().map(ZfsReplica::zpool)).len() == 1;
     let pause = match container.filter(|_| !is_atomic) {
         Some(name) => users.pause(name).await?,
         None => None,
@@ -79,11 +111,14 @@ async fn capture_volumes(
     let captured = async {
         // What was written since the first sync decides which subvolumes are unchanged.
         if !is_atomic {
-            sync(stores, context).await?;
+            sync(stores.iter().filter(|it| it.driver.is_btrfs()).collect(), context).await?;
         }
-        let mut trees = Vec::new();
+        let (id, mut trees) = (ZfsReplica::capture(&on_zfs).await?, Vec::new());
         for store in stores {
-            trees.push(capture_tree(store, &store.place.volume(), PieceRole::Volume).await?);
+            trees.push(match store.driver.is_btrfs() {
+                true => capture_tree(store, &store.place.volume(), PieceRole::Volume).await?,
+                false => PieceTree::from([(String::new(), id.clone())]),
+            });
         }
         Ok(trees)
     };
@@ -94,9 +129,10 @@ async fn capture_volumes(
     }
 }
 
-/// Commits each pool once.
-async fn sync(stores: &[PieceStore], context: &StepContext) -> Result<(), HostError> {
-    let by_pool: BTreeMap<String, &PieceStore> = stores.iter().map(|it| (it.place.main().id.pool, it)).collect();
+/// Commits each pool once, and each zpool.
+async fn sync(stores: Vec<&PieceStore>, context: &StepContext) -> Result<(), HostError> {
+    let pool_of = |it: &PieceStore| it.zfs().map_or_else(|| it.place.main().id.pool, |zfs| zfs.zpool().to_owned());
+    let by_pool: BTreeMap<_, &PieceStore> = stores.into_iter().map(|it| ((it.tool(), pool_of(it)), it)).collect();
     for store in by_pool.values() {
         store.sync(context).await?;
     }

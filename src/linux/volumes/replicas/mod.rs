@@ -1,4 +1,4 @@
-//! Replicas of volumes on btrfs.
+//! Replicas of volumes on btrfs and ZFS.
 
 mod capture;
 mod ioctl;
@@ -13,10 +13,10 @@ use super::LinuxVolumes;
 use super::pipe::pipe;
 use super::place::REPLICA_SUFFIX;
 use crate::storage::{names_in, pool_mount_point};
-use pieces::PieceStore;
-use seedbed_host::replication::{IncrementFormat, ReplicaContent, Replicas, WantedVolume};
+use pieces::{PieceStore, format_of};
+use seedbed_host::replication::{IncrementFormat, ReplicaContent, VolumeReplicas, WantedVolume};
 use seedbed_host::{ByteStream, DesiredVolume, Held, HostError, HostFuture, StepContext, VolumeId, VolumeKind};
-use stream::VolumeShipment;
+use seedbed_model::ReasonCode;
 
 /// The replicas of this machine.
 pub struct LinuxReplicas(pub Arc<LinuxVolumes>);
@@ -35,12 +35,15 @@ impl LinuxReplicas {
     async fn send_now(&self, volumes: &[WantedVolume], container: Option<&str>) -> Result<ByteStream, HostError> {
         let ids: Vec<VolumeId> = volumes.iter().map(|it| it.volume.id.clone()).collect();
         let (stores, held) = self.lock(&ids).await?;
-        let before: Vec<_> = stores.iter().map(PieceStore::complete).collect::<Result<_, _>>()?;
-        let contents = capture::capture(&self.0, (volumes, &stores), container).await?;
-        let mut shipments = Vec::new();
-        for ((content, wanted), (store, own)) in contents.into_iter().zip(volumes).zip(stores.iter().zip(before)) {
-            store.retain(&(&content.pieces() | &wanted.pieces)).await?;
-            shipments.push(VolumeShipment::of(content, wanted, &own));
+        if let Some((wanted, _)) = volumes.iter().zip(&stores).find(|(it, store)| it.format != format_of(&store.driver))
+        {
+            let (doing, cause) =
+                (format!("send `{}` in increments", wanted.volume.id), "the pools have different drivers");
+            return Err(HostError::permanent(doing, ReasonCode::Unsupported, cause));
+        }
+        let shipments = capture::capture(&self.0, (volumes, &stores), container).await?;
+        for ((shipment, wanted), store) in shipments.iter().zip(volumes).zip(&stores) {
+            store.retain(&(&shipment.content.pieces() | &wanted.pieces)).await?;
         }
         let (writer, reader) = pipe();
         tokio::spawn(async move {
@@ -54,25 +57,33 @@ impl LinuxReplicas {
     }
 }
 
-impl Replicas for LinuxReplicas {
+impl VolumeReplicas for LinuxReplicas {
     fn format(&self, pool: &str) -> Option<IncrementFormat> {
-        self.0.drivers.of(pool).ok()?.is_btrfs().then_some(IncrementFormat::Btrfs)
+        format_of(&*self.0.drivers.of(pool).ok()?)
     }
 
     fn list<'a>(&'a self, pool: &'a str) -> HostFuture<'a, Vec<VolumeId>> {
         Box::pin(async move {
-            let mut found = Vec::new();
+            let (driver, mut found) = (self.0.drivers.of(pool)?, Vec::new());
             for kind in [VolumeKind::Container, VolumeKind::Custom] {
-                let names = names_in(&pool_mount_point(&self.0.state, pool).join(kind.folder()))?;
-                let names = names.iter().filter_map(|name| name.strip_prefix('.')?.strip_suffix(REPLICA_SUFFIX));
-                found.extend(names.map(|name| VolumeId { pool: pool.to_owned(), kind, name: name.to_owned() }));
+                let names = if let Some(zfs) = driver.zfs() {
+                    zfs.with_pieces(kind).await?
+                } else {
+                    let names = names_in(&pool_mount_point(&self.0.state, pool).join(kind.folder()))?;
+                    names
+                        .iter()
+                        .filter_map(|name| name.strip_prefix('.')?.strip_suffix(REPLICA_SUFFIX))
+                        .map(str::to_owned)
+                        .collect()
+                };
+                found.extend(names.into_iter().map(|name| VolumeId { pool: pool.to_owned(), kind, name }));
             }
             Ok(found)
         })
     }
 
     fn pieces<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, BTreeSet<String>> {
-        Box::pin(async move { PieceStore::of(&self.0, volume)?.complete() })
+        Box::pin(async move { PieceStore::of(&self.0, volume)?.complete().await })
     }
 
     fn send<'a>(&'a self, volumes: &'a [WantedVolume], container: Option<&'a str>) -> HostFuture<'a, ByteStream> {

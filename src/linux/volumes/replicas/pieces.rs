@@ -1,4 +1,4 @@
-//! The pieces of one volume: read-only subvolumes, in a subvolume of their own beside it.
+//! The pieces of one volume. On btrfs they are read-only subvolumes, in a subvolume of their own beside it.
 //!
 //! The id of a piece names the source and the transaction of its last change, so an unchanged source has its piece already.
 //! A piece counts only once it has a marker, because btrfs may commit a subvolume before its data.
@@ -16,9 +16,10 @@ use crate::Doing;
 use crate::files::gone;
 use crate::storage::names_in;
 use crate::volumes::LinuxVolumes;
-use crate::volumes::drivers::{Driver, subvolumes, sync_parent, tools};
+use crate::volumes::drivers::{Driver, ZfsReplica, subvolumes, sync_parent, tools};
 use crate::volumes::make::close;
 use crate::volumes::place::{VolumePaths, VolumeSlot};
+use seedbed_host::replication::IncrementFormat;
 use seedbed_host::{HostError, StepContext, VolumeId};
 use seedbed_model::ReasonCode;
 
@@ -33,7 +34,7 @@ pub enum PieceRole {
     Snapshot,
 }
 
-/// The directory of the pieces.
+/// The directory of the pieces on btrfs. On ZFS, [`Self::zfs`] has them.
 pub struct PieceStore {
     pub driver: Arc<Driver>,
     pub place: VolumePaths,
@@ -43,11 +44,20 @@ pub struct PieceStore {
 impl PieceStore {
     pub fn of(all: &LinuxVolumes, volume: &VolumeId) -> Result<Self, HostError> {
         let (place, driver) = (VolumePaths::of(&all.state, volume)?, all.drivers.of(&volume.pool)?);
-        if !driver.is_btrfs() {
-            let cause = format!("the storage pool `{}` does not have the driver btrfs", volume.pool);
+        if format_of(&driver).is_none() {
+            let cause = format!("the storage pool `{}` has neither the driver btrfs nor zfs", volume.pool);
             return Err(HostError::permanent(format!("replicate `{volume}`"), ReasonCode::Unsupported, cause));
         }
         Ok(Self { driver, at: place.replica(), place })
+    }
+
+    pub fn zfs(&self) -> Option<ZfsReplica<'_>> {
+        self.driver.zfs().map(|pool| pool.replica(self.place.main()))
+    }
+
+    /// The program that sends and receives the pieces.
+    pub fn tool(&self) -> &'static str {
+        if self.driver.is_btrfs() { "btrfs" } else { "zfs" }
     }
 
     /// Makes the directory. `btrfs receive` finds a base only below the top of a subvolume.
@@ -58,7 +68,10 @@ impl PieceStore {
         close(&self.at)
     }
 
-    pub fn complete(&self) -> Result<BTreeSet<String>, HostError> {
+    pub async fn complete(&self) -> Result<BTreeSet<String>, HostError> {
+        if let Some(replica) = self.zfs() {
+            return replica.complete().await;
+        }
         Ok(names_in(&self.at)?.iter().filter_map(|name| name.strip_suffix(MARKER)).map(str::to_owned).collect())
     }
 
@@ -85,7 +98,7 @@ impl PieceStore {
 
     /// Writes pieces to the disk, and then their markers.
     pub async fn mark(&self, ids: &BTreeSet<String>, context: &StepContext) -> Result<(), HostError> {
-        let new = ids - &self.complete()?;
+        let new = ids - &self.complete().await?;
         if new.is_empty() {
             return Ok(());
         }
@@ -98,6 +111,9 @@ impl PieceStore {
 
     /// Commits the file system of the pool.
     pub async fn sync(&self, context: &StepContext) -> Result<(), HostError> {
+        if let Some(pool) = self.driver.zfs() {
+            return pool.commit().await;
+        }
         let mut slot: VolumeSlot = self.place.main();
         slot.path.clone_from(&self.at);
         self.driver.sync(&slot, context).await
@@ -105,6 +121,9 @@ impl PieceStore {
 
     /// Deletes all but these pieces, and the directory if none is to stay.
     pub async fn retain(&self, ids: &BTreeSet<String>) -> Result<(), HostError> {
+        if let Some(replica) = self.zfs() {
+            return replica.retain(ids).await;
+        }
         let mut names = names_in(&self.at)?;
         names.retain(|name| !ids.contains(name.strip_suffix(MARKER).unwrap_or(name)));
         let (markers, pieces): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| name.ends_with(MARKER));
@@ -128,6 +147,10 @@ impl PieceStore {
     pub async fn btrfs(&self, args: &[&str]) -> Result<(), HostError> {
         tools::run(self.driver.runner().as_ref(), "btrfs", args).await.map(drop)
     }
+}
+
+pub fn format_of(driver: &Driver) -> Option<IncrementFormat> {
+    driver.zfs().map(|_| IncrementFormat::Zfs).or(driver.is_btrfs().then_some(IncrementFormat::Btrfs))
 }
 
 pub fn open(directory: &Path) -> Result<OwnedFd, HostError> {

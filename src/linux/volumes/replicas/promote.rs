@@ -8,11 +8,15 @@ use rustix::fs::{AtFlags, CWD, Mode, OFlags, ResolveFlags, openat2, renameat, un
 use super::pieces::PieceStore;
 use crate::Doing;
 use crate::volumes::VolumeContext;
+use crate::volumes::drivers::ZfsReplica;
 use crate::volumes::make::{make_snapshots, must_be_free};
 use crate::volumes::place::VolumeSlot;
 use seedbed_host::HostError;
 use seedbed_host::replication::{PieceTree, ReplicaContent};
 use seedbed_model::ReasonCode;
+
+/// ZFS lets a volume exceed its quota a little, but sets none below what is in use. Such a volume gets its usage and this.
+const OVERFULL_MARGIN: u64 = 256 << 10;
 
 /// The snapshots come first, so that they are found whenever the volume is.
 pub async fn promote(site: &VolumeContext<'_>, store: &PieceStore, content: &ReplicaContent) -> Result<(), HostError> {
@@ -20,9 +24,11 @@ pub async fn promote(site: &VolumeContext<'_>, store: &PieceStore, content: &Rep
     if must_be_free(site, &doing).await? {
         return Ok(());
     }
-    if !content.pieces().is_subset(&store.complete()?) {
-        return Err(HostError::permanent(doing, ReasonCode::SourceGone, "the replica is not on this member")
-            .hinting("restore a backup, or see what the earlier member has kept: seedbed kept list"));
+    if let Some(replica) = store.zfs() {
+        return promote_dataset(site, (&replica, store.place.main().id == site.desired.id), content, &doing).await;
+    }
+    if !content.pieces().is_subset(&store.complete().await?) {
+        return Err(no_replica(&doing));
     }
     for (name, tree) in &content.snapshots {
         let slot = site.place.snapshot(name)?;
@@ -39,6 +45,49 @@ pub async fn promote(site: &VolumeContext<'_>, store: &PieceStore, content: &Rep
     }
     site.finish_staging(driver.read_mark(&staging).await?).await?;
     driver.rename(&staging, &site.place.main()).await
+}
+
+fn no_replica(doing: &str) -> HostError {
+    HostError::permanent(doing, ReasonCode::SourceGone, "the replica is not on this member")
+        .hinting("restore a backup, or see what the earlier member has kept: seedbed kept list")
+}
+
+/// A volume with the name of the replica takes its pieces over. Any other is a clone, and can have no snapshots.
+async fn promote_dataset(
+    site: &VolumeContext<'_>,
+    (replica, takes_over): (&ZfsReplica<'_>, bool),
+    content: &ReplicaContent,
+    doing: &str,
+) -> Result<(), HostError> {
+    let (driver, staging) = (&site.driver, site.place.staging());
+    if !takes_over && !content.snapshots.is_empty() {
+        return Err(HostError::permanent(doing, ReasonCode::Unsupported, "a clone of a replica has no snapshots"));
+    }
+    driver.remove(&staging, &site.guard).await?;
+    if !replica.stage(content, &staging).await? {
+        return Err(no_replica(doing));
+    }
+    // The mark is written before the quota is set, because a full volume takes none.
+    site.finish_staging(driver.read_mark(&staging).await?).await?;
+    if site.desired.size.is_some() {
+        match driver.resize(&staging, site.desired.size).await {
+            Err(error) if error.reason == ReasonCode::QuotaTooSmall => {
+                driver.resize(&staging, driver.usage(&staging).await?.map(|used| used + OVERFULL_MARGIN)).await?
+            }
+            resized => resized?,
+        };
+    }
+    if !content.snapshots.is_empty() {
+        make_snapshots(site).await?;
+    }
+    if takes_over {
+        replica.hand_over(content).await?;
+    }
+    driver.rename(&staging, &site.place.main()).await?;
+    if takes_over && let Err(error) = replica.take_over_history().await {
+        tracing::warn!(%error, "the files of the replica take space until the volume is deleted");
+    }
+    Ok(())
 }
 
 /// Fills a staging slot with writable snapshots of the pieces. Each path sorts before those below it.

@@ -7,6 +7,8 @@
 //! | `containers/c1:new` | a volume that is being made |
 //! | `containers/c1:history-ID` | holds snapshots that are not ancestors of the volume: after a restore or a rebuild |
 //! | `containers/c1@copy-ID`, `@deleted-ID` | the origin of a clone, and nothing else |
+//! | `containers/c1@replica-ID` | a piece that was captured for another member |
+//! | `containers/c1:replica-ID` | holds the pieces that were received from another member |
 //! | `deleted/containers/ID` | a deleted volume that still has clones |
 
 use std::collections::{BTreeMap, BTreeSet};

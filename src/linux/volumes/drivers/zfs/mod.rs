@@ -1,8 +1,11 @@
 //! The volumes of `zfs` pools.
 
 mod datasets;
+mod lineage;
 mod pool;
+mod replica;
 mod session;
 mod stream;
 
 pub use pool::ZfsPool;
+pub use replica::ZfsReplica;

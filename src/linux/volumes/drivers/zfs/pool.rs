@@ -188,8 +188,11 @@ impl ZfsPool {
 
     /// Commits the open transaction group. ZFS 2.1 does not log extended attributes, so fsync(2) does not save them.
     pub async fn commit(&self) -> Result<(), HostError> {
-        let zpool = self.root.dataset.split('/').next().unwrap_or_default();
-        tools::run(self.runner.as_ref(), "zpool", &["sync", zpool]).await.map(drop)
+        tools::run(self.runner.as_ref(), "zpool", &["sync", self.zpool()]).await.map(drop)
+    }
+
+    pub fn zpool(&self) -> &str {
+        self.root.dataset.split('/').next().unwrap_or_default()
     }
 
     pub(super) async fn session(&self) -> Result<ZfsSession<'_>, HostError> {

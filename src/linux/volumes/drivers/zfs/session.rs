@@ -3,6 +3,7 @@
 use tokio::sync::{Mutex, MutexGuard};
 
 use super::datasets::{DELETED, DELETED_SNAPSHOT, Datasets, HISTORY, NAMING, is_within};
+use super::lineage::dataset_of;
 use crate::Runner;
 use crate::storage::{ZFS_OWNER, not_mounted};
 use crate::volumes::drivers::names::REPLACED;
@@ -75,6 +76,24 @@ impl<'a> ZfsSession<'a> {
         self.change(&["snapshot", &self.root.full(name)], |all| all.add(name, None)).await
     }
 
+    /// Records a snapshot that a command outside a session has made. `origin` is that of its data set, if that is new too.
+    pub fn note(&mut self, snapshot: &str, origin: Option<String>) {
+        let all = &mut self.catalog.content;
+        if origin.is_some() {
+            all.add(dataset_of(snapshot), origin);
+        }
+        if !all.has(snapshot) {
+            all.add(snapshot, None);
+        }
+    }
+
+    /// Moves the origin of a clone to the clone, with all earlier snapshots.
+    pub async fn promote(&mut self, clone: &str) -> Result<(), HostError> {
+        self.change(&["promote", &self.root.full(clone)], |_| ()).await?;
+        self.expire();
+        self.list().await
+    }
+
     /// Renames a data set or a snapshot, which is not mounted.
     pub async fn rename(&mut self, from: &str, to: &str) -> Result<(), HostError> {
         self.change(&["rename", &self.root.full(from), &self.root.full(to)], |all| all.rename(from, to)).await
@@ -113,8 +132,7 @@ impl<'a> ZfsSession<'a> {
         self.rename(old, &history).await?;
         if self.datasets().origin(volume).is_some_and(|origin| is_within(origin, &history)) {
             // After a restore, the volume takes over the snapshots up to the restored one.
-            self.change(&["promote", &self.root.full(volume)], |_| ()).await?;
-            self.list().await?;
+            self.promote(volume).await?;
         }
         self.sweep().await;
         self.trim(&history).await;
@@ -134,7 +152,8 @@ impl<'a> ZfsSession<'a> {
         self.change(&["destroy", "-r", &self.root.full(name)], |all| all.remove(name)).await
     }
 
-    async fn sweep(&mut self) {
+    /// Destroys what was kept only for clones that are gone.
+    pub async fn sweep(&mut self) {
         while let Some(garbage) = self.datasets().garbage() {
             // An operator may have cloned or held it. The next sweep tries again.
             if let Err(error) = self.destroy(&garbage).await {

@@ -112,7 +112,7 @@ impl ZfsPool {
                 context.report("receiving the files", done, None);
             });
             let (read, finished) = (read.await, finish(child, "zfs receive").await);
-            self.root.catalog.lock().await.expire();
+            self.expire().await;
             match read {
                 // The tool has stopped reading, and knows why.
                 Err(cause) if cause.kind() != io::ErrorKind::BrokenPipe => return Err(broken(&cause)),

@@ -1,0 +1,161 @@
+"""Replication, failover and moves on ZFS. The scripts of tests/failover form three members within one guest."""
+
+import shutil
+
+from lab import REPOSITORY, GuestTest
+
+SECONDS_MAX = 3600
+
+# Each member has a sysfs of its own, which lacks the interface of AppArmor.
+PROGRAM = """#!/bin/sh
+[ "$1" != daemon ] || mount -t securityfs none /sys/kernel/security
+exec seedbed "$@"
+"""
+
+# Only the data sets of empty pools and of unpacked images stay.
+NOTHING_IS_LEFT = r"""
+leftovers() { zfs list -H -r -t all -o name "$ZFS_PARENT" | grep -E '/(containers|custom|deleted/images)/' || echo none; }
+eventually '^none$' leftovers
+"""
+
+INCREMENTS = r"""
+. "$(dirname "$0")/lib.sh"
+db=law919-db
+
+# Logs the streams, and breaks off those of the pool `three` on request.
+mkdir tools
+cat >tools/zfs <<END
+#!/bin/sh
+[ "\$1" != send ] || echo "\$*" >>$LAB/sent
+case "\$*" in send*/three/*) [ ! -e $LAB/break ] || { $(command -v zfs) "\$@" | head -c 100000; exit 1; } ;; esac
+exec $(command -v zfs) "\$@"
+END
+chmod +x tools/zfs
+mount --bind tools /usr/local/sbin
+
+is_fresh() { [ "$(replica $db age_ms)" -lt "$((($(date +%s) - $1) * 1000))" ]; }
+await_round() { within "$PATIENCE" is_fresh "$(($(date +%s) + 1))"; }
+names() { zfs list -H -r -t "$1" -o name "$ZFS_PARENT/$2"; }
+pieces() { names snapshot node3/one/containers | wc -l; }
+full_streams() { grep -vc ' -i' sent || true; }
+write_both() { inside $db "echo $1 >/note; echo $1 >/srv/note"; }
+notes() { inside "$1" 'busybox cat /note /srv/note' | xargs; }
+quota() { zfs get -Hp -o value refquota "$ZFS_PARENT/node3/three/custom/default_$1"; }
+
+site node1 node2 node3
+cat >site.yaml <<END
+storage_volumes: [{name: $db, pool: three, config: {size: 8MiB}, members: {node2: {}}}]
+instances:
+- name: $db
+  image: counter
+  state: running
+  members: {node2: {}}
+  config: {environment.IDLE: '1', replication.members: "node2,node3", replication.interval: 2s}
+  devices: {data: {type: disk, path: /srv, pool: three, source: $db}}
+END
+apply site.yaml
+await_replica $db node2 node3 Ready
+
+section "snapshots come as increments, and a round without changes sends nothing"
+: >sent
+for name in first second third; do
+    write_both $name
+    expect 0 '' seedbed snapshot $db $name
+done
+await_round
+await_round
+same "$(full_streams) $(pieces)" "0 4"
+: >sent
+await_round
+same "$(cat sent)" ""
+
+section "a deleted snapshot goes, and a restore sends an increment"
+expect 0 '' seedbed snapshot $db second --delete
+eventually '^3$' pieces
+expect 0 '' seedbed restore $db first
+await_round
+same "$(full_streams)" 0
+
+section "a rebuild and a lost base are seeded again"
+expect 0 '' seedbed stop --force $db
+expect 0 '' seedbed rebuild counter $db
+expect 0 '' seedbed start $db
+await_round
+same "$(full_streams)" 1
+within "$PATIENCE" zfs destroy -r "$(names filesystem node3/three | grep :replica-)"
+write_both complete
+await_round
+eventually '^3$' pieces
+
+section "the last complete set stays while streams break off"
+touch break
+inside $db 'busybox dd if=/dev/urandom of=/srv/ballast bs=1M count=1 2>/dev/null'
+write_both half
+eventually '^4$' pieces
+expect 0 'boots' seedbed failover test $db --keep
+same "$(notes $db-failover-test) $(quota $db-failover-test)" "complete complete 8388608"
+
+section "rounds go on beside a clone, with a volume that is full"
+rm break
+inside $db 'busybox dd if=/dev/urandom of=/srv/ballast bs=1M count=20 2>/dev/null; busybox sync' || true
+await_round
+expect 0 '' seedbed delete --force $db-failover-test
+expect 0 '' seedbed storage volume delete three $db-failover-test --target node3
+
+section "a failover takes the last complete set, with its snapshots"
+touch break
+inside $db 'busybox rm /srv/ballast'
+write_both lost
+eventually '^4$' pieces
+power_off node2
+within "$PATIENCE" is_offline node2
+expect 0 '' seedbed failover $db --yes
+same "$(notes $db)" "half half"
+[ "$(quota $db)" -ge 8388608 ] && [ "$(quota $db)" -lt 16777216 ] || fail "its quota is $(quota $db)"
+rm break
+start_member node2
+await_replica $db node3 node2 Ready
+for name in third first; do
+    expect 0 '' seedbed restore $db $name
+    same "$(inside $db 'busybox cat /note')" $name
+done
+await_round
+expect 0 '' seedbed delete --force $db
+expect 0 '' seedbed storage volume delete three $db --target node3
+expect 0 '' seedbed kept delete "$(kept_id $db node2)" --yes
+"""
+
+
+class Failover(GuestTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        kit = cls.guest.lan.kit
+        for folder in ("laws", "failover"):
+            shutil.copytree(REPOSITORY / "tests" / folder, kit / "tests" / folder, dirs_exist_ok=True)
+        (kit / "member").write_text(PROGRAM)
+        (kit / "member").chmod(0o755)
+        for tool in filter(None, map(shutil.which, ("busybox", "arping"))):
+            shutil.copy(tool, kit)
+        cls.guest.run("for tool in busybox arping; do [ ! -e /kit/$tool ] || cp /kit/$tool /usr/local/bin/; done")
+        cls.addClassCleanup(cls.guest.run, "rm -f /usr/local/bin/busybox /usr/local/bin/arping")
+
+    def passes(self, script):
+        (self.guest.lan.kit / "tests/failover/on-zfs.sh").write_text(script + NOTHING_IS_LEFT)
+        self.guest.run("modprobe zfs; zpool create -m none members /dev/vdc")
+        self.addCleanup(self.guest.run, "zpool destroy members; wipefs -qa /dev/vdc1 /dev/vdc")
+        settings = "PROGRAM=/kit/member DRIVER=zfs ZFS_PARENT=members PATIENCE=600"
+        self.guest.run(f"{settings} bash /kit/tests/failover/on-zfs.sh", seconds=SECONDS_MAX)
+
+    def test_increments_survive_restores_rebuilds_broken_streams_and_full_volumes(self):
+        self.passes(INCREMENTS)
+
+    def test_switchover_and_manual_failover(self):
+        self.passes('. "$(dirname "$0")/manual.sh"\nseedbed storage volume delete three $db --target node2')
+
+    def test_moves_in_increments(self):
+        self.passes(
+            """. "$(dirname "$0")/moves.sh"
+            seedbed delete --force $db $web
+            seedbed storage volume delete three $db --target node2"""
+        )
