@@ -56,7 +56,7 @@ pub fn reserve(networks: &Path, container: &str, wanted: &[Reservation]) -> Resu
             let was_its_own = before.as_ref().is_some_and(|before| before.contains(&format!("{hwaddr},")));
             let is_gone = was_its_own && here().all(|it| it.hwaddr != hwaddr);
             is_gone || here().any(|it| it.ipv4 == Some(address) && it.hwaddr != hwaddr)
-        });
+        })?;
         store(&files, &bridge, container, text)?;
     }
     Ok(())

@@ -3,7 +3,7 @@
 use std::fs;
 use std::net::Ipv4Addr;
 use std::process::Stdio;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use rustix::process::Signal;
@@ -88,12 +88,32 @@ pub async fn start(files: &Files, bridge: &str, service: &Service, index: Option
 async fn launched(files: &Files, launch: &Launch, doing: &str) -> Result<(), HostError> {
     files.remove(file::PID)?;
     files.write_text(file::RAW, &launch.raw)?;
-    let mut child = spawn(files, &launch.arguments, doing)?;
-    let pid = child.id().and_then(|pid| i32::try_from(pid).ok());
-    if let Some(process) = pid.and_then(Process::find) {
-        files.write(RECORD, &Record { process, launch: launch.clone() })?;
-    }
+    let mut child = {
+        let _alone = exclude_launches();
+        let child = spawn(files, &launch.arguments, doing)?;
+        let pid = child.id().and_then(|pid| i32::try_from(pid).ok());
+        if let Some(process) = pid.and_then(Process::find) {
+            files.write(RECORD, &Record { process, launch: launch.clone() })?;
+        }
+        child
+    };
     listens(files, &mut child, doing).await
+}
+
+/// No server is launched while this is held, so the lease file of one that does not run can be edited.
+pub fn exclude_launches() -> MutexGuard<'static, ()> {
+    static LAUNCHES: Mutex<()> = Mutex::new(());
+    LAUNCHES.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Whether the server of a bridge has a process.
+pub fn runs(files: &Files) -> bool {
+    running(files).is_some()
+}
+
+/// The server writes its process ID once it listens on all its addresses.
+pub fn is_listening(files: &Files) -> bool {
+    fs::read_to_string(files.path(file::PID)).is_ok_and(|pid| !pid.trim().is_empty())
 }
 
 /// The description of starting the server, for errors.
@@ -116,8 +136,7 @@ pub async fn stop(files: &Files, bridge: &str) -> Result<(), HostError> {
 /// Lets the server of a bridge read anew what it keeps for containers. One that does not listen yet reads it later anyway,
 /// and the signal could end it.
 pub fn reload(files: &Files, bridge: &str) -> Result<(), HostError> {
-    let listens = fs::read_to_string(files.path(file::PID)).is_ok_and(|pid| !pid.trim().is_empty());
-    let Some((process, _)) = running(files).filter(|_| listens) else { return Ok(()) };
+    let Some((process, _)) = running(files).filter(|_| is_listening(files)) else { return Ok(()) };
     let doing = format!("reload the DHCP and DNS server of the bridge `{bridge}`");
     process.signal(Signal::HUP).map_err(|cause| HostError::transient(doing, ReasonCode::ReloadFailed, cause))
 }
@@ -186,10 +205,9 @@ fn spawn(files: &Files, arguments: &[String], doing: &str) -> Result<Child, Host
         .map_err(|cause| start_failure(doing, "dnsmasq", &cause))
 }
 
-// The server writes its process ID once it listens on all its addresses.
 async fn listens(files: &Files, child: &mut Child, doing: &str) -> Result<(), HostError> {
     for _ in 0..START_STEPS {
-        if fs::read_to_string(files.path(file::PID)).is_ok_and(|pid| !pid.trim().is_empty()) {
+        if is_listening(files) {
             return Ok(());
         }
         let ended = child.try_wait().map_err(|cause| HostError::transient(doing, ReasonCode::ToolFailed, cause))?;
