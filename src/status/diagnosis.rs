@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::replicas::CAN_FAIL_OVER;
 use super::{Cell, DisplayTime, Row, State, StatusView};
 use seedbed_model::{FirewallBlock, MemberName, Phase, ReasonCode, Revision, natural_order, plural, some_members};
 
@@ -152,6 +153,10 @@ impl StatusView {
     fn remedy_for_silence(&self, member: &MemberName) -> String {
         if !self.offline.contains(member) {
             return format!("  If that lasts, on {member}: seedbed doctor");
+        }
+        // Its removal is refused until these have failed over.
+        if self.rows.iter().any(|row| row.cells.get(member).is_some_and(|cell| cell.message == CAN_FAIL_OVER)) {
+            return "  Some of its instances have replicas. To see them: seedbed failover list".to_owned();
         }
         let is_only_there = |row: &&Row| {
             let has_files = |cell: &Cell| row.cells.len() == 1 || cell.reason == ReasonCode::OnlyCopy;

@@ -114,7 +114,11 @@ impl StatusView {
         let outdated = reply.outdated.clone();
         let here = outdated.as_ref().map(|outdated| &outdated.member);
         let stopped = stopped_turns(&reply.objects, &silent);
-        let row = |object| Row::of(object, &silent, &waves).with_follow_up(object, &stopped).known_on(here);
+        let replicated = replicas::complete(&reply.objects);
+        let row = |object| {
+            let row = Row::of(object, &silent, &waves).with_follow_up(object, &stopped);
+            replicas::note_replica(row, &replicated).known_on(here)
+        };
         let rows = reply.objects.iter().filter(is_wanted).map(row).collect::<Vec<_>>();
         let mut members: Vec<MemberName> = reply.liveness.keys().cloned().collect();
         members.extend(rows.iter().flat_map(|row| row.cells.keys().cloned()));

@@ -8,6 +8,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::backups::BackupStatus;
 use seedbed_kinds::hold::Hold;
 use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
+use seedbed_kinds::replication::Replication;
 use seedbed_kinds::source::{SourceKind, SourceStatus};
 use seedbed_kinds::webhook::WebhookStatus;
 use seedbed_model::{Key, KindName, ReadSet};
@@ -15,8 +16,15 @@ use seedbed_model::{Key, KindName, ReadSet};
 /// All objects that may have a problem, and those that notices are made of. Converged records, which may be most objects,
 /// are not among them.
 pub fn read_set() -> ReadSet {
-    let kinds =
-        [Key::MEMBER, SourceKind::KIND, SourceStatus::KIND, Hold::KIND, WebhookStatus::KIND, BackupStatus::KIND];
+    let kinds = [
+        Key::MEMBER,
+        SourceKind::KIND,
+        SourceStatus::KIND,
+        Hold::KIND,
+        WebhookStatus::KIND,
+        BackupStatus::KIND,
+        Replication::KIND,
+    ];
     ReadSet {
         kinds: kinds.map(KindName::from).into(),
         keys: [PendingConfirmation::key(), IncompleteRollback::key()].into(),

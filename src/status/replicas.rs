@@ -1,15 +1,35 @@
 //! The state of replicas and of kept data, as `status`, `doctor` and the web page show it.
 
+use std::collections::BTreeSet;
+
 use super::time::spoken;
+use crate::{Row, State};
 use seedbed_api::replication::{KeptStatus, ReplicaStatus, ReplicationOverview};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
-use seedbed_kinds::replication::{KeptData, Replication};
-use seedbed_model::{ByteSize, Object, plural};
+use seedbed_kinds::replication::{KeptData, Replication, ReplicationPhase};
+use seedbed_model::{ByteSize, Key, Object, plural};
 
 /// Whether a cluster with these objects has anything to show.
 pub fn is_in_use(objects: &[Object]) -> bool {
     objects.iter().any(|object| Replication::of(object).is_some() || KeptData::of(object).is_some())
+}
+
+/// The message of an instance with a complete replica, on a member that does not answer.
+pub(crate) const CAN_FAIL_OVER: &str = "it has a replica, and can fail over";
+
+/// The instances with a complete replica.
+pub(crate) fn complete(objects: &[Object]) -> BTreeSet<Key> {
+    let all = objects.iter().filter_map(Replication::of);
+    all.filter(|it| it.phase != ReplicationPhase::Seeding).map(|it| it.instance).collect()
+}
+
+/// Gives the row [`CAN_FAIL_OVER`] where that holds.
+pub(crate) fn note_replica(mut row: Row, complete: &BTreeSet<Key>) -> Row {
+    for cell in row.cells.values_mut().filter(|cell| cell.state == State::Offline && complete.contains(&row.key)) {
+        CAN_FAIL_OVER.clone_into(&mut cell.message);
+    }
+    row
 }
 
 /// The age of a replica: `8 s old`.

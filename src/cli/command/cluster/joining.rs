@@ -13,6 +13,7 @@ use crate::duration;
 use crate::session::{Session, failure};
 use seedbed_api::joining::JoinTokenPost;
 use seedbed_api::{Operation, paths};
+use seedbed_kinds::replication::{Replication, ReplicationPhase};
 use seedbed_model::{MemberName, millis};
 use seedbed_plan::membership::has_only_copy;
 use seedbed_terminal::exit::Exit;
@@ -94,8 +95,12 @@ async fn invite(request: &JoinTokenPost, session: &Session) -> Result<(), Failur
 }
 
 async fn replace(member: &str, yes: bool, session: &Session) -> Result<Exit, Failure> {
-    for object in session.client.objects(&[]).await.map_err(failure)?.objects {
-        if has_only_copy(&member.into(), &object) {
+    let objects = session.client.objects(&[]).await.map_err(failure)?.objects;
+    // The daemon refuses until these have failed over.
+    let replicas = objects.iter().filter_map(Replication::of).filter(|it| it.phase != ReplicationPhase::Seeding);
+    let replicated: Vec<_> = replicas.flat_map(|it| it.parts).map(|part| part.key).collect();
+    for object in objects.iter().filter(|object| !replicated.contains(&object.key)) {
+        if has_only_copy(&member.into(), object) {
             let loss = match object.is_moving() {
                 true => "its move is not finished, and its files are lost",
                 false => "a replacement makes it anew, without its data",
