@@ -10,6 +10,7 @@ use crate::instance::{InProject, operate};
 use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_api::replication::{FailoverPausePost, FailoverPost, FailoverTestPost, ReplicaStatus, ReplicationOverview};
+use seedbed_kinds::replication::Replication;
 use seedbed_status::replicas;
 use seedbed_status::time::spoken;
 use seedbed_terminal::exit::Exit;
@@ -135,7 +136,10 @@ async fn fail_over(args: &FailoverArgs, session: &Session) -> Result<(), Failure
         overview(session).await?.replicas.into_iter().find(|it| it.instance == instance && it.age_ms.is_some());
     if let Some(replica) = &replica {
         session.screen.say(&consequences(replica));
-        session.screen.say(&format!("Any staged backups of {instance} and its volumes stay on {}.", replica.active));
+        let objects = session.client.objects(&[]).await.map_err(failure)?.objects;
+        let records = objects.iter().filter_map(Replication::of).filter(|it| it.instance.to_string() == instance);
+        let parts: Vec<String> = records.flat_map(|it| it.parts).map(|part| part.key.to_string()).collect();
+        session.screen.say(&format!("Any staged backups of {} stay on {}.", parts.join(", "), replica.active));
         ask(args.yes, session)?;
     }
     let post = FailoverPost { instance, accept_loss: replica.is_some_and(|it| !it.active_answers) };
