@@ -3,6 +3,8 @@
 # member that it came from. DRIVER is btrfs or zfs.
 # shellcheck source=tests/laws/checks.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../laws/checks.sh"
+# shellcheck source=tests/laws/power.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../laws/power.sh"
 
 # site MEMBER…: a cluster with the image `counter` and the bridge `lan`, and the observer.
 site() {
@@ -89,19 +91,6 @@ cut_off() {
     for other in "${others[@]}"; do [ "$other" = "$1" ] || ip -n "$1" route replace blackhole "10.87.0.${other#node}"; done
 }
 reconnect() { ip -n "$1" route flush type blackhole; }
-# power_off MEMBER: ends all its processes, and leaves its disks. `start_member` boots it again.
-power_off() {
-    local id
-    ip link set "$1" nomaster
-    for id in $(ip netns pids "$1"); do
-        echo "$id"
-        grep -slx "PPid:.$id" /proc/[0-9]*/status | cut -d/ -f3
-    done | end_processes || true
-    ip -n "$1" address flush dev eth0 to 10.87.0.96/27
-    nsenter --net="/run/netns/$1" nft flush ruleset
-    rm -f "$1/guard/leases.json" "$1"/containers/*/{run,ended}
-    ip link set "$1" master hub
-}
 
 # check_data NAME EARLIER_MEMBER: the volume is neither ahead of the root nor more than one number behind it, the root did not
 # come from the image, and every reported number of that member is in the kept data.

@@ -3,7 +3,7 @@ PACKAGES += iputils-arping
 
 .PHONY: failover failover-quick bench-failover
 failover-quick: laws-program
-	PROGRAM=$(LAWS_PROGRAM) tests/laws/run-scripts $(addprefix failover/,leases crashes manual moves)
+	PROGRAM=$(LAWS_PROGRAM) tests/laws/run-scripts $(addprefix failover/,leases crashes manual moves demo)
 
 # The example site with PostgreSQL, and 200 random faults in four laboratories. About half an hour.
 failover: PACKAGES += mmdebstrap age

@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# What `make demo FAILOVER=1` runs.
+# shellcheck source=tests/laws/checks.sh
+. "$(dirname "$0")/../laws/checks.sh"
+examples=$here/../../examples
+
+"$examples/busybox-image.sh" "$PWD/busybox.tar.gz"
+expect 0 'db runs on node3 again' seedbed sandbox "$examples/three-members.yaml" --image busybox.tar.gz --failover
+grep -qE '^-rw.* /order$' said || fail "the file is missing on the standby: $(cat said)"
+grep -qE '^db-[0-9]+ +instance/db +node2 +Pending' said || fail "no data is kept: $(cat said)"
+echo "passed in $SECONDS s"
