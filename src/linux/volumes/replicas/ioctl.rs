@@ -22,7 +22,7 @@ const GET_CHILDREN: Opcode = opcode::read_write::<[u8; PAGE_BYTES]>(MAGIC, 61);
 const COUNT_AT: usize = 4088;
 
 /// `BTRFS_IOC_INO_LOOKUP_USER`: a directory and a subvolume, then the name of the subvolume and the path of the directory.
-const LOOK_UP: Opcode = opcode::read_write::<[u8; PAGE_BYTES]>(MAGIC, 62);
+const GET_PATH: Opcode = opcode::read_write::<[u8; PAGE_BYTES]>(MAGIC, 62);
 const NAME_AT: usize = 16;
 const PATH_AT: usize = 272;
 
@@ -59,7 +59,7 @@ pub fn children(subvolume: &OwnedFd) -> io::Result<Vec<String>> {
             let mut query = [0; PAGE_BYTES];
             query[..8].copy_from_slice(&pair[8..]);
             query[8..NAME_AT].copy_from_slice(&pair[..8]);
-            match call::<LOOK_UP, PAGE_BYTES>(subvolume, &mut query) {
+            match call::<GET_PATH, PAGE_BYTES>(subvolume, &mut query) {
                 // It was deleted meanwhile.
                 Err(Errno::NOENT) => {}
                 looked_up => found.push(looked_up.map_err(io::Error::from).and_then(|()| path_in(&query))?),
