@@ -84,19 +84,20 @@ pub async fn answer(service: &ReplicationService, request: IncrementRequest) -> 
             return Err(ApiError::conflict(format!("{key} is not moving away from this member")));
         }
     }
+    let new_pieces = service.new_pieces.clone();
     let send = async move {
         let IncrementRequest { volumes, container, leaving } = &request;
         let leaving = || volumes.iter().filter(|_| leaving.is_some()).map(|it| &it.volume.id);
         for volume in leaving() {
             shut_down_users(&host, volume).await.map_err(failed)?;
         }
-        let stream = host.replicas.send(volumes, container.as_deref()).await.map_err(failed)?;
+        let stream = host.replicas.send(volumes, container.as_deref()).await;
+        new_pieces.notify_one();
+        let stream = stream.map_err(failed)?;
         match leaving().find_map(|volume| host.containers.users_of(volume).pop()) {
             Some(user) => Err(ApiError::conflict(format!("the container `{user}` was started during the move"))),
             None => Ok(stream),
         }
     };
-    let stream = tokio::spawn(send).await.map_err(|cause| ApiError::failed(cause.to_string()))?;
-    service.new_pieces.notify_one();
-    stream
+    tokio::spawn(send).await.map_err(|cause| ApiError::failed(cause.to_string()))?
 }

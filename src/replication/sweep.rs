@@ -24,6 +24,8 @@ use seedbed_store::TopicSubscription;
 const SETTLE: Duration = Duration::from_secs(1);
 /// Pools are mounted some time after a start.
 const RECHECK: Duration = Duration::from_secs(600);
+/// A transfer that was under way may leave another piece.
+const AFTER_DELETION: Duration = Duration::from_secs(10);
 
 /// The loop.
 pub struct SweepLoop {
@@ -88,8 +90,9 @@ impl BackgroundLoop for SweepLoop {
         for volume in self.known.iter().filter(|volume| !needed.contains(volume)) {
             server.host.replicas.retain(volume, &BTreeSet::new()).await.map_err(failed)?;
         }
+        let has_deleted = self.known.iter().any(|volume| !needed.contains(volume));
         self.known.retain(|volume| needed.contains(volume));
-        Ok(NextRound::After(RECHECK))
+        Ok(NextRound::After(if has_deleted { AFTER_DELETION } else { RECHECK }))
     }
 }
 

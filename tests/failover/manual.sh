@@ -7,7 +7,7 @@ db=law910-db
 revision() { seedbed status -f json | json 'it["revision"]'; }
 is_fresh() { [ "$(replica $db age_ms)" -lt "$((($(date +%s) - $1) * 1000))" ]; }
 await_round() { within "$PATIENCE" is_fresh "$(($(date +%s) + 1))"; }
-has_no_pieces() { [ -z "$(find disks node?/replicas -maxdepth 4 \( -name '.*.replica' -o -name '*.json' \))" ]; }
+leftovers() { find disks node? -maxdepth 4 \( -name '.*.replica' -o -path 'node?/replicas/*' \) | grep . || echo none; }
 
 site node1 node2 node3
 
@@ -93,5 +93,5 @@ same "$(kept_state $db)" Kept
 expect 5 'only copy' seedbed kept delete "$(kept_id $db node3)"
 expect 0 '' seedbed kept delete "$(kept_id $db node3)" --yes
 same "$(find disks -maxdepth 4 -name 'kept.*')" ""
-within "$PATIENCE" has_no_pieces
+eventually '^none$' leftovers
 passed
