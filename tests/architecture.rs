@@ -63,6 +63,7 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/lite/command/remotes.rs", 1, "an option"),
     ("src/lite/command/drift.rs", 1, "an option"),
     ("src/cli/command/launch.rs", 1, "an option"),
+    ("src/cli/sandbox/mod.rs", 1, "an option"),
     ("src/cli/command/noun/mod.rs", 2, "an option"),
     ("src/cli/command/source.rs", 1, "a field"),
     ("src/cli/sandbox/mod.rs", 1, "an option"),
@@ -476,6 +477,11 @@ fn test_files(sources: &[Source]) -> BTreeSet<String> {
     paths
 }
 
+/// Whether a file is one of the `test_files`, or in a folder of tests.
+fn is_test(test_files: &BTreeSet<String>, path: &str) -> bool {
+    path.contains("/tests/") || test_files.contains(path)
+}
+
 /// Every place of every source that breaks one of the rules.
 fn faults(rules: &[Rule], sources: &[&Source]) -> Vec<String> {
     rules.iter().flat_map(|rule| sources.iter().flat_map(|source| rule(source))).collect()
@@ -536,7 +542,7 @@ fn no_folder_is_a_pile() {
 fn files_need_each_other_only_where_the_list_says_why() {
     let sources = sources("src");
     let tests = test_files(&sources);
-    let product: Vec<&Source> = sources.iter().filter(|source| !tests.contains(&source.path)).collect();
+    let product: Vec<&Source> = sources.iter().filter(|source| !is_test(&tests, &source.path)).collect();
     let found: BTreeSet<BTreeSet<String>> = circles::circles(&product).into_iter().collect();
     let listed: BTreeSet<BTreeSet<String>> =
         CIRCLES.iter().map(|(files, _)| files.iter().map(|file| format!("src/{file}.rs")).collect()).collect();
@@ -587,8 +593,7 @@ fn the_names_of_kinds_stand_in_their_folders() {
 /// Fails unless `count` finds exactly what is listed in the files outside of `kinds/`.
 fn assert_only_listed(sources: &[Source], listed: &[(&str, usize, &str)], count: impl Fn(&Source) -> usize) {
     let tests = test_files(sources);
-    let is_test = |path: &str| path.contains("/tests/") || tests.contains(path);
-    let outside = sources.iter().filter(|it| !it.path.starts_with("src/kinds/") && !is_test(&it.path));
+    let outside = sources.iter().filter(|it| !it.path.starts_with("src/kinds/") && !is_test(&tests, &it.path));
     let found: BTreeMap<&str, usize> =
         outside.map(|source| (source.path.as_str(), count(source))).filter(|(_, count)| *count > 0).collect();
     let listed: BTreeMap<&str, usize> = listed.iter().map(|(path, count, _)| (*path, *count)).collect();
