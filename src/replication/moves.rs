@@ -63,7 +63,9 @@ impl IncomingVolume {
         let mut keys = BTreeSet::from([key]);
         for files in InstanceFiles::all(state) {
             let together: Vec<&Key> = files.volumes.iter().chain([&files.instance]).map(|it| &it.key).collect();
-            keys.extend(together.contains(&key).then_some(together).unwrap_or_default());
+            if together.contains(&key) {
+                keys.extend(together);
+            }
         }
         let all: Vec<Self> = keys.into_iter().filter_map(|key| Self::of(state.get(key)?, me, state)).collect();
         let mut replicas = StoredReplication::all(state).filter(|it| it.it.standby == *me).flat_map(|it| it.it.parts);

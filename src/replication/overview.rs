@@ -44,7 +44,7 @@ pub fn here(service: &ReplicationService, state: &ClusterState) -> MemberReplica
     let frozen = host.guard.leases().into_values().filter(|lease| lease.until <= host.guard.now());
     MemberReplicas {
         ages: own
-            .filter_map(|it| Some((it.instance.to_string(), files::age(SnapshotSet::read(host, &it)?.1))))
+            .filter_map(|it| Some((it.instance.to_string(), files::age(host, SnapshotSet::read(host, &it)?.1))))
             .collect(),
         failures: service.failures.lock().iter().map(|(key, failure)| (key.to_string(), failure.clone())).collect(),
         takeover_failures: service.takeover_failures.lock().clone().into_iter().collect(),

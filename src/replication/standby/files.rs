@@ -46,9 +46,14 @@ impl SnapshotSet {
     }
 }
 
+/// The time of this machine's clock, in the form that files have.
+pub fn now(host: &Host) -> SystemTime {
+    SystemTime::UNIX_EPOCH + Duration::from_millis(host.clock.now().0.unsigned_abs())
+}
+
 /// How long ago a time of this machine's clock was.
-pub fn age(as_of: SystemTime) -> Duration {
-    as_of.elapsed().unwrap_or_default()
+pub fn age(host: &Host, as_of: SystemTime) -> Duration {
+    now(host).duration_since(as_of).unwrap_or_default()
 }
 
 /// The files of all sets.
@@ -71,7 +76,7 @@ pub fn recorded_claim(host: &Host) -> Revision {
 
 pub fn record_claim(host: &Host, revision: Revision) -> Result<(), ApiError> {
     let path = directory(host).join(CLAIM);
-    block_in_place(|| replace(&path, revision.0.to_string().as_bytes(), SystemTime::now()))
+    block_in_place(|| replace(&path, revision.0.to_string().as_bytes(), now(host)))
         .map_err(|cause| unwritten(&path, &cause))
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinSet};
@@ -117,7 +117,7 @@ pub async fn round(service: &ReplicationService, record: &Replication) -> Result
         before.push(host.replicas.pieces(id).await.map_err(failed)?);
     }
     // The capture is later than this, so an age is never too low.
-    let as_of = SystemTime::now();
+    let as_of = super::files::now(host);
     let fetched = fetch_set(service, record, &own).await;
     if before.iter().any(BTreeSet::is_empty) {
         service.new_pieces.notify_one();
