@@ -37,7 +37,12 @@ const CLAIM_MARGIN: Duration = Duration::from_secs(40);
 fn set_of(service: &ReplicationService, record: &Replication) -> Result<(SnapshotSet, Timestamp), ApiError> {
     let missing = || ApiError::conflict(format!("{} has no replica of {}", record.standby, record.instance));
     let (set, as_of) = SnapshotSet::read(&service.server.host, record).ok_or_else(missing)?;
-    Ok((set, Timestamp(service.server.replica.now().0.saturating_sub_unsigned(millis(files::age(&service.server.host, as_of))))))
+    Ok((
+        set,
+        Timestamp(
+            service.server.replica.now().0.saturating_sub_unsigned(millis(files::age(&service.server.host, as_of))),
+        ),
+    ))
 }
 
 /// Promotes the replica as it is, if the record has not changed.

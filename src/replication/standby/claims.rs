@@ -48,7 +48,9 @@ impl ClaimLoop {
         let is_recent = || {
             let set = SnapshotSet::read(&server.host, it)
                 .filter(|(set, _)| it.parts.iter().all(|part| set.content_of(part).is_some()));
-            set.is_some_and(|(_, as_of)| files::age(&server.host, as_of).saturating_sub(clock.silence(now)) <= it.max_loss)
+            set.is_some_and(|(_, as_of)| {
+                files::age(&server.host, as_of).saturating_sub(clock.silence(now)) <= it.max_loss
+            })
         };
         clock.step(*view, !server.replica.liveness().is_reachable(&it.active) && is_recent(), now)
     }
