@@ -79,7 +79,7 @@ fn an_export_leaves_out_the_names_of_deleted_instances_and_changes_nothing() {
         let exported = seedbed::plan::export(world.state()).desired;
         assert_eq!(exported.objects[&Key::new("instance", "web")].spec.0.get("after"), left.as_ref());
         let plan = world.plan(&exported, Mode::Declarative).expect("a plan");
-        assert!(plan.changes.iter().all(|change| change.key.name != "web"), "{:#?}", plan.changes);
+        assert!(plan.changes.iter().all(|change| change.fields.is_empty()), "{:#?}", plan.changes);
     }
 }
 
