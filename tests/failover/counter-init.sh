@@ -12,6 +12,7 @@ ip link set lo up && httpd -h /etc
 udhcpc -f -i eth0 -s /sbin/init -T 1 -A 1 >/dev/null 2>&1 &
 read -r name </etc/index.html
 number=$(busybox tail -n 1 /count 2>/dev/null)
+echo "$number" >/resumed
 while [ -z "${IDLE:-}" ]; do
     number=$((${number:-0} + 1))
     echo $number >>/count && echo $number >>/srv/count && busybox sync /count /srv/count &&
