@@ -113,7 +113,7 @@ fn problem(
     if let Some(obstacle) = &record.obstacle {
         return advised(
             format!("{instance} cannot fail over: {obstacle}"),
-            "Change that, or its `replication.members`",
+            "Remove the cause, or name another standby in `replication.members`",
         );
     }
     let Some(of_standby) = of_standby else {

@@ -24,6 +24,9 @@ use seedbed_model::{Key, MemberName};
 use seedbed_service::Caller;
 use seedbed_service::wire::parse;
 
+/// How long a member that has died may still count as reachable.
+const SILENCE_SECONDS: u32 = 5;
+
 type RouteInput = (State<Arc<ReplicationService>>, Extension<Caller>);
 type RouteResult = Result<Response, ApiError>;
 
@@ -84,7 +87,12 @@ async fn fail_over((State(service), Extension(caller)): RouteInput, request: Req
     {
         return answer;
     }
-    let is_planned = server.replica.liveness().is_reachable(&stored.it.active);
+    let answers = || server.replica.liveness().is_reachable(&stored.it.active);
+    // The client has found the member silent, which the heartbeats show later.
+    for _ in (0..SILENCE_SECONDS).take_while(|_| accept_loss && answers()) {
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    }
+    let is_planned = answers();
     if !is_planned && !accept_loss {
         let (active, arguments) = (&stored.it.active, stored.it.arguments());
         return Err(ApiError::conflict(format!(

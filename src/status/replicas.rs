@@ -60,11 +60,15 @@ pub fn problems(overview: &ReplicationOverview) -> Vec<(String, String)> {
     let of_kept = overview.kept.iter().filter(|it| it.state != "Deleting").map(|kept| {
         let KeptStatus { id, instance, member, replica_at, .. } = kept;
         let problem = format!("{instance} has failed over: what it wrote after {replica_at} is only on {member}");
+        let volumes = match kept.volumes.join(", ") {
+            names if names.is_empty() => names,
+            names => format!(" That is its root; --volume reads {names}."),
+        };
         match kept.state.as_str() {
             "Pending" => (problem, format!("{member} keeps that data aside when it is back")),
             _ => (
                 format!("{problem} (size: {})", size(kept)),
-                format!("To read it: seedbed kept export {id} --file kept.tar. To delete it: seedbed kept delete {id}"),
+                format!("To read it: seedbed kept export {id} --file kept.tar.{volumes} To delete it: seedbed kept delete {id}"),
             ),
         }
     });

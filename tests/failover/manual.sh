@@ -25,7 +25,15 @@ before=$(revision)
 await_round
 await_round
 same "$(revision)" "$before"
-curl -s --unix-socket node3/unix.socket localhost/1.0/metrics | grep -q "^seedbed_replica_age_seconds.*instance/$db"
+for metric in age interval; do
+    expect 0 "^seedbed_replica_${metric}_seconds.*instance/$db" curl -s --unix-socket node3/unix.socket localhost/1.0/metrics
+done
+
+section "a misspelled standby does not cost the replica"
+expect 0 '' seedbed config set $db replication.members=node2,nod3
+eventually '^node3 Ready .*nod3 is not a member' replica $db standby state problem
+apply site.yaml
+eventually '^node3 Ready $' replica $db standby state problem
 
 section "snapshots and inner subvolumes are replicated, and a lost base is seeded again"
 expect 0 '' seedbed snapshot $db early
@@ -42,6 +50,7 @@ section "the clone of a test has the data and no network"
 expect 0 'boots, and passes its health check' seedbed failover test $db --keep
 [ "$(inside $db-failover-test 'busybox wc -l </srv/count')" -gt 1 ]
 same "$(inside $db-failover-test 'ip -o link' | wc -l)" 1
+expect 5 'left from an earlier test' seedbed failover test instance/$db
 expect 0 '' seedbed delete --force $db-failover-test
 expect 0 '' seedbed storage volume delete three $db-failover-test --target node3
 expect 0 'boots' seedbed failover test $db
@@ -74,6 +83,7 @@ expect 5 "replica of instance/$db on node2 is [0-9]+ (s|min) old" seedbed failov
 expect 0 'node3 keeps its data aside' seedbed failover $db --yes
 await_reports $db node2
 await_address $db 1 node2
+expect 5 "first: seedbed kept delete $db-" seedbed cluster remove node3 --force
 
 section "the member that returns keeps its data aside, and becomes the standby"
 start_member node3
@@ -82,7 +92,7 @@ await_replica $db node2 node3 Ready
 same "$(senders $db)" "node2 node3 node2"
 check_data $db node3
 await_convergence
-expect 0 'is only on node3' seedbed status
+expect 0 "volume reads three/$db" seedbed status
 expect 0 'nothing to change' seedbed plan site.yaml
 expect 0 '' seedbed restore $db early
 await_round

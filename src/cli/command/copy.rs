@@ -38,7 +38,7 @@ pub struct CopyArgs {
 pub struct MoveArgs {
     /// The instance, which must not run without --restart
     name: String,
-    /// Move a running instance: it is shut down, on btrfs only for the last changes, and started on the new member
+    /// Move a running instance: it is shut down, on btrfs and ZFS only for the last changes, and started on the new member
     #[arg(long, conflicts_with_all = ["storage", "target_project"])]
     restart: bool,
     /// Its new member, or @GROUP for any member of a group

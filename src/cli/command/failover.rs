@@ -80,15 +80,20 @@ pub async fn run(args: &FailoverArgs, session: &Session) -> Result<Exit, Failure
         None => fail_over(args, session).await?,
         Some(FailoverVerb::List) => return list(session).await,
         Some(FailoverVerb::Test { name, keep, place }) => {
-            test(&FailoverTestPost { instance: place.key(name).to_string(), keep: *keep }, session).await?;
+            test(&FailoverTestPost { instance: instance_of(name, place), keep: *keep }, session).await?;
         }
         Some(FailoverVerb::Pause(instances)) => {
             instances.request(FailoverPausePost { paused: true, ..FailoverPausePost::default() }, session).await?;
-            session.screen.say("Automatic failover is paused; to resume it: seedbed failover resume");
+            let name =
+                instances.name.as_ref().map(|name| format!(" {name}{}", instances.place.key(name).project.option()));
+            let name = name.unwrap_or_default();
+            session.screen.say(&format!("Automatic failover is paused; to resume it: seedbed failover resume{name}"));
         }
         Some(FailoverVerb::Resume { instances, alone: false, .. }) => {
             instances.request(FailoverPausePost::default(), session).await?;
-            session.screen.say("Automatic failover is resumed");
+            session.screen.say(
+                "Automatic failover is resumed where the member of the instance answers; see: seedbed failover list",
+            );
         }
         Some(FailoverVerb::Resume { instances, alone: true, yes }) => {
             session
@@ -107,9 +112,14 @@ pub async fn run(args: &FailoverArgs, session: &Session) -> Result<Exit, Failure
 
 impl SomeInstances {
     async fn request(&self, post: FailoverPausePost, session: &Session) -> Result<(), Failure> {
-        let instance = self.name.as_ref().map(|name| self.place.key(name).to_string()).unwrap_or_default();
+        let instance = self.name.as_ref().map(|name| instance_of(name, &self.place)).unwrap_or_default();
         session.change(Method::POST, paths::FAILOVER_PAUSE, &json!(FailoverPausePost { instance, ..post }), None).await
     }
+}
+
+/// The key of an instance, from its name or from the key that lists show.
+fn instance_of(name: &str, place: &InProject) -> String {
+    if name.contains('/') { name.to_owned() } else { place.key(name).to_string() }
 }
 
 /// The replicas and the kept data.
@@ -130,7 +140,7 @@ async fn list(session: &Session) -> Result<Exit, Failure> {
 }
 
 async fn fail_over(args: &FailoverArgs, session: &Session) -> Result<(), Failure> {
-    let instance = args.place.key(args.name.as_deref().unwrap_or_default()).to_string();
+    let instance = instance_of(args.name.as_deref().unwrap_or_default(), &args.place);
     // Without a replica, the daemon says why.
     let replica =
         overview(session).await?.replicas.into_iter().find(|it| it.instance == instance && it.age_ms.is_some());

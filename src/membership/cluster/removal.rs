@@ -11,7 +11,7 @@ use seedbed_client::Client;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::remote_image::DeclaredImage;
-use seedbed_kinds::replication::{MEMBERS, Replication, ReplicationPhase};
+use seedbed_kinds::replication::{KeptData, KeptStage, MEMBERS, Replication, ReplicationPhase};
 use seedbed_model::{Change, Key, MemberId, MemberName, Object, PlacementPolicy, ReadSet, Spec};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::commit_once;
@@ -67,6 +67,7 @@ pub async fn remove(
         }
     }
     refuse_before_failover(&server.replica, name)?;
+    refuse_with_kept_data(&server.replica, name)?;
     let one_at_a_time = membership.removals.lock().await;
     require_quorum_without(server, name).await?;
     demote_if_even(&server.replica.store(), id_of(&record)).await?;
@@ -99,6 +100,19 @@ fn unreachable_member(replica: &Replica, name: &MemberName) -> ApiError {
         true => format!("member {name} is offline: `seedbed cluster remove {name} --force` goes on without it"),
         false => format!("member {name} does not answer: try again when it is back"),
     })
+}
+
+/// Only `seedbed kept delete` gives up what a failover has left on a member.
+fn refuse_with_kept_data(replica: &Replica, name: &MemberName) -> Result<(), ApiError> {
+    let records = replica.store().list(KeptData::KIND).map_err(store_failed)?;
+    let mut all = records.iter().filter_map(|record| Some((&record.key.name, KeptData::of(record)?)));
+    let Some((id, kept)) = all.find(|(_, it)| it.member == *name && it.stage != KeptStage::Deleting) else {
+        return Ok(());
+    };
+    Err(ApiError::conflict(format!(
+        "the last writes of {} before its failover are only on {name}; to give them up, first: seedbed kept delete {id}",
+        kept.instance
+    )))
 }
 
 /// Refuses to give up a member whose instances have replicas: an empty instance would take their place, and overwrite them.

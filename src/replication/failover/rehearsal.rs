@@ -49,6 +49,9 @@ pub async fn run(
     let objects = promotion::objects(&files, record, &set)?;
     let clones: Vec<CloneObject> = objects.iter().rev().map(|it| CloneObject::of(it, &files, &state)).collect();
     let name = clone_key(&record.instance, &record.standby);
+    if let Some(CloneObject { key, .. }) = clones.iter().rev().find(|it| state.get(&it.key).is_some()) {
+        return Err(ApiError::conflict(format!("{key} is left from an earlier test: delete it first")));
+    }
     let boot = async {
         for clone in &clones {
             let text = |error: &ApiError| format!("cannot create {}: {}", clone.key, error.message);

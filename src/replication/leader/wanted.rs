@@ -103,8 +103,10 @@ pub fn record(
         return None;
     }
     // The replica may be all that is left, so it is not given up for one that cannot be seeded.
-    let standby = stored.filter(|_| !active_answers).map_or_else(|| settings.standby(member), |it| &it.standby);
-    let has_standby = state.get(&Key::member(standby)).is_some();
+    let (named, is_member) = (settings.standby(member), |name: &MemberName| state.get(&Key::member(name)).is_some());
+    let stays = |it: &&Replication| !active_answers || !is_member(named) && is_member(&it.standby);
+    let standby = stored.filter(stays).map_or(named, |it| &it.standby);
+    let has_standby = is_member(standby);
     let phase =
         stored.filter(|it| it.standby == *standby && has_standby).map_or(ReplicationPhase::Seeding, |it| it.phase);
     let mut record = Replication {
@@ -118,7 +120,7 @@ pub fn record(
         max_loss: settings.max_loss,
         is_automatic: settings.is_automatic,
         is_paused,
-        obstacle: files.obstacle(standby, all, state),
+        obstacle: files.obstacle(if active_answers { named } else { standby }, all, state),
     };
     if record.needs_lease() && !record.is_to_be_armed() {
         record.phase = ReplicationPhase::Ready;
