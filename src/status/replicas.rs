@@ -51,31 +51,47 @@ pub fn size(kept: &KeptStatus) -> String {
 pub fn summary(overview: &ReplicationOverview) -> Option<String> {
     let oldest = overview.replicas.iter().max_by_key(|it| it.age_ms.unwrap_or(u64::MAX))?;
     let count = plural(overview.replicas.len(), Instance::WORDS.spoken);
-    Some(format!("replicas of {count}; the oldest is that of {}: {}", oldest.instance, age(oldest)))
+    let paused = match overview.replicas.iter().filter(|it| it.mode == "paused").count() {
+        0 => String::new(),
+        paused => format!("; automatic failover is paused for {paused}"),
+    };
+    Some(format!("replicas of {count}; the oldest is that of {}: {}{paused}", oldest.instance, age(oldest)))
 }
 
 /// Each problem of a replica, and each kept data, with what to do about it.
 pub fn problems(overview: &ReplicationOverview) -> Vec<(String, String)> {
     let of_replicas = overview.replicas.iter().filter(|it| !it.problem.is_empty());
-    let of_kept = overview.kept.iter().filter(|it| it.state != "Deleting").map(|kept| {
-        let KeptStatus { id, instance, member, replica_at, .. } = kept;
-        let problem = format!("{instance} has failed over: what it wrote after {replica_at} is only on {member}");
-        let volumes = match kept.volumes.join(", ") {
-            names if names.is_empty() => names,
-            names => format!(" That is its root; --volume reads {names}."),
-        };
-        match kept.state.as_str() {
-            "Pending" => (problem, format!("{member} keeps that data aside when it is back")),
-            _ => (
-                format!("{problem} (size: {})", size(kept)),
-                format!("To read it: seedbed kept export {id} --file kept.tar.{volumes} To delete it: seedbed kept delete {id}"),
-            ),
-        }
-    });
+    let of_kept = overview.kept.iter().filter(|it| it.state != "Deleting").map(kept_problem);
     of_replicas.map(|it| (it.problem.clone(), it.advice.clone())).chain(of_kept).collect()
 }
 
-/// The same as lines, in which the advice is indented.
+fn kept_problem(kept: &KeptStatus) -> (String, String) {
+    let KeptStatus { id, instance, member, replica_at, .. } = kept;
+    let (of_volumes, to_read_volumes) = match kept.volumes.join(", ") {
+        names if names.is_empty() => Default::default(),
+        names => (format!(" or of {names}"), format!(" That is its root; --volume reads {names}.")),
+    };
+    let (size, advice) = match kept.state.as_str() {
+        "Pending" => (
+            String::new(),
+            format!(
+                "{member} keeps that data aside when it is back. Before a removal of {member}: seedbed kept delete {id}"
+            ),
+        ),
+        _ => (
+            format!(" (size: {})", size(kept)),
+            format!(
+                "To read it: seedbed kept export {id} --file kept.tar.{to_read_volumes} To delete it: seedbed kept delete {id}"
+            ),
+        ),
+    };
+    let problem = format!(
+        "{instance} has failed over: what it wrote after {replica_at} is only on {member}{size}, as are any staged backups of it{of_volumes}"
+    );
+    (problem, advice)
+}
+
+/// The problems as lines, in which the advice is indented.
 pub fn problem_lines(overview: &ReplicationOverview) -> Vec<String> {
     problems(overview).into_iter().flat_map(|(problem, advice)| [problem, format!("  {advice}")]).collect()
 }

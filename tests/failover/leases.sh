@@ -49,6 +49,7 @@ runs_for 17 node2
 start_member node2
 await_replica $db node2 node3 Armed
 expect 0 '' seedbed failover pause
+expect 0 'automatic failover is paused for' seedbed status
 await_replica $db node2 node3 Ready
 expect 0 '' seedbed failover resume
 await_replica $db node2 node3 Armed

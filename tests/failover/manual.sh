@@ -29,7 +29,11 @@ for metric in age interval; do
     expect 0 "^seedbed_replica_${metric}_seconds.*instance/$db" curl -s --unix-socket node3/unix.socket localhost/1.0/metrics
 done
 
-section "a misspelled standby does not cost the replica"
+section "a misspelled standby is in the plan, and does not cost the replica"
+sed 's/node2,node3/node2,nod3/' site.yaml >misspelled.yaml
+expect 2 'names .nod3., which is not a member' seedbed plan misspelled.yaml
+echo 'profiles: [{name: replicated, config: {replication.members: "node2,nod3"}}]' >misspelled.yaml
+expect 2 'names .nod3., which is not a member' seedbed plan misspelled.yaml
 expect 0 '' seedbed config set $db replication.members=node2,nod3
 eventually '^node3 Ready .*nod3 is not a member' replica $db standby state problem
 apply site.yaml
@@ -84,6 +88,8 @@ expect 0 'node3 keeps its data aside' seedbed failover $db --yes
 await_reports $db node2
 await_address $db 1 node2
 expect 5 "first: seedbed kept delete $db-" seedbed cluster remove node3 --force
+expect 0 "Before a removal of node3: seedbed kept delete $db-" seedbed status
+expect 0 "any staged backups of it or of three/$db" seedbed status
 
 section "the member that returns keeps its data aside, and becomes the standby"
 start_member node3

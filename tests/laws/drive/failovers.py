@@ -146,6 +146,8 @@ def await_takeover(world, before, moves):
     world.lab.script.append("sleep 40; seedbed failover list")
     if world.eventually(missing):
         raise Derailed
+    # An automatic failover has no plan and no command. The status announces what it has left behind.
+    world.promise.remarks += [it for it in world.lab.do("seedbed status").text.splitlines() if "has failed over" in it]
 
 
 def bring_back(world, member):
