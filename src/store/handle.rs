@@ -20,7 +20,7 @@ use super::inner::{Inner, Raft};
 use super::leader_contact::LeaderContact;
 use super::lock::DirLock;
 use super::log::LogStore;
-use super::machine::{AuditQuery, ChangesSince, Incoming, StateMachine, TopicSubscription};
+use super::machine::{Incoming, StateMachine};
 use super::options::{Peer, StoreOptions};
 use super::raft::leadership::{Leadership, PeerStatus};
 use super::raft::learner_link::LearnerLinks;
@@ -32,10 +32,7 @@ use super::raft::transport::{Rpc, Transport};
 use super::raft::types::node;
 use super::raft::{config, members, metrics, rpc_server};
 use super::{compaction, disk, read_index, submit, tasks};
-use seedbed_model::{
-    AuditCheck, ChainedEntry, ClusterState, Command, Key, KindName, Level, MemberId, MemberName, Object, PartialState,
-    ProjectName, ReadSet, Reply, Revision,
-};
+use seedbed_model::{Command, Level, MemberId, Reply, Revision};
 
 /// The longest wait until a sole voter has elected itself.
 const ELECTION_MAX: Duration = Duration::from_secs(2);
@@ -165,74 +162,6 @@ impl Store {
     /// precondition is not an error but [`Reply::Refused`].
     pub async fn submit(&self, command: Command) -> Result<Reply, StoreError> {
         submit::submit(&self.inner, command).boxed().await
-    }
-
-    /// The objects that `read_set` selects, at one revision, as applied on this member. It is called again with what was
-    /// read so far, until it selects nothing new.
-    pub fn part(&self, read_set: &dyn Fn(&PartialState) -> ReadSet) -> Result<ClusterState, StoreError> {
-        self.inner.machine.reads().part(read_set)
-    }
-
-    /// The whole state, as applied on this member. The cost grows with the number of objects.
-    pub fn state(&self) -> Result<ClusterState, StoreError> {
-        self.inner.machine.reads().state()
-    }
-
-    /// One object, as applied on this member.
-    pub fn get(&self, key: &Key) -> Result<Option<Object>, StoreError> {
-        self.inner.machine.reads().get(key)
-    }
-
-    /// All objects of a kind in the order of their keys, as applied on this member.
-    pub fn list(&self, kind: &str) -> Result<Vec<Object>, StoreError> {
-        self.inner.machine.reads().list(kind)
-    }
-
-    /// The keys of all objects of a kind, or of those in one project, which costs much less than the objects.
-    pub fn keys(&self, kind: &str, project: Option<&ProjectName>) -> Result<Vec<Key>, StoreError> {
-        self.inner.machine.reads().keys(kind, project)
-    }
-
-    /// How many objects there are of each kind, without reading them.
-    pub fn counts(&self) -> Result<BTreeMap<KindName, u64>, StoreError> {
-        self.inner.machine.reads().counts()
-    }
-
-    /// The objects that have changed since the revision `after`; the cost grows with their number. `None` when `after`
-    /// is older than the changes that are kept, some 32,000 entries.
-    pub fn changes_since(&self, after: Revision) -> Result<Option<ChangesSince>, StoreError> {
-        self.inner.machine.reads().changes_since(after)
-    }
-
-    /// A watch on the objects of these kinds. Changes of other kinds do not wake its reader.
-    pub fn changes(&self, kinds: &[&str]) -> TopicSubscription {
-        self.inner.machine.changes(kinds)
-    }
-
-    /// A watch on the placements on `member` that need action. Reports of other members do not wake its reader.
-    pub fn work_changes(&self, member: &MemberName) -> TopicSubscription {
-        self.inner.machine.work_changes(member)
-    }
-
-    /// The audit log of this member, the newest entries first.
-    pub fn audit(&self, query: &AuditQuery) -> Result<Vec<ChainedEntry>, StoreError> {
-        self.inner.machine.reads().audit(query)
-    }
-
-    /// At most `limit` entries of the audit log of this member that follow the entry `after`, the oldest first.
-    pub fn audit_next(&self, after: Revision, limit: usize) -> Result<Vec<ChainedEntry>, StoreError> {
-        self.inner.machine.reads().audit_next(after, limit)
-    }
-
-    /// Verifies the hash chain of this member's audit log. The entries from `from` to `to` are also hashed separately,
-    /// so that members that keep different ranges can be compared.
-    pub fn audit_check(&self, from: Revision, to: Revision) -> Result<AuditCheck, StoreError> {
-        self.inner.machine.reads().audit_check(from, to)
-    }
-
-    /// The objects whose placement on `member` needs action. Cheap when there are none.
-    pub fn work(&self, member: &MemberName) -> Result<Vec<Object>, StoreError> {
-        self.inner.machine.reads().work(member)
     }
 
     /// Makes local reads linearizable: whatever was acknowledged anywhere before this call is applied here after it.

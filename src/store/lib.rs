@@ -22,6 +22,7 @@ mod lock;
 mod log;
 mod machine;
 mod options;
+mod queries;
 mod recovery;
 mod report_batches;
 pub mod reserve;

@@ -101,7 +101,7 @@ pub async fn wait(
     }
 }
 
-/// The waited objects at first, then everything that has changed since the last read.
+/// The waited objects at first, then those of them that have changed since the last read.
 ///
 /// # Errors
 /// When the replica cannot be read.
@@ -111,7 +111,7 @@ pub fn read_changes(
     seen: Option<Revision>,
 ) -> Result<ChangesSince, StoreError> {
     if let Some(after) = seen.filter(|_| waiting.len() > FEW)
-        && let Some(since) = store.changes_since(after)?
+        && let Some(since) = store.changes_among(after, &|key| waiting.contains(key))?
     {
         return Ok(since);
     }
@@ -120,13 +120,13 @@ pub fn read_changes(
     Ok(ChangesSince { revision: state.revision, objects })
 }
 
-/// What has changed since `seen`; or all objects of these kinds, which the flag says.
+/// The objects of these kinds that have changed since `seen`; or all of them, which the flag says.
 ///
 /// # Errors
 /// When the replica cannot be read.
 pub fn read_kinds(store: &Store, kinds: &[&str], seen: Option<Revision>) -> Result<(ChangesSince, bool), StoreError> {
     if let Some(after) = seen
-        && let Some(since) = store.changes_since(after)?
+        && let Some(since) = store.changes_among(after, &|key| kinds.contains(&key.kind.as_str()))?
     {
         return Ok((since, false));
     }

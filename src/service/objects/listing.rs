@@ -18,9 +18,9 @@ use seedbed_store::{ChangesSince, Store};
 /// The objects with these keys, or all of them. With `after`, only those that have changed since, if that is still known.
 pub fn since(server: &ServerCore, keys: &BTreeSet<Key>, after: Option<Revision>) -> Result<ObjectsReply, ApiError> {
     let store = server.replica.store();
-    let changed = after.map(|after| store.changes_since(after)).transpose().map_err(store_failed)?.flatten();
-    let mut reply = match changed {
-        Some(changed) => changed_objects(changed, after, keys),
+    let changed = after.map(|after| store.changes_among(after, &|key| is_selected(key, keys)));
+    let mut reply = match changed.transpose().map_err(store_failed)?.flatten() {
+        Some(changed) => changed_objects(changed, after),
         None => all_objects(&store, keys)?,
     };
     // Whoever names an instance waits for it, also for what it inherits.
@@ -51,10 +51,9 @@ fn is_selected(key: &Key, keys: &BTreeSet<Key>) -> bool {
     keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated())
 }
 
-/// The changed objects, of all or of those with these keys.
-fn changed_objects(changed: ChangesSince, since: Option<Revision>, keys: &BTreeSet<Key>) -> ObjectsReply {
+fn changed_objects(changed: ChangesSince, since: Option<Revision>) -> ObjectsReply {
     let mut reply = ObjectsReply { revision: changed.revision, since, ..ObjectsReply::default() };
-    for (key, object) in changed.objects.into_iter().filter(|(key, _)| is_selected(key, keys)) {
+    for (key, object) in changed.objects {
         match object {
             Some(object) => reply.objects.push(object),
             None => reply.gone.push(key),

@@ -16,7 +16,7 @@ use super::audit::{self, Changed};
 use super::chain::{self, ChainEntry, Hash};
 use super::changes;
 use super::receipts::{self, Receipts, RequestDigest};
-use super::state_view::{StateView, request};
+use super::state_view::{StateView, request, versions};
 use super::{AppliedPosition, Watches, rows, snapshot};
 use crate::blocking::Worker;
 use crate::disk;
@@ -24,7 +24,9 @@ use crate::error::StoreError;
 use crate::failure::FatalFailure;
 use crate::raft::codec;
 use crate::raft::types::{Config, LogId, Proposal, RaftEntry, StoredMembership};
-use seedbed_model::{AuditEntry, Command, Key, KindName, Level, MemberName, Object, Reply, Revision, with_causes};
+use seedbed_model::{
+    AuditEntry, Command, Key, KindName, Level, MemberName, Object, Reply, Revision, Version, with_causes,
+};
 
 type Applied = (Option<LogId>, StoredMembership);
 
@@ -344,19 +346,23 @@ impl<'a> Tables<'a> {
             T::default()
         })
     }
+
+    fn read<T>(&self, key: &Key, part: fn(&Object) -> T) -> Option<T> {
+        if let Some(object) = self.changed.get(key) {
+            return object.as_ref().map(part);
+        }
+        let mut loaded = self.loaded.borrow_mut();
+        loaded.entry(key.clone()).or_insert_with(|| self.or_record(rows::get(self.connection, key))).as_ref().map(part)
+    }
 }
 
 impl StateView for Tables<'_> {
     fn object(&self, key: &Key) -> Option<Object> {
-        if let Some(object) = self.changed.get(key) {
-            return object.clone();
-        }
-        if let Some(object) = self.loaded.borrow().get(key) {
-            return object.clone();
-        }
-        let object = self.or_record(rows::get(self.connection, key));
-        self.loaded.borrow_mut().insert(key.clone(), object.clone());
-        object
+        self.read(key, Object::clone)
+    }
+
+    fn versions(&self, key: &Key) -> Option<(Version, Revision)> {
+        self.read(key, versions)
     }
 
     fn objects_placed_on(&self, member: &MemberName) -> Vec<Object> {

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::placements::{forget, may_be_created, phase_after, placed, rolled_up};
-use super::state_view::StateView;
+use super::state_view::{StateView, versions};
 use seedbed_model::{
     Assignment, Change, Command, Expect, FailedPrecondition, Generation, KeptContent, Key, Management, MemberName,
     Object, Phase, Placement, PlacementPhase, PlacementPolicy, PlacementReport, PriorObject, Put, Reply, Revision,
-    Spec, Stage, Timestamp, Write,
+    Spec, Stage, Timestamp, Version, Write,
 };
 
 /// What a command changes.
@@ -56,6 +56,10 @@ impl WriteSet<'_> {
         }
     }
 
+    fn versions(&self, key: &Key) -> Option<(Version, Revision)> {
+        self.objects.get(key).map_or_else(|| self.view.versions(key), |changed| changed.as_ref().map(versions))
+    }
+
     fn set(&mut self, object: Object) {
         self.objects.insert(object.key.clone(), Some(object));
     }
@@ -78,9 +82,8 @@ impl WriteSet<'_> {
 
     fn faults(&self, write: &Write) -> Vec<FailedPrecondition> {
         let fault = |expected: &Expect| {
-            let object = self.object(&expected.key);
-            let found = object.as_ref().map(Object::version);
-            let is_as_decided = expected.referred.is_none_or(|then| object.is_some_and(|now| now.referred == then));
+            let (found, referred) = self.versions(&expected.key).unzip();
+            let is_as_decided = expected.referred.is_none_or(|then| referred == Some(then));
             (found != expected.version || !is_as_decided)
                 .then(|| FailedPrecondition { expected: expected.clone(), found })
         };
@@ -100,10 +103,10 @@ impl WriteSet<'_> {
 
     fn change(&mut self, change: &Change, at: Timestamp) {
         match change {
-            Change::Put(put) => self.put(put, at),
+            Change::Put(put) => self.put(put.clone(), at),
             Change::Delete { key } => self.delete(key, at),
             Change::Forget { key } => {
-                if self.object(key).is_some() {
+                if self.versions(key).is_some() {
                     self.drop(key);
                 }
             }
@@ -134,7 +137,7 @@ impl WriteSet<'_> {
         moved.iter().for_each(|key| self.drop(key));
     }
 
-    fn put(&mut self, put: &Put, at: Timestamp) {
+    fn put(&mut self, put: Put, at: Timestamp) {
         let old = self.object(&put.key);
         let (uid, generation, referred, created_at) = match &old {
             Some(old) => (old.uid, old.generation.next(), old.referred, old.created_at),
@@ -149,21 +152,22 @@ impl WriteSet<'_> {
             old_placements.values_mut().for_each(|placement| placement.applied_generation = Generation(0));
         }
         let held = |member: &MemberName| held(member, &old_management, &old_spec, &old_placements);
-        let management = managed(put, self.revision, &old_management, held);
+        let management = managed(&put, self.revision, &old_management, held);
+        let (phase, placements) = (phase_after(&put, old_phase), placed(&put, old_phase, old_placements, at));
         self.settle(Object {
-            key: put.key.clone(),
+            key: put.key,
             uid,
             generation,
-            phase: phase_after(put, old_phase),
+            phase,
             placement_policy: put.placement_policy,
-            spec: put.spec.clone(),
-            applied: put.applied.clone().or(old_applied),
+            spec: put.spec,
+            applied: put.applied.or(old_applied),
             management,
             referred,
-            references: put.references.clone(),
+            references: put.references,
             created_at,
             updated_at: at,
-            placements: placed(put, old_phase, old_placements, at),
+            placements,
         });
     }
 
@@ -182,7 +186,7 @@ impl WriteSet<'_> {
         let (placement_policy, stage) = (PlacementPolicy::Record, Stage::Live);
         let (references, placements) = Default::default();
         self.put(
-            &Put { key, placement_policy, stage, spec, applied: None, management: None, references, placements },
+            Put { key, placement_policy, stage, spec, applied: None, management: None, references, placements },
             at,
         );
     }

@@ -24,12 +24,11 @@ pub fn entry(before: &dyn StateView, command: &Command, changed: &Changed) -> Op
 
 fn written(before: &dyn StateView, write: &Write, changed: &Changed) -> AuditEntry {
     let change = |(key, new): (&Key, &Option<Object>)| {
-        let old = before.object(key);
+        let old = new.as_ref().and_then(|_| before.object(key));
         let (did, names) = match (&old, new) {
-            (None, None) => return None,
+            (_, None) => before.versions(key).map(|_| (AuditedAction::Delete, Vec::new()))?,
             (None, Some(new)) if new.phase == Phase::Pending => (AuditedAction::Define, Vec::new()),
             (None, Some(_)) => (AuditedAction::Create, Vec::new()),
-            (Some(_), None) => (AuditedAction::Delete, Vec::new()),
             (Some(old), Some(new)) if new.phase == Phase::Deleting && old.phase != Phase::Deleting => {
                 (AuditedAction::Delete, Vec::new())
             }

@@ -24,13 +24,18 @@ pub(super) fn written(changed: &BTreeMap<Key, Option<Object>>) -> Result<Option<
     (!keys.is_empty()).then(|| serde_json::to_string(&keys)).transpose()
 }
 
-/// The changes of the entries after `after`; `None` when some of these entries are no longer kept.
-pub(super) fn since(connection: &Connection, after: Revision) -> rusqlite::Result<Option<ChangesSince>> {
+/// The wanted changes of the entries after `after`; `None` when some of these entries are no longer kept.
+pub(super) fn since(
+    connection: &Connection,
+    after: Revision,
+    is_wanted: &dyn Fn(&Key) -> bool,
+) -> rusqlite::Result<Option<ChangesSince>> {
     let (applied, revision) = rows::applied(connection)?;
     if after.0.saturating_add(1) < receipts::oldest_kept(applied.map_or(0, |id| id.index)) {
         return Ok(None);
     }
-    let keys = keys(connection, after)?;
+    let mut keys = keys(connection, after)?;
+    keys.retain(is_wanted);
     let read = |key: Key| rows::get(connection, &key).map(|object| (key, object));
     let objects = block_in_place_if(keys.len() >= FEW, || keys.into_iter().map(read).collect::<rusqlite::Result<_>>())?;
     Ok(Some(ChangesSince { revision, objects }))

@@ -99,8 +99,12 @@ impl Reads {
         block_in_place(|| self.query(rows::counts))
     }
 
-    pub(crate) fn changes_since(&self, after: Revision) -> Result<Option<ChangesSince>, StoreError> {
-        self.query(|connection| changes::since(connection, after))
+    pub(crate) fn changes_since(
+        &self,
+        after: Revision,
+        is_wanted: &dyn Fn(&Key) -> bool,
+    ) -> Result<Option<ChangesSince>, StoreError> {
+        self.query(|connection| changes::since(connection, after, is_wanted))
     }
 
     pub(crate) fn work(&self, member: &MemberName) -> Result<Vec<Object>, StoreError> {

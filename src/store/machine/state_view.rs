@@ -1,14 +1,25 @@
 //! What a command sees of the state, and what tells a retry of it.
 
-use seedbed_model::{ClusterState, Command, Key, MemberName, Object};
+use seedbed_model::{ClusterState, Command, Key, MemberName, Object, Revision, Version};
 
 /// The state that a command is applied to.
 pub trait StateView {
     /// The object with this key.
     fn object(&self, key: &Key) -> Option<Object>;
 
+    /// The version of the object with this key, and its [`referred`](Object::referred). The object is not copied for that.
+    #[doc(hidden)]
+    fn versions(&self, key: &Key) -> Option<(Version, Revision)> {
+        self.object(key).as_ref().map(versions)
+    }
+
     /// All objects that have a placement on `member`, in the order of their keys.
     fn objects_placed_on(&self, member: &MemberName) -> Vec<Object>;
+}
+
+/// See [`StateView::versions`].
+pub fn versions(object: &Object) -> (Version, Revision) {
+    (object.version(), object.referred)
 }
 
 impl StateView for ClusterState {

@@ -10,7 +10,6 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{Instance, dns_name};
 use seedbed_kinds::network::{Network, foreign_names, is_fan};
 use seedbed_model::{Key, MemberName, Revision};
-use seedbed_plan::effective;
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::commit::read_kinds;
 use seedbed_service::error::store_failed;
@@ -37,7 +36,7 @@ impl FanNames {
         if is_all {
             self.instances.clear();
         }
-        for (key, object) in changed.objects.into_iter().filter(|(key, _)| effective::is_instance(key)) {
+        for (key, object) in changed.objects {
             match object.as_ref().and_then(member_of) {
                 Some(member) => self.instances.insert(key.clone(), (dns_name(&key), member.clone())),
                 None => self.instances.remove(&key),
