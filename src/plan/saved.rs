@@ -1,7 +1,10 @@
 //! Takes a plan apart for storage, and restores it.
 
+use std::collections::BTreeMap;
+
+use super::change::PlannedChange;
 use super::report::{Plan, PlannedWrite};
-use seedbed_model::{Change, ClusterState, Expect};
+use seedbed_model::{Change, ClusterState, Expect, Key};
 
 impl Plan {
     /// The preconditions and changes of the plan's write. They contain values, secrets included.
@@ -9,12 +12,30 @@ impl Plan {
         (self.planned_write.expect.clone(), self.planned_write.changes.clone())
     }
 
+    /// A copy without the write, which is most of a plan's size.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_write(&mut self) -> Self {
+        let write = std::mem::take(&mut self.planned_write);
+        let copy = self.clone();
+        self.planned_write = write;
+        copy
+    }
+
+    /// Moves the write to another plan, which is [a copy](Self::without_write) of this one.
+    #[doc(hidden)]
+    pub fn move_write_to(&mut self, copy: &mut Self) {
+        copy.planned_write = std::mem::take(&mut self.planned_write);
+    }
+
     /// Puts the secret values of instances and profiles into the changes. `state` is what the plan was computed from.
     #[doc(hidden)]
     pub fn reveal(&mut self, state: &ClusterState) {
+        let mut by_key: BTreeMap<Key, &mut PlannedChange> =
+            self.changes.iter_mut().rev().map(|planned| (planned.key.clone(), planned)).collect();
         for change in &self.planned_write.changes {
             let Change::Put(put) = change else { continue };
-            let Some(planned) = self.changes.iter_mut().find(|planned| planned.key == put.key) else { continue };
+            let Some(planned) = by_key.get_mut(&put.key) else { continue };
             let before = state.get(&planned.stored_key()).map(|stored| &stored.spec);
             super::diff::fields::reveal(&put.key, &mut planned.fields, before, &put.spec);
         }

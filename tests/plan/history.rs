@@ -16,6 +16,8 @@ fn before(world: &World, record: &Object) -> PriorObjects {
 
 /// Commits a plan with its record, and gives the revision.
 fn remember(world: &mut World, plan: &Plan, why: &str) -> Revision {
+    let bare = plan.write_remembered(stamp(world), Occasion::default(), world.state(), &[]);
+    assert_eq!(plan.write_bytes(stamp(world), world.state()), serde_json::to_vec(&bare).expect("JSON").len());
     let write =
         plan.write_remembered(stamp(world), Occasion { why, reason: "" }, &world.state().clone(), &records(world));
     world.commit(&Command::Write(write));

@@ -1,5 +1,7 @@
 //! Three-way merge of specs: stored, last applied, declared.
 
+use std::borrow::Cow;
+
 use serde_json::{Map, Value};
 
 use crate::context::Mode;
@@ -44,7 +46,7 @@ pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode)
             }
             (Value::Object(map), was) => {
                 let was = was.and_then(Value::as_object).unwrap_or(&nothing);
-                let base = merged.get(field).and_then(Value::as_object).cloned().unwrap_or_default();
+                let base = merged.get_mut(field).and_then(Value::as_object_mut).map(std::mem::take).unwrap_or_default();
                 let entries = merge_map(base, was, map, if field == FILES { Mode::Declarative } else { mode });
                 if entries.is_empty() && !merged.contains_key(field) {
                     continue;
@@ -73,7 +75,7 @@ pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode)
 /// chose for an earlier declaration are unset together with that declaration.
 pub fn merge_stored(kind: &dyn Kind, stored: &Object, declared: &Spec, mode: Mode) -> Spec {
     let applied = stored.applied.as_ref().map(|applied| with_filled_in(kind, stored, applied));
-    let mut merged = merge(&stored.spec, applied.as_ref(), declared, mode);
+    let mut merged = merge(&stored.spec, applied.as_deref(), declared, mode);
     // An export of a5b9871b leaves secrets out without listing them, so only one that was listed is unset like any key.
     for (name, _) in undeclared_secrets(stored, declared, mode).into_iter().filter(|(_, was_marked)| *was_marked) {
         secrets::take(&mut merged, name);
@@ -98,19 +100,21 @@ fn is_secret(key: &str, value: &Value) -> bool {
     value.is_string() && is_secret_key(key)
 }
 
-fn with_filled_in(kind: &dyn Kind, stored: &Object, applied: &Spec) -> Spec {
-    let mut declared = applied.clone();
-    declared.0.retain(|field, was| !is_of_members(field, was));
+fn with_filled_in<'a>(kind: &dyn Kind, stored: &Object, applied: &'a Spec) -> Cow<'a, Spec> {
+    let mut declared = Cow::Borrowed(applied);
+    if applied.0.iter().any(|(field, was)| is_of_members(field, was)) {
+        declared.to_mut().0.retain(|field, was| !is_of_members(field, was));
+    }
     let filled_in = kind.filled_in(&stored.key, &declared, &stored.spec);
     if filled_in.is_empty() {
-        return applied.clone();
+        return Cow::Borrowed(applied);
     }
     let held = stored.spec.config();
     let mut config = applied.config();
     config.extend(filled_in.into_iter().filter_map(|key| Some((key.clone(), held.get(&key)?.clone()))));
     let mut applied = applied.clone();
     applied.set_config(&config);
-    applied
+    Cow::Owned(applied)
 }
 
 /// Whether a value counts as undeclared.

@@ -25,6 +25,11 @@ pub fn may_concern(changes: &[&Change]) -> bool {
     puts(changes).any(|put| project_of(&put.key).is_some())
 }
 
+/// Whether the changes store a project, or one of `projects` has limits or restrictions. Otherwise none is [concerned].
+pub fn may_have_rules(changes: &[&Change], projects: &[Object]) -> bool {
+    puts(changes).any(|put| kinds::project_of(&put.key).is_some()) || projects.iter().any(|it| has_rules(&it.spec))
+}
+
 /// The state that the other functions need for these changes.
 pub fn read_set(changes: &[&Change], known: &PartialState) -> ReadSet {
     let mut reads = ReadSet::default();

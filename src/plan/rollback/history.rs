@@ -66,6 +66,16 @@ impl Plan {
         Write { request, at, by, origin: Default::default(), expect: self.planned_write.expect.clone(), changes }
     }
 
+    /// The size of that entry as JSON, without earlier records and an occasion. The changes are not copied for it.
+    #[doc(hidden)]
+    pub fn write_bytes(&self, stamp: Stamp, state: &ClusterState) -> usize {
+        let changes = self.remembered(&stamp, Occasion::default(), state, &[]);
+        let Stamp { request, at, by } = stamp;
+        let rest = Write { request, at, by, origin: None, expect: self.planned_write.expect.clone(), changes };
+        // Each change is followed by a comma.
+        json_len(&rest) + self.planned_write.changes.iter().map(|change| json_len(change) + 1).sum::<usize>()
+    }
+
     fn remembered(
         &self,
         stamp: &Stamp,

@@ -5,9 +5,14 @@ use tokio::sync::{Mutex, MutexGuard};
 
 use crate::error::store_failed;
 use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::project::Project;
 use seedbed_model::{Change, Write};
 use seedbed_plan::projects;
 use seedbed_store::Store;
+
+/// With more changes, reading all projects first costs less than reading each changed object.
+const MANY_CHANGES: usize = 256;
 
 /// Admits the entries of one member.
 #[derive(Default)]
@@ -24,6 +29,11 @@ impl ProjectAdmission {
     /// 400 with all that the projects forbid.
     pub async fn admit(&self, store: &Store, write: &mut Write) -> Result<Option<MutexGuard<'_, ()>>, ApiError> {
         let changes: Vec<&Change> = write.changes.iter().collect();
+        if changes.len() > MANY_CHANGES
+            && !projects::may_have_rules(&changes, &store.list(Project::KIND).map_err(store_failed)?)
+        {
+            return Ok(None);
+        }
         let read = || store.part(&|known| projects::read_set(&changes, known)).map_err(store_failed);
         if !projects::may_concern(&changes) || projects::concerned(&changes, &read()?).is_empty() {
             return Ok(None);
