@@ -61,6 +61,7 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
         ports: Arc::default(),
         listeners: Arc::clone(&ports) as _,
         admission: Default::default(),
+        shown_plan: Default::default(),
         events,
         strangers: Default::default(),
         failed_snapshots: Default::default(),

@@ -14,6 +14,7 @@ use super::failpoints::Failpoints;
 use super::operations::handle::Cancel;
 use super::operations::{Operations, Subject};
 use super::peers::connections::Peers;
+use super::plans::shown::ShownPlan;
 use super::projects::admission::ProjectAdmission;
 use super::replica::{LocalMember, Replica};
 use super::telemetry::traces::TraceExporter;
@@ -49,6 +50,8 @@ pub struct ServerCore {
     pub listeners: Arc<dyn Listeners>,
     /// Holds entries to the limits and restrictions of projects.
     pub admission: Arc<ProjectAdmission>,
+    /// The plan that a client was shown last.
+    pub shown_plan: ShownPlan,
     /// Events for clients and other members.
     pub events: Arc<Events>,
     /// Rate limits for callers that are not trusted.

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
+use seedbed::manifest::{self, Options, Source};
+use serde_json::{Value, json};
 
-use crate::lab::{Node, wait_for, with_three};
+use crate::lab::{Node, wait_for, with_simulated, with_three};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -118,5 +119,31 @@ fn a_secret_is_masked_in_refusals_and_rollbacks_and_a_rollback_restarts() {
         assert!(back.contains("user.a") && back.contains("1 restarted") && !back.contains("hunter2"), "{back}");
         assert_eq!(node.get("/1.0/profiles/p").expect("the profile")["config"]["user.a"], "hunter2-and-more");
         assert!(!node.run_ok(&["status"]).contains("restart"));
+    });
+}
+
+/// The digest of a plan covers no secret, and not the objects that the plan leaves as they are.
+#[test]
+fn an_apply_commits_the_shown_plan_only_for_the_same_request_and_state() {
+    with_simulated(|lab| {
+        let node = &lab.nodes[0];
+        let desired = |password: &str| {
+            let text = format!("profiles: [{{name: app, config: {{user.password: {password}}}}}]\n");
+            let sources = [Source::new("app.yaml", text), Source::new("web.yaml", profile(1))];
+            manifest::load(&sources, &Options::default()).desired
+        };
+        let plan = |password: &str| {
+            node.request("POST", "/1.0/seedbed/plan", Some(&json!({"desired": desired(password)}))).1["digest"].clone()
+        };
+        let apply = |password: &str, digest: Value| {
+            node.request("POST", "/1.0/seedbed/apply", Some(&json!({"desired": desired(password), "expect": digest}))).0
+        };
+        let stored = || node.get("/1.0/profiles/app").unwrap_or_default()["config"]["user.password"].clone();
+        assert_eq!((apply("one", plan("one")), stored()), (200, json!("one")));
+        assert_eq!((apply("three", plan("two")), stored()), (200, json!("three")));
+
+        let digest = plan("four");
+        lab.sh(0, "seedbed profile set web limits.cpu=9", &[]);
+        assert_eq!((apply("four", digest), stored()), (412, json!("three")));
     });
 }

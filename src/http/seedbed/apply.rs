@@ -76,7 +76,7 @@ pub async fn clock(State(server): State<Arc<ServerCore>>, Extension(caller): Ext
 pub async fn plan((State(server), Extension(caller), query): CollectionRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let request = blocking::plan(|| parse(&body)).await?;
-    ApiResponse::of(&requests::planned(&server, request, query.is_set("secrets")).await?)
+    ApiResponse::of(&requests::shown(&server, request, query.is_set("secrets")).await?)
 }
 
 /// `POST /1.0/seedbed/apply`.

@@ -5,6 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::make::{self, PlanOptions};
+use super::shown::{self, PlanOnState, Planner};
 use super::trial::{self, TrialTerms};
 use super::{adoption, confirm, large, moves};
 use crate::blocking;
@@ -16,7 +17,7 @@ use crate::server::ServerCore;
 use crate::telemetry::traces::TracedApply;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history;
-use seedbed_model::{ClusterState, Command, Desired, Finding, Key, Revision, Timestamp, Write};
+use seedbed_model::{ClusterState, Command, Desired, Finding, Key, Revision, Timestamp, Write, json_len};
 use seedbed_plan::{Occasion, Plan, PlanPart};
 
 /// The caller and the conditions of an apply.
@@ -55,9 +56,6 @@ pub struct ApplyOutcome {
     pub confirm_until: Option<Timestamp>,
 }
 
-/// Makes a plan on the stored state, and returns it with the part of the state that it has read.
-pub type Planner<'a> = &'a (dyn Fn() -> Result<(Plan, ClusterState), ApiError> + Send + Sync);
-
 /// Plans and commits a desired state. The ports that it declares for this member are opened first.
 pub async fn apply(
     server: &ServerCore,
@@ -65,7 +63,7 @@ pub async fn apply(
     plan: PlanOptions<'_>,
     options: ApplyOptions<'_>,
 ) -> Result<ApplyOutcome, ApiError> {
-    apply_on_trial(server, desired, plan, (options, None)).await
+    apply_on_trial(server, desired, plan, (options, None), None).await
 }
 
 /// The same. With a trial, the apply is rolled back unless it becomes healthy.
@@ -74,11 +72,12 @@ pub(super) async fn apply_on_trial(
     desired: &Desired,
     plan: PlanOptions<'_>,
     (options, trial): ApplyTerms<'_>,
+    shown: Option<PlanOnState>,
 ) -> Result<ApplyOutcome, ApiError> {
     let declared = desired.objects.get(&Key::server()).map(|declared| declared.of(&server.replica.node().name));
     let ports = MovedPorts::open_declared(server, declared.as_ref()).await?;
     let plan = || make::planned(&server.replica, desired, plan, options.expect);
-    let outcome = commit_on_trial(server, &plan, "", (options, trial)).await;
+    let outcome = commit_on_trial(server, &shown::first(shown, &plan), "", (options, trial)).await;
     MovedPorts::finish(ports, outcome).await
 }
 
@@ -166,7 +165,7 @@ impl Decide for PlanCommit<'_> {
             trial::add(&self.server.replica, (&plan, &mut write), terms, self.options.reason)?;
         }
         let parts = blocking::block_in_place(|| {
-            large::split(&plan, &state, &write, confirm_until.is_some() || self.trial.is_some())
+            large::split(&plan, &state, json_len(&write), confirm_until.is_some() || self.trial.is_some())
         });
         if let Some(parts) = parts.map_err(|finding| make::barred(vec![*finding]))? {
             self.parts = parts;

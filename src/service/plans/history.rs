@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::apply::{ApplyOutcome, ApplyTerms, commit_on_trial};
 use super::make::rng_of;
+use super::shown::{self, PlanOnState};
 use crate::error::store_failed;
 use crate::events::rfc3339;
 use crate::objects::records;
@@ -44,9 +45,10 @@ pub(super) async fn apply(
     server: &ServerCore,
     revision: Revision,
     terms @ (options, _): ApplyTerms<'_>,
+    shown: Option<PlanOnState>,
 ) -> Result<ApplyOutcome, ApiError> {
-    let why = format!("back to revision {revision}");
-    commit_on_trial(server, &|| planned(&server.replica, revision, options.expect), &why, terms).await
+    let (why, plan) = (format!("back to revision {revision}"), || planned(&server.replica, revision, options.expect));
+    commit_on_trial(server, &shown::first(shown, &plan), &why, terms).await
 }
 
 pub fn records(replica: &Replica) -> Result<Vec<Object>, ApiError> {

@@ -1,24 +1,23 @@
 //! Applies that do not fit into one log entry.
 
 use seedbed_api::ApiError;
-use seedbed_model::{ClusterState, Code, Finding, Write, json_len};
+use seedbed_model::{ClusterState, Code, Finding};
 use seedbed_plan::{Plan, PlanPart};
 use seedbed_store::COMMAND_BYTES_MAX;
 
 /// The room that an entry needs beside its changes.
 const RESERVE_BYTES: usize = 512 << 10;
 
-/// The parts of a plan whose `write` is too large; `None` when it fits.
+/// The parts of a plan whose entry of so many `bytes` is too large; `None` when it fits.
 ///
 /// # Errors
 /// When it cannot be split.
 pub fn split(
     plan: &Plan,
     state: &ClusterState,
-    write: &Write,
+    bytes: usize,
     is_one_entry: bool,
 ) -> Result<Option<Vec<PlanPart>>, Box<Finding>> {
-    let bytes = json_len(write);
     if bytes <= COMMAND_BYTES_MAX {
         return Ok(None);
     }

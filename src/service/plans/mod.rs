@@ -14,6 +14,7 @@ pub mod requests;
 pub mod resolve_drift;
 pub mod saved;
 pub mod saved_requests;
+pub mod shown;
 pub mod sizes;
 pub mod trial;
 pub mod trial_loop;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::apply::{self, ApplyOptions, ApplyOutcome};
 use super::large;
 use super::make::{self, PlanOptions};
+use super::shown::{InputDigest, PlanOnState};
 use super::trial::TrialTerms;
 use super::{adoption, confirm, history, moves, sizes};
 use crate::blocking;
@@ -16,16 +17,41 @@ use crate::server::ServerCore;
 use seedbed_api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::profile::is_heritable;
 use seedbed_manifest::{self as manifest, Source};
-use seedbed_model::{ClusterState, Desired, Key, Selection, SyncPolicy};
-use seedbed_plan::{Mode, Occasion, Plan, read_set, users};
+use seedbed_model::{Desired, Key, Selection, SyncPolicy};
+use seedbed_plan::{Mode, Plan, read_set, users};
 
 /// What applying would do, with the users of everything that changes.
 ///
 /// # Errors
 /// Findings, and failures of the store.
 pub async fn planned(server: &ServerCore, request: PlanRequest, shows_secrets: bool) -> Result<Plan, ApiError> {
+    previewed(server, request, shows_secrets).await.map(|(plan, _)| plan)
+}
+
+/// The same for a client, whose apply may follow. The plan is only for display: its write is kept for that apply.
+///
+/// # Errors
+/// Those of [`planned`].
+pub async fn shown(server: &ServerCore, request: PlanRequest, shows_secrets: bool) -> Result<Plan, ApiError> {
+    let PlanRequest { desired, merge, selection, sync_policy, back_to, whole: _ } = &request;
+    let fields = (desired, *merge, selection, sync_policy, *back_to);
+    let input = blocking::plan(|| InputDigest::of(fields, &server.replica.liveness())).await;
+    let (mut plan, (mut bare, state)) = previewed(server, request, shows_secrets).await?;
+    if let Some(input) = input.filter(|_| plan.barred.is_empty()) {
+        plan.move_write_to(&mut bare);
+        blocking::block_in_place(|| server.shown_plan.keep(input, (bare, state)));
+    }
+    Ok(plan)
+}
+
+/// The plan for display, and the bare one without its write.
+async fn previewed(
+    server: &ServerCore,
+    request: PlanRequest,
+    shows_secrets: bool,
+) -> Result<(Plan, PlanOnState), ApiError> {
     let shows_errors = request.whole;
-    let (mut plan, state) = compared(server, request).await?;
+    let (mut plan, (bare, state)) = compared(server, request).await?;
     plan.barred.extend(moves::overfull_pools(server, &plan, &state).await);
     if !shows_errors && !plan.barred.is_empty() {
         return Err(make::barred(plan.barred));
@@ -36,16 +62,18 @@ pub async fn planned(server: &ServerCore, request: PlanRequest, shows_secrets: b
     }
     let mut plan = blocking::plan(|| with_users(&server.replica, plan)).await?;
     sizes::add(server, &mut plan).await;
-    Ok(plan)
+    Ok((plan, (bare, state)))
 }
 
-/// The plan, and the state that it was made on.
-async fn compared(server: &ServerCore, request: PlanRequest) -> Result<(Plan, ClusterState), ApiError> {
+/// The plan with what this member adds to it, and the bare one without its write.
+async fn compared(server: &ServerCore, request: PlanRequest) -> Result<(Plan, PlanOnState), ApiError> {
     let PlanRequest { desired, merge, selection, sync_policy, back_to, whole } = request;
     let (replica, sync_policy) = (&server.replica, of_selection(sync_policy, &selection));
     catch_up(replica).await?;
     if let Some(revision) = back_to {
-        return blocking::plan(|| history::planned(replica, revision, None)).await;
+        let (mut plan, state) = blocking::plan(|| history::planned(replica, revision, None)).await?;
+        let bare = plan.without_write();
+        return Ok((plan, (bare, state)));
     }
     let mut selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge))).await?;
     make::hide_secrets(server, &mut selected.desired).await?;
@@ -55,15 +83,15 @@ async fn compared(server: &ServerCore, request: PlanRequest) -> Result<(Plan, Cl
             true => make::whole(replica, &selected.desired, options)?,
             false => make::planned(replica, &selected.desired, options, None)?,
         };
+        let bare = plan.without_write();
         if let Some(source) = &sync_policy.source {
             plan.notes.extend(adoption::warnings(&plan, &state, source));
         }
-        let write = plan.write_remembered(stamp(replica, ""), Occasion { why: "", reason: "" }, &state, &[]);
-        match large::split(&plan, &state, &write, false) {
+        match large::split(&plan, &state, plan.write_bytes(stamp(replica, ""), &state), false) {
             Ok(parts) => plan.notes.extend(parts.map(|parts| large::note(parts.len()))),
             Err(finding) => plan.barred.push(*finding),
         }
-        Ok((plan.of_part(&selected), state))
+        Ok((plan.of_part(&selected), (bare, state)))
     })
     .await
 }
@@ -105,20 +133,24 @@ pub async fn apply(
     let source = request_origin::now().map(|origin| origin.source).unwrap_or_default();
     let (confirm, trial) = (confirm::limit(confirm_ms)?, rollback.map(|time| TrialTerms { source: &source, time }));
     let options = ApplyOptions { by, expect: expect.as_deref(), confirm, reason: &reason };
-    let (replica, sync_policy) = (&server.replica, of_selection(sync_policy, &selection));
+    let replica = &server.replica;
     let desired = match yaml {
         Some(text) => blocking::plan(|| loaded(&text)).await?,
         None => desired,
     };
     catch_up(replica).await?;
+    let input = || InputDigest::of((&desired, merge, &selection, &sync_policy, back_to), &replica.liveness());
+    let shown =
+        options.expect.and_then(|digest| blocking::block_in_place(|| server.shown_plan.take(digest, replica, input)));
     let outcome = if let Some(revision) = back_to {
-        history::apply(server, revision, (options, trial)).await?
+        history::apply(server, revision, (options, trial), shown).await?
     } else {
+        let sync_policy = of_selection(sync_policy, &selection);
         let selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge))).await?;
         let mut desired = selected.desired;
         make::hide_secrets(server, &mut desired).await?;
         let plan = PlanOptions { mode: mode(merge), sync_policy: &sync_policy };
-        apply::apply_on_trial(server, &desired, plan, (options, trial)).await?
+        apply::apply_on_trial(server, &desired, plan, (options, trial), shown).await?
     };
     if let Some(limit) = wait {
         let mut keys = outcome.keys.clone();
