@@ -112,6 +112,7 @@ const KIND_COMPARISONS: &[(&str, usize, &str)] = &[
     ("src/workloads/snapshots/mod.rs", 1, "only instances have profiles"),
     ("src/workloads/snapshots/schedule.rs", 1, "only instances have profiles"),
     ("src/status/notice.rs", 1, "the record of a webhook's deliveries"),
+    ("src/sync/round/reach.rs", 2, "a change of a new kind makes a round load the whole set"),
     ("src/ui/pages/hosts.rs", 3, "LXD's endpoints of runtime state; other kinds have none"),
     ("src/ui/pages/workloads.rs", 1, "the page of volumes"),
     ("src/ui/parts.rs", 1, "saved plans have a page of their own"),

@@ -6,6 +6,7 @@
 //! - `schema`: validation against the JSON Schema, which is derived from the Rust types
 //! - `set`: the objects of all documents, with layers and the `cluster:` section
 //! - `lint`: rules beyond the schema, and comments that suppress findings
+//! - `outline`: which files a later load may omit
 //! - `report`: the findings in the formats of people and programs
 
 mod dialect;
@@ -15,6 +16,7 @@ pub mod linked_dir;
 mod lint;
 mod load;
 mod loaded;
+mod outline;
 mod regular;
 pub mod report;
 mod schema;
@@ -27,8 +29,9 @@ pub use dialect::Dialect;
 pub use files::{Sources, read_bounded, read_paths};
 pub use lint::codes;
 pub use lint::suppress::SuppressedFinding;
-pub use load::{load, load_layers, load_layers_with_progress};
+pub use load::{load, load_layers, load_layers_with_progress, load_outlined};
 pub use loaded::{Counts, InputLimits, Loaded, Options};
+pub use outline::{FileOutline, FileOutlines, FileRole, OmittedObjects};
 pub use regular::{open_regular, open_regular_below, read_at_most, stray};
 pub use report::locate::locate;
 pub use report::render::{Colour, render};

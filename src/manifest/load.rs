@@ -12,6 +12,7 @@ use super::lint::dialect::{self, DialectUse};
 use super::lint::linter::{LintContext, LintResult, Linter, SetPart};
 use super::lint::suppress::Suppressions;
 use super::loaded::{Counts, Loaded, Options};
+use super::outline::{self, DocumentRoles, FileOutlines, OmittedObjects};
 use super::report::findings::Findings;
 use super::schema::validate::{self, SchemaResult};
 use super::set::formation;
@@ -38,7 +39,23 @@ const GLOBAL_NODES_MAX: usize = 100_000;
 /// Loading never fails: the result contains all findings of all sources, and [`Loaded::is_usable`] tells whether there
 /// is an error among them. The order of the sources only affects the order of the findings.
 pub fn load(sources: &[Source], options: &Options) -> Loaded {
-    load_set(sources, None, options, &|_| ())
+    Loader::new(sources, None, options, &|_| ()).load()
+}
+
+/// Loads the sources of a set that also has the `omitted` objects, and outlines them. The desired state lacks these objects.
+pub fn load_outlined(
+    sources: &[Source],
+    variables: Option<&Variables>,
+    omitted: &OmittedObjects,
+    on_progress: &ProgressCallback<'_>,
+) -> (Loaded, FileOutlines) {
+    let (mut options, mut roles) = (Options::default(), DocumentRoles::new());
+    options.limits.desired_bytes_max = options.limits.desired_bytes_max.saturating_sub(omitted.bytes);
+    let mut loader = Loader { roles: Some(&mut roles), ..Loader::new(sources, variables, &options, on_progress) };
+    loader.index.add_omitted(&omitted.keys);
+    let loaded = loader.load();
+    let outlines = outline::of(sources, &loaded, &roles, omitted);
+    (loaded, outlines)
 }
 
 /// Loads sources in layers, with variables in their values.
@@ -52,7 +69,7 @@ pub fn load_layers(layers: &Layers<'_>, options: &Options) -> Loaded {
 pub fn load_layers_with_progress(layers: &Layers<'_>, options: &Options, on_progress: &ProgressCallback<'_>) -> Loaded {
     let Layers { layers, variables } = layers;
     if let [only] = layers {
-        return load_set(only, *variables, options, on_progress);
+        return Loader::new(only, *variables, options, on_progress).load();
     }
     let sources: Vec<Source> = layers.iter().flatten().cloned().collect();
     let mut loader = Loader::new(&sources, *variables, options, on_progress);
@@ -68,41 +85,6 @@ pub fn load_layers_with_progress(layers: &Layers<'_>, options: &Options, on_prog
 /// The progress callback. It gets the path of the next source.
 type ProgressCallback<'t> = dyn Fn(&str) + Sync + 't;
 
-fn load_set(
-    sources: &[Source],
-    variables: Option<&Variables>,
-    options: &Options,
-    on_progress: &ProgressCallback<'_>,
-) -> Loaded {
-    let mut loader = Loader::new(sources, variables, options, on_progress);
-    let batches = batches(sources, options.limits.batch_bytes_max);
-    if let [batch] = batches.as_slice() {
-        let documents = [loader.parse(batch)];
-        return loader.load_documents(&documents);
-    }
-    let mut kept = Vec::new();
-    for (number, batch) in batches.iter().enumerate() {
-        let documents = loader.parse(batch);
-        let (mut part, checked) = loader.index_documents(&documents);
-        count::expand(&mut part.set, options.limits.desired_bytes_max);
-        loader.index.absorb(&mut part.set, number);
-        loader.keep(&checked, &mut kept);
-        if loader.is_too_large() {
-            break;
-        }
-    }
-    let checked = loader.checked(&kept);
-    let mut linter = loader.linter(vec![checked]);
-    for (number, batch) in batches.iter().enumerate().take_while(|_| !loader.is_too_large()) {
-        let documents: Vec<Document<'_>> = loader.read_all(batch).into_iter().flat_map(|read| read.documents).collect();
-        let mut part = loader.gather(&documents, |_, _| ());
-        count::expand(&mut part.set, options.limits.desired_bytes_max);
-        linter = linter.lint(part, number, &loader.lint_context());
-    }
-    let result = linter.done(&loader.lint_context());
-    loader.finish(result)
-}
-
 /// The data about all sources.
 struct Loader<'s> {
     sources: &'s [Source],
@@ -114,6 +96,8 @@ struct Loader<'s> {
     index: SetIndex<'s>,
     suppressions: Suppressions,
     uses: Vec<DialectUse>,
+    /// Gets the roles of the files, if they are to be outlined.
+    roles: Option<&'s mut DocumentRoles>,
     /// Findings about the YAML syntax.
     yaml_findings: Findings,
     /// Sources with unreadable parts.
@@ -145,11 +129,42 @@ impl<'s> Loader<'s> {
             index: SetIndex::new(sources),
             suppressions: Suppressions::default(),
             uses: Vec::new(),
+            roles: None,
             yaml_findings: Findings::default(),
             partial: BTreeSet::new(),
             documents: 0,
             global_nodes: 0,
         }
+    }
+
+    fn load(mut self) -> Loaded {
+        let batches = batches(self.sources, self.options.limits.batch_bytes_max);
+        if let [batch] = batches.as_slice() {
+            let documents = [self.parse(batch)];
+            return self.load_documents(&documents);
+        }
+        let mut kept = Vec::new();
+        for (number, batch) in batches.iter().enumerate() {
+            let documents = self.parse(batch);
+            let (mut part, checked) = self.index_documents(&documents);
+            count::expand(&mut part.set, self.options.limits.desired_bytes_max);
+            self.index.absorb(&mut part.set, number);
+            self.keep(&checked, &mut kept);
+            if self.is_too_large() {
+                break;
+            }
+        }
+        let checked = self.checked(&kept);
+        let mut linter = self.linter(vec![checked]);
+        for (number, batch) in batches.iter().enumerate().take_while(|_| !self.is_too_large()) {
+            let documents: Vec<Document<'_>> =
+                self.read_all(batch).into_iter().flat_map(|read| read.documents).collect();
+            let mut part = self.gather(&documents, |_, _| ());
+            count::expand(&mut part.set, self.options.limits.desired_bytes_max);
+            linter = linter.lint(part, number, &self.lint_context());
+        }
+        let result = linter.done(&self.lint_context());
+        self.finish(result)
     }
 
     fn parse(&mut self, batch: &'s [Source]) -> Vec<Document<'s>> {
@@ -240,7 +255,14 @@ impl<'s> Loader<'s> {
         let mut checked = Vec::new();
         let part =
             self.gather(documents, |document, validation| checked.push(CheckedDocument { document, validation }));
-        checked.iter().for_each(|head| dialect::uses(head.document, &mut self.uses));
+        for CheckedDocument { document, .. } in &checked {
+            let uses = dialect::uses(document);
+            if let Some(roles) = &mut self.roles {
+                outline::note(roles, document, &uses);
+            }
+            let room = dialect::USES_MAX - self.uses.len();
+            self.uses.extend(uses.into_iter().take(room));
+        }
         (part, checked)
     }
 

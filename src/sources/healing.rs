@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::source_set::SourceSet;
+use seedbed_kinds::records;
 use seedbed_model::{Key, Object, Revision};
 use seedbed_plan::Action;
 use seedbed_service::{ServerCore, SinceSource, keys_of_source, since_source, since_source_among};
@@ -54,10 +56,19 @@ impl Healing {
     }
 
     /// Notes which objects the source has after an apply, so that the next check misses none that is deleted before it.
-    /// That check looks at what has changed since the apply began, at the revision `begun`, or at all objects if drift is left.
-    pub fn remember(&mut self, server: &ServerCore, name: &str, begun: Revision, has_unhealed: bool) {
-        self.owned = keys_of_source(server, name).unwrap_or_default();
-        self.has_drift |= has_unhealed;
+    /// That check looks at what has changed since the apply began, at the revision `begun`, or at all objects if the `message`
+    /// of its status names drift that is left. `set` is the one that was loaded for it, if any.
+    pub fn remember(
+        &mut self,
+        server: &ServerCore,
+        name: &str,
+        (begun, message): (Revision, &str),
+        set: Option<&SourceSet>,
+    ) {
+        if self.owned.is_empty() || !set.is_some_and(|set| set.is_edit) {
+            self.owned = keys_of_source(server, name).unwrap_or_default();
+        }
+        self.has_drift |= message.contains(UNHEALED);
         self.revision = if self.has_drift { Revision::default() } else { begun };
     }
 
@@ -71,7 +82,8 @@ impl Healing {
         if before == Revision::default() {
             return None;
         }
-        let since = server.replica.store().changes_since(before).ok()??;
+        let since =
+            server.replica.store().changes_among(before, &|key| records::find(key.kind.as_str()).is_none()).ok()??;
         let is_its = |object: &Object| object.management.source.as_deref() == Some(name);
         let its =
             since.objects.into_iter().filter(|(key, it)| self.owned.contains(key) || it.as_ref().is_some_and(is_its));

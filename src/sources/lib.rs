@@ -3,6 +3,7 @@
 
 mod access;
 mod changes;
+mod edits;
 mod handover;
 mod healing;
 mod loader;
@@ -15,6 +16,7 @@ mod requests;
 mod round;
 mod routes;
 mod source_loop;
+mod source_set;
 mod unread;
 
 pub use loader::{Loader, SourceReading, UserError};

@@ -26,9 +26,9 @@ use tokio::time::timeout;
 
 use super::unread::{Unread, Why};
 use seedbed_linux::{Bounds, User};
-use seedbed_sync::child_protocol::{Header, LoadedSet, ReplyLine};
+use seedbed_sync::child_protocol::{Header, LoadedSet, OutlineLine, OutlinedSet, ReplyLine};
 use seedbed_sync::git::{is_open_to_all, needs_no_files};
-use seedbed_sync::{RawSource, Recipe, RunAs, Tree, load};
+use seedbed_sync::{FileOutlines, OmittedObjects, RawSource, Recipe, RunAs, Tree};
 
 /// The running program, even if its file was replaced, and readable for every user.
 const THIS_PROGRAM: &str = "/proc/self/exe";
@@ -119,12 +119,23 @@ impl Loader {
     /// # Errors
     /// When the process that parsed it has ended before it was done.
     pub async fn load(&self, tree: Tree, recipe: Recipe) -> Result<LoadedSet, Unread> {
+        self.load_files(tree.roots, recipe, None).await.map(|loaded| loaded.set)
+    }
+
+    /// The same for the arguments of [`OutlinedSet::load`].
+    pub(crate) async fn load_files(
+        &self,
+        roots: Vec<Vec<RawSource>>,
+        recipe: Recipe,
+        omitted: Option<OmittedObjects>,
+    ) -> Result<OutlinedSet, Unread> {
         match self {
             Self::Here => {
-                let work = tokio::task::spawn_blocking(move || LoadedSet::from(load(tree, &recipe)));
+                let work =
+                    tokio::task::spawn_blocking(move || OutlinedSet::load(roots, &recipe, omitted.as_ref(), &|_| ()));
                 work.await.map_err(|cause| Unread::at_all(Why::Crashed(cause.to_string())))
             }
-            Self::ChildProcess { process, .. } => process.load(tree.roots, &recipe).await,
+            Self::ChildProcess { process, .. } => process.load(roots, &recipe, omitted).await,
         }
     }
 }
@@ -170,10 +181,15 @@ impl ChildProcess {
         Self { program, user, bounds, limit, places: Semaphore::new(PLACES) }
     }
 
-    async fn load(&self, roots: Vec<Vec<RawSource>>, recipe: &Recipe) -> Result<LoadedSet, Unread> {
+    async fn load(
+        &self,
+        roots: Vec<Vec<RawSource>>,
+        recipe: &Recipe,
+        omitted: Option<OmittedObjects>,
+    ) -> Result<OutlinedSet, Unread> {
         // The semaphore is never closed. Without a permit, only the limit would be exceeded.
         let _permit = self.places.acquire().await;
-        let header = Header::of(&roots, recipe);
+        let header = Header::of(&roots, recipe).omitting(omitted);
         let paths = header.paths();
         let header = header.bytes().map_err(|cause| Unread::at_all(Why::Start(cause)))?;
         let (command, bounds, limit) = (self.command(), self.bounds, self.limit);
@@ -215,7 +231,7 @@ async fn converse(
     header: Vec<u8>,
     roots: Vec<Vec<RawSource>>,
     bounds: Bounds,
-) -> Result<LoadedSet, Failed> {
+) -> Result<OutlinedSet, Failed> {
     let mut child = command.spawn().map_err(|cause| (Why::Start(cause), None))?;
     let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
     let (_, heard, complaint, status) =
@@ -243,8 +259,8 @@ async fn hand_over(to: Option<ChildStdin>, header: Vec<u8>, roots: Vec<Vec<RawSo
 }
 
 /// Reads the answer. Returns it when there is one, and the number of the last file that was parsed.
-async fn listen(from: Option<impl AsyncRead + Unpin>) -> (Option<usize>, Result<Option<LoadedSet>, Why>) {
-    let mut at = None;
+async fn listen(from: Option<impl AsyncRead + Unpin>) -> (Option<usize>, Result<Option<OutlinedSet>, Why>) {
+    let (mut at, mut outlines) = (None, FileOutlines::new());
     let Some(from) = from else { return (at, Ok(None)) };
     let mut from = BufReader::new(from.take(ANSWER_BYTES_MAX));
     let mut line = Vec::new();
@@ -257,8 +273,11 @@ async fn listen(from: Option<impl AsyncRead + Unpin>) -> (Option<usize>, Result<
         }
         match serde_json::from_slice(&line) {
             Ok(ReplyLine::Reading(number)) => at = number,
-            Ok(ReplyLine::Read(answer)) => return (at, Ok(Some(answer))),
-            Err(cause) => return (at, Err(Why::Garbled(cause.to_string()))),
+            Ok(ReplyLine::Read(set)) => return (at, Ok(Some(OutlinedSet { set, outlines }))),
+            Err(cause) => match serde_json::from_slice::<OutlineLine>(&line) {
+                Ok(line) => outlines = line.outlines,
+                Err(_) => return (at, Err(Why::Garbled(cause.to_string()))),
+            },
         }
     }
 }
@@ -300,7 +319,7 @@ mod tests {
     async fn read(script: &str, limit: Duration) -> Result<LoadedSet, Unread> {
         let (_dir, process) = process(script, limit);
         let file = |path: &str| RawSource { path: path.to_owned(), bytes: vec![b'#'; 300_000] };
-        process.load(vec![vec![file("a.yaml")], vec![file("b.yaml")]], &Recipe::default()).await
+        process.load(vec![vec![file("a.yaml")], vec![file("b.yaml")]], &Recipe::default(), None).await.map(|it| it.set)
     }
 
     const LONG: Duration = Duration::from_secs(60);
@@ -331,7 +350,7 @@ mod tests {
         let unread = read("exec sleep 1000", Duration::from_millis(500)).await.expect_err("late");
         assert!(unread.is_passing() && begun.elapsed() < LONG, "{unread}");
         let (dir, process) = process("exec sleep 1000", LONG);
-        let waited = timeout(Duration::from_secs(1), process.load(Vec::new(), &Recipe::default())).await;
+        let waited = timeout(Duration::from_secs(1), process.load(Vec::new(), &Recipe::default(), None)).await;
         assert!(waited.is_err(), "{waited:?}");
         let pid = fs::read_to_string(dir.path().join("pid")).expect("it has begun").trim().to_owned();
         let is_gone = || {
@@ -347,7 +366,7 @@ mod tests {
     #[tokio::test]
     async fn without_a_program_another_try_may_find_one() {
         let process = ChildProcess::new("/nowhere/seedbed".into(), None, BOUNDS, LONG);
-        let unread = process.load(Vec::new(), &Recipe::default()).await.expect_err("no program");
+        let unread = process.load(Vec::new(), &Recipe::default(), None).await.expect_err("no program");
         assert!(unread.is_passing() && unread.to_string().contains("cannot begin"), "{unread}");
     }
 }

@@ -12,7 +12,8 @@ use super::healing::{Healing, with_unhealed};
 use super::loader::Loader;
 use super::manifests::{fetch, roots};
 use super::outcome::is_about_set;
-use super::round::{Round, RoundCause, SourceSet};
+use super::round::{Round, RoundCause};
+use super::source_set::SourceSet;
 use crate::requests::{set_source_status, source_status};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Finding, Generation, Heal, Object};
@@ -267,8 +268,7 @@ impl Reader {
             (stamps, Some(cause).filter(|it| verdict == Verdict::Later && *it == RoundCause::NewInputs));
         status.findings.extend(self.ambiguity.clone());
         if is_healed && self.spec.heal() == Heal::On {
-            let has_unhealed = with_unhealed(&status.message, []) != status.message;
-            self.healing.remember(&self.server, &self.name, begun, has_unhealed);
+            self.healing.remember(&self.server, &self.name, (begun, &status.message), self.rounds.in_force());
         } else {
             // The drift that this round was to repair is still there.
             self.healing.check_again();
@@ -308,7 +308,7 @@ impl Reader {
             (*self.server.replica.store().applied().borrow(), self.status.clone(), self.home.clone());
         let (round, rounds) = self.round(&home);
         match round.repair_stalled(&status, rounds).await {
-            Ok(true) => self.healing.remember(&self.server, &self.name, begun, false),
+            Ok(true) => self.healing.remember(&self.server, &self.name, (begun, ""), None),
             Ok(false) => self.healing.check_again(),
             Err(error) => {
                 if error.verdict() == Verdict::Later {

@@ -7,11 +7,14 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::access::environment;
+use super::edits::{self, AppliedFiles, LoadExtent};
 use super::handover::PruningSource;
 use super::healing::with_unhealed;
 use super::loader::Loader;
 use super::manifests;
 use super::outcome::{self, not_read, refused, with_findings};
+use super::source_set::{Declarations, SourceSet};
+use super::unread::Unread;
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
@@ -22,13 +25,14 @@ use seedbed_service::peers::request_origin;
 use seedbed_service::plans::hand_over::hand_over_on_trial;
 use seedbed_service::target::StoreTarget;
 use seedbed_service::{ServerCore, last_of_source, rfc3339, store_failed};
+use seedbed_sync::child_protocol::LoadedSet;
 use seedbed_sync::round::{
-    ReadySet, RepairReport, RepairRequest, RoundRules, RoundState, SetInputs, Unfit, Withheld, is_open, prepare,
-    repair, set_name,
+    KnownFiles, ReadySet, RepairReport, RepairRequest, RoundRules, RoundState, SetInputs, Unfit, Withheld, is_open,
+    prepare, repair, set_name,
 };
 use seedbed_sync::target::SecretsInPlan;
 use seedbed_sync::{
-    Digest, Exec, Resolver, SecretFiles, SecretNames, SopsKeys, TargetError, Tree, Verdict, resolve_secrets_with,
+    Exec, Resolver, SecretFiles, SecretNames, SopsKeys, TargetError, Tree, Verdict, resolve_secrets_with,
 };
 use seedbed_sync::{FileStamps, IncludeScope};
 
@@ -48,31 +52,6 @@ pub struct Round<'a> {
     pub top: &'a Path,
     /// Its own directory on this member.
     pub home: &'a Path,
-}
-
-/// A set of a source.
-pub struct SourceSet {
-    /// Empty if the source has never applied a set.
-    digest: String,
-    commit: String,
-    /// Its objects with unresolved secrets, and its directory. `None` if an earlier reader has applied it, or nothing is healed.
-    declared: Option<(Desired, PathBuf)>,
-}
-
-impl SourceSet {
-    /// The set that a status names as applied.
-    pub fn named_by(status: &SourceStatus) -> Self {
-        Self { digest: status.digest.clone(), commit: status.commit.clone(), declared: None }
-    }
-
-    fn name(&self) -> String {
-        Digest::read(&self.digest).map_or("the last applied set".to_owned(), |digest| set_name(&digest, &self.commit))
-    }
-
-    fn revision(&self) -> String {
-        let short = || Digest::read(&self.digest).map(|digest| digest.short().to_owned()).unwrap_or_default();
-        if self.commit.is_empty() { short() } else { self.commit.clone() }
-    }
 }
 
 /// Why a round runs. A later cause includes the earlier ones.
@@ -108,8 +87,10 @@ impl Round<'_> {
         let is_repair = cause == RoundCause::Routine
             && rounds.settled().is_some_and(|it| it.digest == digest && it.commit == commit);
         let status = SourceStatus { observed: self.generation, ..status };
-        let ReadySet { desired, declared, mut findings } =
-            match self.prepare((tree, commit), &name, &status, stamps).await {
+        let begun = *self.server.replica.store().applied().borrow();
+        let last = rounds.settled().filter(|_| cause == RoundCause::Routine && !is_repair);
+        let (ReadySet { desired, declared, mut findings }, LoadExtent { is_part, files }) =
+            match self.prepare((tree, commit), &name, &status, (stamps, last.and_then(|it| it.files.as_ref()))).await {
                 Ok(set) => set,
                 Err(outcome) => {
                     if !is_repair {
@@ -124,12 +105,14 @@ impl Round<'_> {
         {
             return (Verdict::Bad, with_findings(status, left), false);
         }
-        let declared = (self.spec.heal() == Heal::On).then(|| (declared, self.top.to_owned()));
-        let set = SourceSet { digest: digest.clone(), commit: commit.to_owned(), declared };
+        let earlier = rounds.settled().and_then(|it| it.declared.as_ref()).filter(|_| is_part);
+        let declared = (self.spec.heal() == Heal::On).then(|| Declarations::new(declared, earlier, self.top));
+        let set =
+            SourceSet { digest: digest.clone(), commit: commit.to_owned(), declared, files: None, is_edit: is_part };
         let accepted = request_origin::within(self.origin(&set), async {
             match is_repair {
                 true => self.repair_newest(desired, set, rounds).await,
-                false => self.apply(desired, set, rounds).await,
+                false => self.apply(desired, (set, files), begun, rounds).await,
             }
         });
         let (accepted, now) = (accepted.await, self.server.replica.now());
@@ -167,14 +150,19 @@ impl Round<'_> {
     async fn apply(
         &self,
         desired: Desired,
-        set: SourceSet,
+        (mut set, files): (SourceSet, Option<KnownFiles>),
+        begun: Revision,
         rounds: &mut RoundState<SourceSet>,
     ) -> Result<Accepted, TargetError> {
-        let (merge, sync_policy, reason) = (self.spec.merge, self.policy(), set.name());
+        // The objects that an edit has not reached are declared nevertheless.
+        let prune = self.spec.deletes_max().filter(|_| !set.is_edit);
+        let (merge, sync_policy, reason) = (self.spec.merge, SyncPolicy { prune, ..self.policy() }, set.name());
         let request = ApplyRequest { desired, merge, sync_policy, reason, ..ApplyRequest::default() };
         let reply = async {
-            self.hand_over(&request.desired).await?;
-            let reply = hand_over_on_trial(self.server, &self.author(), &request, self.spec.rollback()).await?;
+            if prune.is_some() {
+                self.hand_over(&request.desired).await?;
+            }
+            let reply = hand_over_on_trial(self.server, &self.author(), request, self.spec.rollback()).await?;
             // This member has to see the trial that the leader has opened.
             if let Some(revision) = reply.revision.filter(|_| self.spec.rollback().is_some()) {
                 let _ends_with_the_store =
@@ -183,6 +171,8 @@ impl Round<'_> {
             Ok(reply)
         };
         let reply: Result<ApplyReply, TargetError> = reply.await;
+        let clean = reply.as_ref().ok().filter(|reply| reply.notes.is_empty());
+        set.files = files.zip(clean).map(|(files, reply)| AppliedFiles::new(files, begun, reply.revision));
         rounds.applied(set, &[], reply.as_ref().map(|reply| reply.notes.as_slice()), Instant::now());
         reply.map(|reply| Accepted { revision: reply.revision, notes: reply.notes, withheld: BTreeMap::new() })
     }
@@ -215,9 +205,10 @@ impl Round<'_> {
         let named = SourceSet::named_by(status);
         let set = rounds.in_force().unwrap_or(&named);
         let (origin, reason) = (self.origin(set), format!("repair from {}", set.name()));
-        let (desired, unresolved) = match set.declared.clone() {
-            Some((mut desired, top)) => {
-                let unresolved = resolve_secrets_with(&mut desired, &self.resolver(&top), self.keys()).await;
+        let (desired, unresolved) = match &set.declared {
+            Some(declared) => {
+                let mut desired = declared.desired();
+                let unresolved = resolve_secrets_with(&mut desired, &self.resolver(&declared.top), self.keys()).await;
                 self.place(&mut desired).map_err(TargetError::barred)?;
                 (desired, unresolved)
             }
@@ -297,14 +288,14 @@ impl Round<'_> {
         (tree, commit): (Tree, &str),
         name: &str,
         status: &SourceStatus,
-        stamps: &mut FileStamps,
-    ) -> Result<ReadySet, Box<(Verdict, SourceStatus)>> {
+        (stamps, last): (&mut FileStamps, Option<&AppliedFiles>),
+    ) -> Result<(ReadySet, LoadExtent), Box<(Verdict, SourceStatus)>> {
         let scope = IncludeScope { base: self.top.to_owned(), roots: vec![self.top.to_owned()] };
         let inputs = SetInputs { resolver: self.resolver(self.top), keys: self.keys(), scope, stamps };
-        let load = |tree| self.loader.load(tree, manifests::recipe(self.spec));
+        let mut extent = LoadExtent::default();
         let rules =
             RoundRules { prunes: self.spec.prune, is_strict: self.spec.is_strict(), is_commit: !commit.is_empty() };
-        let prepared = prepare(tree, rules, load, inputs).await;
+        let prepared = prepare(tree, rules, |tree| self.load(tree, last, &mut extent), inputs).await;
         let now = self.server.replica.now();
         let ended = |state, reason, message: String, findings| {
             Box::new((Verdict::Bad, with_findings(status.clone().state(state, reason, &message, now), findings)))
@@ -320,10 +311,27 @@ impl Round<'_> {
         self.place(&mut set.desired).map_err(|found| {
             ended(SourceState::Stalled, Reason::Invalid, format!("{name} has keys that name no member"), found)
         })?;
-        let Some(opening) = self.spec.closed_until(now) else { return Ok(set) };
+        let Some(opening) = self.spec.closed_until(now) else { return Ok((set, extent)) };
         // Not `Later`, which would parse it again and again: the reader asks for a round when the window opens.
         let message = format!("{name} waits for the window at {}", rfc3339(opening));
         Err(ended(SourceState::Suspended, Reason::OutsideWindow, message, set.findings))
+    }
+
+    /// Overlays change the objects of other files, and a merge keeps keys that have left them: both need the whole set.
+    async fn load(
+        &self,
+        tree: Tree,
+        last: Option<&AppliedFiles>,
+        extent: &mut LoadExtent,
+    ) -> Result<LoadedSet, Unread> {
+        let (recipe, store) = (manifests::recipe(self.spec), self.server.replica.store());
+        if recipe.overlays > 0 || self.spec.merge {
+            return self.loader.load(tree, recipe).await;
+        }
+        let (files, set) = (tree.roots.into_iter().flatten().collect(), (self.name, &store));
+        let (loaded, found) = edits::load((self.loader, recipe), files, last, set).await?;
+        *extent = found;
+        Ok(loaded)
     }
 
     /// Assigns member-specific keys without a member to the member that reads the source, as from its own command line.

@@ -2,7 +2,8 @@
 //!
 //! Request: the length of a header (8 bytes, little endian), the header as JSON, and the bytes of all files in its
 //! order.
-//! Reply: a line of JSON for each file that the child starts to parse, and a last line with the loaded set.
+//! Reply: a line of JSON for each file that the child starts to parse, a line with the outlines if the header
+//! requests them, and a last line with the loaded set.
 
 use std::collections::HashMap;
 use std::io::{self, BufWriter, Read, Write};
@@ -10,9 +11,9 @@ use std::io::{self, BufWriter, Read, Write};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use super::set::{Recipe, load_with_progress};
+use super::set::{Recipe, load_outlined, load_with_progress};
 use super::tree::RawSource;
-use seedbed_manifest::Loaded;
+use seedbed_manifest::{FileOutlines, Loaded, OmittedObjects};
 use seedbed_model::{Desired, Finding};
 
 /// Limit for the findings of a reply. A status shows fewer; the rest is only counted.
@@ -26,6 +27,42 @@ pub struct Header {
     recipe: Recipe,
     /// The path and the number of bytes of each file of each root.
     roots: Vec<Vec<(String, usize)>>,
+    /// The objects of the set that are in none of these files. It also requests the outlines.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    omitted: Option<OmittedObjects>,
+}
+
+/// The line of a reply with the outlines.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OutlineLine {
+    /// The outlines.
+    pub outlines: FileOutlines,
+}
+
+/// A loaded set or part of a set, with the outlines of its files if they were requested.
+#[derive(Debug)]
+pub struct OutlinedSet {
+    /// The objects and the findings.
+    pub set: LoadedSet,
+    /// The outlines.
+    pub outlines: FileOutlines,
+}
+
+impl OutlinedSet {
+    /// Loads files in this process. With `omitted`, they must have no overlays.
+    pub fn load(
+        roots: Vec<Vec<RawSource>>,
+        recipe: &Recipe,
+        omitted: Option<&OmittedObjects>,
+        on_progress: &(dyn Fn(&str) + Sync),
+    ) -> Self {
+        let (loaded, outlines) = match omitted {
+            Some(omitted) => load_outlined(roots.into_iter().flatten().collect(), recipe, omitted, on_progress),
+            None => (load_with_progress(roots, recipe, on_progress), FileOutlines::new()),
+        };
+        Self { set: loaded.into(), outlines }
+    }
 }
 
 /// One line of a reply.
@@ -55,7 +92,15 @@ impl Header {
     /// The header for these files.
     pub fn of(roots: &[Vec<RawSource>], recipe: &Recipe) -> Self {
         let entry = |file: &RawSource| (file.path.clone(), file.bytes.len());
-        Self { recipe: recipe.clone(), roots: roots.iter().map(|root| root.iter().map(entry).collect()).collect() }
+        let roots = roots.iter().map(|root| root.iter().map(entry).collect()).collect();
+        Self { recipe: recipe.clone(), roots, omitted: None }
+    }
+
+    /// The same header for a set that also has the `omitted` objects.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn omitting(self, omitted: Option<OmittedObjects>) -> Self {
+        Self { omitted, ..self }
     }
 
     /// Encodes the header, its length first.
@@ -104,7 +149,7 @@ impl From<Loaded> for LoadedSet {
 /// # Errors
 /// When the request is malformed or ends early, or the reply cannot be written.
 pub fn serve(input: &mut impl Read, output: impl Write + Send) -> io::Result<()> {
-    let Header { recipe, roots: names } = Header::read(input)?;
+    let Header { recipe, roots: names, omitted } = Header::read(input)?;
     let mut roots = Vec::with_capacity(names.len());
     let (mut numbers, mut number) = (HashMap::new(), 0);
     for root in names {
@@ -119,16 +164,20 @@ pub fn serve(input: &mut impl Read, output: impl Write + Send) -> io::Result<()>
         roots.push(files);
     }
     let output = Mutex::new(BufWriter::new(output));
-    let send = |message: &ReplyLine| {
-        let mut output = output.lock();
-        serde_json::to_writer(&mut *output, message)?;
-        output.write_all(b"\n")?;
-        output.flush()
-    };
     // An error here means that the daemon is gone; the last line reports it.
-    let report = |path: &str| drop(send(&ReplyLine::Reading(numbers.get(path).copied())));
-    let answer = LoadedSet::from(load_with_progress(roots, &recipe, &report));
-    send(&ReplyLine::Read(answer))
+    let report = |path: &str| drop(send(&mut *output.lock(), &ReplyLine::Reading(numbers.get(path).copied())));
+    let OutlinedSet { set, outlines } = OutlinedSet::load(roots, &recipe, omitted.as_ref(), &report);
+    let mut output = output.into_inner();
+    if omitted.is_some() {
+        send(&mut output, &OutlineLine { outlines })?;
+    }
+    send(&mut output, &ReplyLine::Read(set))
+}
+
+fn send(output: &mut impl Write, line: &impl Serialize) -> io::Result<()> {
+    serde_json::to_writer(&mut *output, line)?;
+    output.write_all(b"\n")?;
+    output.flush()
 }
 
 #[cfg(test)]

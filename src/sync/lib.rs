@@ -31,6 +31,7 @@ pub use references::reference_notes;
 pub use secret::{Exec, Resolver, SecretFiles, SecretNames, resolve as resolve_secrets};
 pub use secret::{fetch as fetch_secret, has_trailing_space, resolve_with as resolve_secrets_with};
 pub use seedbed_manifest::included::{FileStamps, IncludeScope};
+pub use seedbed_manifest::{FileOutlines, OmittedObjects};
 pub use set::{Recipe, load, load_with_progress};
 pub use sops::SopsKeys;
 pub use target_error::{Outage, RefusalKind, TargetError, TargetErrorKind};

@@ -1,15 +1,17 @@
 //! The rules of a round, for `seedbed watch` and for sources.
 //!
 //! [`prepare`] decides whether a set may be applied. [`RoundState`] decides which set is in force, what a repair may change,
-//! and when a failure is tried again. [`repair`] makes the calls of a repair.
+//! and when a failure is tried again. [`repair`] makes the calls of a repair. [`KnownFiles`] decides which files an edit reaches.
 
 mod backoff;
+mod reach;
 mod repair;
 mod state;
 #[cfg(test)]
 mod tests;
 
 pub use backoff::retry_delay;
+pub use reach::{FileDigests, KnownFiles, ReachedFiles, StoredChanges, is_read_by_plans};
 pub use repair::{RepairReport, RepairRequest, repair};
 pub use state::{RoundState, Withheld, interrupts, is_open};
 

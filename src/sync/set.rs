@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::tree::{RawSource, Tree};
-use seedbed_manifest::{self as manifest, Layers, Loaded, Options, Source, Variables};
+use seedbed_manifest::{self as manifest, FileOutlines, Layers, Loaded, OmittedObjects, Options, Source, Variables};
 use seedbed_model::{Code, Finding};
 
 /// How the roots of a tree are combined into one set.
@@ -31,8 +31,24 @@ pub fn load_with_progress(roots: Vec<Vec<RawSource>>, recipe: &Recipe, on_progre
     let overlays = roots.split_off(roots.len().saturating_sub(recipe.overlays));
     let layers: Vec<Vec<Source>> = std::iter::once(roots.into_iter().flatten().collect()).chain(overlays).collect();
     let layers = Layers { layers: &layers, variables: recipe.variables.as_ref() };
-    let mut loaded = manifest::load_layers_with_progress(&layers, &Options::default(), on_progress);
-    loaded.findings.splice(0..0, findings);
+    completed(manifest::load_layers_with_progress(&layers, &Options::default(), on_progress), findings)
+}
+
+/// The same for a set without overlays that also has the `omitted` objects, with the outlines of its files.
+pub fn load_outlined(
+    files: Vec<RawSource>,
+    recipe: &Recipe,
+    omitted: &OmittedObjects,
+    on_progress: &(dyn Fn(&str) + Sync),
+) -> (Loaded, FileOutlines) {
+    let mut findings = Vec::new();
+    let sources = decoded(files, &mut findings, on_progress);
+    let (loaded, outlines) = manifest::load_outlined(&sources, recipe.variables.as_ref(), omitted, on_progress);
+    (completed(loaded, findings), outlines)
+}
+
+fn completed(mut loaded: Loaded, of_decoding: Vec<Finding>) -> Loaded {
+    loaded.findings.splice(0..0, of_decoding);
     if loaded.is_usable() && loaded.desired.objects.is_empty() {
         let finding = Code::NoManifest.error("the manifests declare nothing at all");
         loaded.findings.push(finding.helping("an empty set never deletes everything"));

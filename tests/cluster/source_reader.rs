@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::lab::{Lab, Node, wait_for, with};
+use crate::lab::{Lab, Node, wait_for, with, with_simulated};
 use crate::sources::{status, wait_state};
 
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -142,5 +142,41 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         write(&site.join("base/a.yaml"), &profile(3));
         wait_for("the next set", TIMEOUT, || has_cpus(node, 3));
         wait_state(node, "site", "Ready");
+    });
+}
+
+#[test]
+fn an_edit_loads_only_the_files_that_it_reaches_and_prunes_no_other() {
+    with_simulated(|lab| {
+        let save = |name: &str, value: u32| {
+            lab.write(
+                &format!("site/{name}.yaml"),
+                &format!("profiles: [{{name: {name}, config: {{user.n: {value}}}}}]\n"),
+            );
+        };
+        let edit = |name: &str, value: u32| {
+            save(name, value);
+            lab.until(&format!("seedbed profile get {name} user.n | grep -x {value}"));
+        };
+        let has_reached = |count: u32| lab.nodes[0].log().contains(&format!("the change reaches {count} of 4 files"));
+        lab.sh(0, "mkdir site", &[]);
+        ["a", "b", "c", "d"].into_iter().for_each(|name| save(name, 1));
+        lab.sh(0, "seedbed source add site --path site --prune --heal off; seedbed source sync site", &[]);
+        // A round that another entry has overtaken is planned again with the next one.
+        for value in 2..5 {
+            edit("a", value);
+        }
+        assert!(has_reached(1), "{}", lab.nodes[0].log());
+
+        lab.sh(0, "seedbed profile set b user.n=9", &[]);
+        edit("a", 5);
+        assert!(has_reached(2), "{}", lab.nodes[0].log());
+        lab.sh(0, "for name in b c d; do test $(seedbed profile get $name user.n) = 1 || exit 1; done", &[]);
+
+        lab.write("site/c.yaml", "profiles: [{name: d}]\n");
+        lab.until("seedbed source show site | grep 'profile/d is declared twice'");
+        lab.write("site/c.yaml", "profiles: []\n");
+        lab.until("! seedbed profile show c");
+        lab.sh(0, "seedbed profile show b && seedbed profile show d", &[]);
     });
 }

@@ -1,6 +1,7 @@
 //! Instances and volumes as desired state: where they go, what a change reaches, and when their data may be pruned.
 
 mod interfaces;
+mod reach;
 mod start_order;
 mod successions;
 mod takeovers;

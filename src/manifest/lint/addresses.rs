@@ -7,7 +7,7 @@ use crate::report::findings::Findings;
 use crate::set::compact_place::CompactPlace;
 use crate::set::object_set::SetObject;
 use seedbed_kinds::Spot;
-use seedbed_model::{Code, Key, MemberName, Place, PlacementPolicy};
+use seedbed_model::{Code, Declared, Key, MemberName, Place, PlacementPolicy};
 
 /// The keys of an interface with an address.
 const KEYS: [&str; 3] = ["hwaddr", "ipv4.address", "ipv6.address"];
@@ -21,6 +21,12 @@ pub struct Claim {
     /// Each member has a bridge of its own.
     member: Option<MemberName>,
     seen: CompactPlace,
+}
+
+/// Whether a device of a declaration has an address.
+pub fn may_claim(declared: &Declared) -> bool {
+    let devices = declared.spec.0.get("devices").and_then(|devices| devices.as_object());
+    devices.into_iter().flatten().any(|(_, device)| KEYS.iter().any(|key| device.get(key).is_some()))
 }
 
 /// Adds the addresses of an object that runs on one member.

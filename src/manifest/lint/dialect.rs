@@ -13,7 +13,7 @@ use seedbed_kinds::{Kind, Resource as _, device};
 use seedbed_model::{Code, Config, Finding, Place, Severity, pointer};
 
 /// The maximum number of recorded uses. The first ones are enough to report a problem.
-const USES_MAX: usize = 10_000;
+pub const USES_MAX: usize = 10_000;
 
 /// The use of an element that some product lacks.
 pub struct DialectUse {
@@ -31,9 +31,9 @@ enum Class {
     Value,
 }
 
-/// Adds the elements of a document that some product lacks.
-pub fn uses(document: &Document<'_>, into: &mut Vec<DialectUse>) {
-    let mut walk = Walk { document, into };
+/// The elements of a document that some product lacks.
+pub fn uses(document: &Document<'_>) -> Vec<DialectUse> {
+    let mut walk = Walk { document, into: Vec::new() };
     for section in document.root.entries() {
         let top = [&*section.key];
         if let Some(gap) = gap_of_section(&section.key) {
@@ -50,6 +50,7 @@ pub fn uses(document: &Document<'_>, into: &mut Vec<DialectUse>) {
             }
         }
     }
+    walk.into
 }
 
 // A strict parser refuses an unknown field even when it is empty. A key without a value counts as unset.
@@ -59,7 +60,7 @@ fn is_empty(node: &YamlNode<'_>) -> bool {
 
 struct Walk<'a, 'd> {
     document: &'a Document<'d>,
-    into: &'a mut Vec<DialectUse>,
+    into: Vec<DialectUse>,
 }
 
 impl Walk<'_, '_> {
@@ -180,6 +181,11 @@ pub fn mark(refused: &[Finding], set: &mut ObjectSet<'_>) {
 }
 
 impl DialectUse {
+    /// Whether one of the products has the element. One that all have removed, or that is Seedbed's own, indicates none.
+    pub fn indicates_product(&self) -> bool {
+        Product::ALL.iter().any(|one| !self.gap.is_in(*one))
+    }
+
     fn refused(&self, product: Product) -> Finding {
         let (name, spoken) = (&self.name, product.spoken());
         let (code, message) = match self.class {
@@ -210,9 +216,7 @@ impl DialectUse {
 // A file with elements of two products that exclude each other is accepted by neither.
 fn mixed_products(uses: &[DialectUse]) -> Option<Finding> {
     let is_ours = uses.iter().any(|used| used.gap.is_everywhere());
-    // An element that every product has removed does not indicate a product.
-    let uses: Vec<&DialectUse> =
-        uses.iter().filter(|used| Product::ALL.iter().any(|one| !used.gap.is_in(*one))).collect();
+    let uses: Vec<&DialectUse> = uses.iter().filter(|used| used.indicates_product()).collect();
     let refusals = |product: Product| uses.iter().filter(|used| used.gap.is_in(product)).count();
     let taken = Product::ALL.into_iter().min_by_key(|product| refusals(*product))?;
     if is_ours || refusals(taken) == 0 {

@@ -32,6 +32,12 @@ impl<'s> SetIndex<'s> {
         Self { sources, files, objects, subnets, claims, duplicates }
     }
 
+    /// Adds objects whose files are not among the sources.
+    pub fn add_omitted(&mut self, keys: &[Key]) {
+        let nowhere = CompactPlace { part: u32::MAX, file: u32::MAX, ..CompactPlace::default() };
+        self.objects.extend(keys.iter().map(|key| (key.clone(), nowhere.clone())));
+    }
+
     /// The number of entries.
     pub fn size(&self) -> usize {
         self.objects.len() + self.subnets.len() + self.claims.len()

@@ -18,7 +18,7 @@ use seedbed_model::millis;
 /// # Errors
 /// Those of the apply, and when the leader is unreachable.
 pub async fn hand_over(server: &ServerCore, by: &str, request: &ApplyRequest) -> Result<ApplyReply, ApiError> {
-    hand_over_on_trial(server, by, request, None).await
+    hand_over_on_trial(server, by, request.clone(), None).await
 }
 
 /// The same. With `rollback`, the apply is rolled back unless it is healthy within that time.
@@ -28,19 +28,19 @@ pub async fn hand_over(server: &ServerCore, by: &str, request: &ApplyRequest) ->
 pub async fn hand_over_on_trial(
     server: &ServerCore,
     by: &str,
-    request: &ApplyRequest,
+    request: ApplyRequest,
     rollback: Option<Duration>,
 ) -> Result<ApplyReply, ApiError> {
     let times = ApplyTimes { wait: None, rollback };
     if server.replica.store().leadership().borrow().is_me {
-        return requests::apply(server, request.clone(), by, times).await;
+        return requests::apply(server, request, by, times).await;
     }
-    let body = serde_json::to_vec(request)
+    let body = serde_json::to_vec(&request)
         .map_err(|cause| ApiError::failed(format!("cannot write the desired state as JSON: {cause}")))?;
     let Some(response) =
         forward::to_leader(server, Method::POST, &paths::apply(rollback.map(millis)), by, Bytes::from(body)).await?
     else {
-        return requests::apply(server, request.clone(), by, times).await;
+        return requests::apply(server, request, by, times).await;
     };
     let unread = |cause| ApiError::unavailable(format!("the leader's answer broke off: {cause}"));
     let answer = response.into_body().collect().await.map_err(unread)?.to_bytes();
