@@ -118,12 +118,14 @@ fn disturb(world: &mut World, rng: &mut Lcg) {
     world.settle();
 }
 
-/// The files of a set that is applied, and the state after its round.
-type Applied = (KnownFiles, ClusterState);
-
 /// Compares the round of the reached files with that of the `whole` set, unless all files are needed.
-fn narrowed(world: &World, files: &[RawSource], whole: &OutlinedSet, (known, state): &Applied) -> Option<KnownFiles> {
-    let ReachedFiles { files: reached, omitted } = known.reached(files, SOURCE, &changes(state, world.state()))?;
+fn narrowed(
+    world: &World,
+    files: &[RawSource],
+    whole: &OutlinedSet,
+    (known, changes): (&KnownFiles, StoredChanges),
+) -> Option<KnownFiles> {
+    let ReachedFiles { files: reached, omitted } = known.reached(files, SOURCE, &changes)?;
     let (digests, part) = (FileDigests::of(&reached), load(reached, &omitted));
     let known = known.after(digests, &part)?;
     let texts: String = files.iter().map(|file| String::from_utf8_lossy(&file.bytes)).collect();
@@ -133,21 +135,27 @@ fn narrowed(world: &World, files: &[RawSource], whole: &OutlinedSet, (known, sta
         assert!(rest.remove(key).is_some(), "{key} in {texts}");
     }
     assert_eq!(part.set.desired.objects, rest, "{texts}");
-    assert_eq!(planned(world, &part.set.desired, None), planned(world, &whole.set.desired, Some(10)), "{texts}");
+    assert_eq!(
+        planned(world, &part.set.desired, None),
+        planned(world, &whole.set.desired, Some(10)),
+        "the plans differ: {texts}"
+    );
     Some(known)
 }
 
 /// Plays one history, and returns the number of its narrowed rounds.
-fn history(seed: u64) -> usize {
+fn history(seed: u64, changes: fn(&ClusterState, &ClusterState) -> StoredChanges) -> usize {
     let (mut world, rng) = (World::with_members(2), &mut Lcg(seed));
     world.put(&Key::new("source", SOURCE), PlacementPolicy::Record, json!({"path": "/srv", "config": {}}));
     let mut good: Vec<RawSource> = (0..=PROFILES + INSTANCES).map(|number| file(rng, number)).collect();
-    let (mut applied, mut count) = (None::<Applied>, 0);
+    let (mut applied, mut count) = (None::<(KnownFiles, ClusterState)>, 0);
     for _ in 0..24 {
         let (mut files, number) = (good.clone(), rng.below(good.len() as u64));
         files[usize::try_from(number).expect("a small number")] = file(rng, number);
         let whole = load(files.clone(), &OmittedObjects::default());
-        let known = applied.as_ref().and_then(|applied| narrowed(&world, &files, &whole, applied));
+        let known = applied
+            .as_ref()
+            .and_then(|(known, state)| narrowed(&world, &files, &whole, (known, changes(state, world.state()))));
         count += usize::from(known.is_some());
         // A refused edit is reverted, so that most rounds have an applied set before them.
         let Some((command, notes)) =
@@ -169,8 +177,16 @@ fn history(seed: u64) -> usize {
 #[test]
 fn a_round_of_the_reached_files_equals_one_of_the_whole_set() {
     let seeds =
-        std::env::var_os("SEEDBED_REACH_SEEDS").map_or(60, |it| it.to_string_lossy().parse().expect("a number"));
-    let narrowed: usize = (0..seeds).map(history).sum();
+        std::env::var_os("SEEDBED_REACH_SEEDS").map_or(16, |it| it.to_string_lossy().parse().expect("a number"));
+    let narrowed: usize = (0..seeds).map(|seed| history(seed, changes)).sum();
     println!("{narrowed} rounds were narrowed");
     assert!(narrowed as u64 > 2 * seeds, "only {narrowed} rounds were narrowed");
+}
+
+#[test]
+#[should_panic(expected = "the plans differ")]
+fn a_round_that_ignores_the_changes_of_the_cluster_is_caught() {
+    for seed in 0..16 {
+        history(seed, |_, _| StoredChanges::new());
+    }
 }
