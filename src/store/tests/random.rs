@@ -196,7 +196,7 @@ async fn compare(history: Vec<Command>, sizes: Vec<usize>) {
 
 /// The changes since an earlier state turn it into the current one.
 fn changes(reads: &Reads, before: &ClusterState, now: &ClusterState) {
-    let since = reads.changes_since(before.revision).expect("it reads").expect("it is not long ago");
+    let since = reads.changes_since(before.revision, &|_| true).expect("it reads").expect("it is not long ago");
     let mut state = ClusterState { revision: since.revision, ..before.clone() };
     for (key, object) in since.objects {
         match object {
