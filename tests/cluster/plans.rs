@@ -132,18 +132,19 @@ fn an_apply_commits_the_shown_plan_only_for_the_same_request_and_state() {
             let sources = [Source::new("app.yaml", text), Source::new("web.yaml", profile(1))];
             manifest::load(&sources, &Options::default()).desired
         };
-        let plan = |password: &str| {
-            node.request("POST", "/1.0/seedbed/plan", Some(&json!({"desired": desired(password)}))).1["digest"].clone()
+        let plan =
+            |password: &str| node.request("POST", "/1.0/seedbed/plan", Some(&json!({"desired": desired(password)}))).1;
+        let apply = |password: &str, shown: Value| {
+            let request = json!({"desired": desired(password), "expect": shown["digest"]});
+            node.request("POST", "/1.0/seedbed/apply", Some(&request)).0
         };
-        let apply = |password: &str, digest: Value| {
-            node.request("POST", "/1.0/seedbed/apply", Some(&json!({"desired": desired(password), "expect": digest}))).0
-        };
-        let stored = || node.get("/1.0/profiles/app").unwrap_or_default()["config"]["user.password"].clone();
-        assert_eq!((apply("one", plan("one")), stored()), (200, json!("one")));
-        assert_eq!((apply("three", plan("two")), stored()), (200, json!("three")));
+        // No route shows the value.
+        let is_stored = |password: &str| plan(password)["changes"] == json!([]);
+        assert_eq!((apply("one", plan("one")), is_stored("one")), (200, true));
+        assert_eq!((apply("three", plan("two")), is_stored("three"), is_stored("two")), (200, true, false));
 
-        let digest = plan("four");
+        let shown = plan("four");
         lab.sh(0, "seedbed profile set web limits.cpu=9", &[]);
-        assert_eq!((apply("four", digest), stored()), (412, json!("three")));
+        assert_eq!(apply("four", shown), 412);
     });
 }
