@@ -43,8 +43,8 @@ pub async fn find(server: &ServerCore, caller: &Caller, path: &ObjectPath) -> Re
     let is_here = |found: &Result<Object, ApiError>| {
         found.as_ref().is_ok_and(|object| member_of(object).is_some_and(|member| *member == node.name))
     };
-    if is_forwarded && !is_here(&found) {
-        // The forwarding member has seen an entry that has not arrived here.
+    if found.is_err() || is_forwarded && !is_here(&found) {
+        // The client, or the forwarding member, may have seen an entry that has not arrived here.
         let _an_old_copy_may_do = timeout(CATCH_UP_MAX, node.store.read_index()).await;
         found = path.object(&node.store);
     }
