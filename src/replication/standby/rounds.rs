@@ -119,7 +119,8 @@ pub async fn round(service: &ReplicationService, record: &Replication) -> Result
     // The capture is later than this, so an age is never too low.
     let as_of = super::files::now(host);
     let fetched = fetch_set(service, record, &own).await;
-    if before.iter().any(BTreeSet::is_empty) {
+    // A member that returns has pieces already, in pools that were not mounted when the sweep began.
+    if before.iter().any(BTreeSet::is_empty) || SnapshotSet::read(host, record).is_none() {
         service.new_pieces.notify_one();
     }
     let contents = match fetched {
