@@ -22,7 +22,7 @@ def survives(before, after, promise, is_calm=True):
     for store in before.hosts.stores:
         key = store.key
         is_deleted = promise.covers(promise.deleted, key)
-        if is_deleted and key not in promise.kept:
+        if store.is_staged or (is_deleted and key not in promise.kept):
             continue
         heir = promise.kept.get(key, promise.follow(key))
         lost = store.witnesses - after.hosts.witnesses()
@@ -40,7 +40,7 @@ def losses_are_listed(before, after, listing):
     for store in before.hosts.stores:
         name = store.key.rpartition("/")[2].partition("@")[0]
         lost = set(kinds(store.witnesses - after.hosts.witnesses())) - {"backup"}
-        if lost and name not in listing:
+        if lost and not store.is_staged and name not in listing:
             yield broken(f"{store.key} is lost with its member, and the removal did not name it")
 
 

@@ -37,6 +37,11 @@ class Store:
     starts: int = 0
     is_kept: bool = False
 
+    @property
+    def is_staged(self):
+        """Whether it is a temporary copy, such as that of a backup in progress."""
+        return bool(self.path) and self.path.parent.name.startswith(".")
+
 
 @dataclass
 class Hosts:
