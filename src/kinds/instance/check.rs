@@ -56,7 +56,6 @@ pub fn expanded(key: &Key, spec: &InstanceSpec, state: &ClusterState) -> Expande
 pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -> Vec<Problem> {
     let mut problems = of_devices(key, &expanded(key, spec, state), state);
     problems.extend(of_interfaces(key, &spec.devices, state));
-    problems.extend(replication::unknown_members(&spec.config, state));
     if !spec.image.is_empty()
         && !is_fingerprint(&spec.image)
         && !is_to_be_pulled(key, &spec.image, state)

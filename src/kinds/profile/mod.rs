@@ -11,11 +11,10 @@ use super::backups;
 use super::declared_object::DeclaredObject;
 use super::device;
 use super::registry::{
-    Column, Handling, KindNames, Need, OtherObjects, Problem, Rename, Resource, Scope, Texts, UnknownFields, lenient,
+    Column, Handling, KindNames, Need, Problem, Rename, Resource, Scope, Texts, UnknownFields, lenient,
 };
-use super::replication;
 use super::tables::{restricted, value};
-use seedbed_model::{Code, Config, Finding, Key, MemberName, PlacementPolicy, ProjectName, Spec};
+use seedbed_model::{Code, Config, Finding, Key, MemberName, PlacementPolicy, ProjectName};
 
 /// Problems beyond this number are not reported.
 const PROBLEMS_MAX: usize = 1_000;
@@ -83,17 +82,9 @@ impl Resource for Profile {
         }));
         problems.extend(device::check(&spec.devices));
         problems.extend(backups::check(&spec.config));
-        problems.extend(replication::check(&spec.config));
+        problems.extend(crate::replication::check(&spec.config));
         device::unsupported::add_profile_warnings(&mut problems, &spec.config, &spec.devices);
         problems
-    }
-
-    fn check_with_others(&self, _: &Key, spec: &Spec, others: &mut dyn OtherObjects) -> Vec<Problem> {
-        // The first use of the other objects copies them.
-        match spec.config_entries().any(|(name, _)| name == replication::MEMBERS) {
-            true => replication::unknown_members(&spec.config(), others.state()),
-            false => Vec::new(),
-        }
     }
 
     fn lint(&self, object: &dyn DeclaredObject) -> Vec<Finding> {

@@ -11,7 +11,7 @@ use crate::tables::value::{hostname_fault, member_name_fault};
 use seedbed_model::{Code, Config, Key, MemberName, ProjectName, read_duration};
 
 pub use crate::records::replication::{KeptData, KeptStage, ReplicatedPart, Replication, ReplicationPhase};
-pub use obstacles::{obstacles, sends_increments, unknown_members};
+pub use obstacles::{obstacles, sends_increments};
 pub use takeover::{TAKEOVER, Takeover};
 
 /// The two members. Without it, the other keys have no effect.

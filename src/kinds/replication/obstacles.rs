@@ -58,14 +58,3 @@ fn unguarded<'a>(device: &Config, network_type: impl Fn(&str) -> Option<&'a str>
         _ => Some("it belongs to one machine"),
     }
 }
-
-/// A warning for each named member that the cluster does not have. It may join later.
-pub fn unknown_members(config: &Config, state: &ClusterState) -> Vec<Problem> {
-    let named = ReplicationSettings::of(config).into_iter().flat_map(|settings| settings.members);
-    let has_members = state.of_kind(Key::MEMBER).next().is_some();
-    let warning = |name| {
-        let text = format!("`{MEMBERS}` names `{name}`, which is not a member of the cluster");
-        Problem::in_value(Code::UnknownMember, &["config", MEMBERS], text).as_warning()
-    };
-    named.filter(|name| has_members && state.get(&Key::member(name)).is_none()).map(warning).collect()
-}
