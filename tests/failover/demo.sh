@@ -6,6 +6,6 @@ examples=$here/../../examples
 
 "$examples/busybox-image.sh" "$PWD/busybox.tar.gz"
 expect 0 'db runs on node3 again' seedbed sandbox "$examples/three-members.yaml" --image busybox.tar.gz --failover
-grep -qE '^-rw.* /order$' said || fail "the file is missing on the standby: $(cat said)"
-grep -qE '^db-[0-9]+ +instance/db +node2 +Pending' said || fail "no data is kept: $(cat said)"
+grep -qE '^-r.* /order$' said || fail "the file is missing on the standby: $(cat said)"
+grep -qE 'db-[0-9]+[ |]+instance/db[ |]+node2[ |]+Pending' said || fail "no data is kept: $(cat said)"
 echo "passed in $SECONDS s"

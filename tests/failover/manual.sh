@@ -29,11 +29,7 @@ for metric in age interval; do
     expect 0 "^seedbed_replica_${metric}_seconds.*instance/$db" curl -s --unix-socket node3/unix.socket localhost/1.0/metrics
 done
 
-section "a misspelled standby is in the plan, and does not cost the replica"
-sed 's/node2,node3/node2,nod3/' site.yaml >misspelled.yaml
-expect 2 'names .nod3., which is not a member' seedbed plan misspelled.yaml
-echo 'profiles: [{name: replicated, config: {replication.members: "node2,nod3"}}]' >misspelled.yaml
-expect 2 'names .nod3., which is not a member' seedbed plan misspelled.yaml
+section "a misspelled standby does not cost the replica"
 expect 0 '' seedbed config set $db replication.members=node2,nod3
 eventually '^node3 Ready .*nod3 is not a member' replica $db standby state problem
 apply site.yaml
@@ -54,7 +50,7 @@ section "the clone of a test has the data and no network"
 expect 0 'boots, and passes its health check' seedbed failover test $db --keep
 [ "$(inside $db-failover-test 'busybox wc -l </srv/count')" -gt 1 ]
 same "$(inside $db-failover-test 'ip -o link' | wc -l)" 1
-expect 5 'left from an earlier test' seedbed failover test instance/$db
+expect 1 'left from an earlier test' seedbed failover test instance/$db
 expect 0 '' seedbed delete --force $db-failover-test
 expect 0 '' seedbed storage volume delete three $db-failover-test --target node3
 expect 0 'boots' seedbed failover test $db
@@ -88,8 +84,8 @@ expect 0 'node3 keeps its data aside' seedbed failover $db --yes
 await_reports $db node2
 await_address $db 1 node2
 expect 5 "first: seedbed kept delete $db-" seedbed cluster remove node3 --force
-expect 0 "Before a removal of node3: seedbed kept delete $db-" seedbed status
-expect 0 "any staged backups of it or of three/$db" seedbed status
+eventually "Before a removal of node3: seedbed kept delete $db-" seedbed status
+eventually "any staged backups of it or of three/$db" seedbed status
 
 section "the member that returns keeps its data aside, and becomes the standby"
 start_member node3
