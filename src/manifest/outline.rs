@@ -26,8 +26,8 @@ use seedbed_model::{Code, Declared, Finding, Key};
 pub enum FileRole {
     /// It has only profiles and instances, and they concern no other declaration. It can be omitted while it is unchanged.
     Plain,
-    /// It has only profiles and instances. It is always loaded, because it has findings, reads other files or secrets, or takes
-    /// part in a rule across files.
+    /// It has only profiles and instances. It is always loaded, because it has findings, reads other files or secrets, names a
+    /// member that it may still have to move to, or takes part in a rule across files.
     Linked,
     /// An edit of it can change the findings or the plan of any other file.
     Shared,
@@ -113,6 +113,7 @@ fn role_of(key: &Key, declared: &Declared, contested: &BTreeSet<&str>) -> FileRo
     let is_linked = kinds::is_permanent(key)
         || contested.contains(key.name.as_str())
         || declared.policy.apply.is_some()
+        || !declared.members.is_empty()
         || [AFTER, FILES, SECRETS].iter().any(|field| fields.contains_key(*field))
         || addresses::may_claim(declared)
         || fields.values().any(has_reference);
