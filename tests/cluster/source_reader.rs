@@ -15,6 +15,12 @@ const TIMEOUT: Duration = Duration::from_secs(90);
 /// More than measuring is inexact by, and less than any of the texts here.
 const RSS_KIB_MORE: u64 = 48 << 10;
 
+/// The reader lowers its own priority, so with a large set it would starve beside other tests.
+fn start_above_other_tests(lab: &mut Lab, options: &[&str]) {
+    lab.nodes[0].start_as(&["nice", "-n", "-12"], &[&["--host", "fake"], options].concat());
+    lab.nodes[0].wait_ready();
+}
+
 /// A directory that only root may look into.
 fn closed_site(lab: &Lab) -> PathBuf {
     let site = lab.dir.path().join("site");
@@ -63,7 +69,7 @@ fn rss_kib(node: &Node) -> u64 {
 #[test]
 fn manifests_that_only_root_may_read_are_parsed_by_somebody_else_and_a_reader_that_is_killed_by_another_one() {
     with(&["10.93.0.1"], |lab| {
-        lab.start_imagined();
+        start_above_other_tests(lab, &[]);
         let site = closed_site(lab);
         let long = format!("{}{}", profile(1), format!("# {}\n", "x".repeat(70)).repeat(200_000));
         write(&site.join("base/a.yaml"), &long);
@@ -104,9 +110,7 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         let arguments = ["daemon", "--host", "fake", "--state-dir", &refused, "--source-user", "no-such-user"];
         assert!(lab.nodes[0].run_exit(&arguments, 1).contains("there is no user `no-such-user` on this machine"));
 
-        // The reader gives way to everything else, and would starve beside other tests.
-        lab.nodes[0].start_as(&["nice", "-n", "-12"], &["--host", "fake", "--source-memory-mib", "192"]);
-        lab.nodes[0].wait_ready();
+        start_above_other_tests(lab, &["--source-memory-mib", "192"]);
         let site = closed_site(lab);
         write(&site.join("base/a.yaml"), &profile(1));
         write(&site.join("prod/a.yaml"), "profiles:\n- name: web\n  description: of prod\n");
