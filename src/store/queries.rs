@@ -43,7 +43,7 @@ impl Store {
     }
 
     /// The objects that have changed since the revision `after`; the cost grows with their number. `None` when `after`
-    /// is older than the changes that are kept, some 32,000 entries.
+    /// is older than the changes that are kept: some 32,000 entries, or fewer large ones.
     pub fn changes_since(&self, after: Revision) -> Result<Option<ChangesSince>, StoreError> {
         self.changes_among(after, &|_| true)
     }

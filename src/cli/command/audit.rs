@@ -78,7 +78,7 @@ async fn list(args: &ListArgs, session: &Session) -> Result<Exit, Failure> {
     }
     session.screen.write_table(&table, &value)?;
     if records.is_empty() && !session.screen.format.is_for_programs() {
-        session.screen.say("No such entry in the audit log, which keeps the last 32768 entries");
+        session.screen.say("No such entry in the audit log, which keeps the last 32768 entries, up to 32 MiB");
     }
     Ok(Exit::Done)
 }

@@ -16,6 +16,7 @@ use super::audit::{self, Changed};
 use super::chain::{self, ChainEntry, Hash};
 use super::changes;
 use super::receipts::{self, Receipts, RequestDigest};
+use super::retention::EntryTexts;
 use super::state_view::{StateView, request, versions};
 use super::{AppliedPosition, Watches, rows, snapshot};
 use crate::blocking::Worker;
@@ -46,6 +47,7 @@ pub(super) struct Applier {
     receipts: Receipts,
     /// The last hash of the audit log.
     head: Hash,
+    texts: EntryTexts,
     watches: Watches,
 }
 
@@ -57,8 +59,8 @@ impl Applier {
         failure: FatalFailure,
         watches: Watches,
     ) -> Result<Self, StoreError> {
-        let mut applier =
-            Self { connection, path, speaks, failure, receipts: Receipts::default(), head: Hash::default(), watches };
+        let (receipts, head, texts) = Default::default();
+        let mut applier = Self { connection, path, speaks, failure, receipts, head, texts, watches };
         applier.load().map_err(|error| disk::refused("read", &applier.path, error))?;
         Ok(applier)
     }
@@ -67,6 +69,7 @@ impl Applier {
     fn load(&mut self) -> rusqlite::Result<()> {
         self.receipts = Receipts::load(&self.connection)?;
         self.head = chain::head(&self.connection)?;
+        self.texts = EntryTexts::load(&self.connection)?;
         let (applied, revision) = rows::applied(&self.connection)?;
         self.receipts.expire(applied.map_or(0, |id| id.index));
         self.watches.kinds.notify_all(revision);
@@ -111,23 +114,20 @@ impl Applier {
             speaks: self.speaks,
             new_rows: Vec::new(),
             head: self.head,
+            texts: self.texts,
+            unrecorded: first.log_id.index,
             revision: self.watches.progress.borrow().revision,
         };
         let replies = entries.iter().map(|entry| batch.apply(entry)).collect::<Result<Vec<_>, _>>()?;
         batch.tables.flush().map_err(text)?;
         let kinds: BTreeSet<KindName> = batch.tables.changed.keys().map(|key| key.kind.clone()).collect();
         let members = batch.tables.members_concerned();
-        let (new_rows, head, revision) = (batch.new_rows, batch.head, batch.revision);
-        let has_row = new_rows.last().is_some_and(|row| row.id == last.log_id);
-        for row in &new_rows {
-            put_entry(&transaction, row).map_err(text)?;
+        if batch.unrecorded <= last.log_id.index {
+            batch.record(AppliedRow::plain(last.log_id, batch.revision)).map_err(text)?;
         }
-        if !has_row {
-            put_entry(&transaction, &AppliedRow::plain(last.log_id, revision)).map_err(text)?;
-        }
-        receipts::sweep(&transaction, first.log_id.index, last.log_id.index).map_err(text)?;
+        let Batch { new_rows, head, texts, revision, .. } = batch;
         transaction.commit().map_err(text)?;
-        self.head = head;
+        (self.head, self.texts) = (head, texts);
         for AppliedRow { id, receipt, .. } in new_rows {
             if let Some((request, reply)) = receipt {
                 self.receipts.insert(id.index, request, reply);
@@ -227,10 +227,25 @@ struct Batch<'a> {
     new_rows: Vec<AppliedRow>,
     /// The last hash of the audit log.
     head: Hash,
+    texts: EntryTexts,
+    /// The first entry after the last row.
+    unrecorded: u64,
     revision: Revision,
 }
 
 impl Batch<'_> {
+    /// Writes the row of an entry, and removes what expires with it.
+    fn record(&mut self, row: AppliedRow) -> rusqlite::Result<()> {
+        let (connection, index) = (self.tables.connection, row.id.index);
+        put_entry(connection, &row)?;
+        self.texts.expire(connection, self.unrecorded, index)?;
+        let audit = row.link.as_ref().map(|(text, _)| text.as_str());
+        self.texts.add(connection, index, (audit, row.changed.as_deref()))?;
+        self.unrecorded = index + 1;
+        self.new_rows.push(row);
+        Ok(())
+    }
+
     fn apply(&mut self, entry: &RaftEntry) -> Result<Reply, String> {
         match &entry.payload {
             EntryPayload::Blank => Ok(Reply::Nothing),
@@ -269,7 +284,8 @@ impl Batch<'_> {
         }
         let receipt = request.map(|request| (request, receipts::stored(&reply, id.index)));
         if receipt.is_some() || link.is_some() || changed.is_some() {
-            self.new_rows.push(AppliedRow { id, revision: self.revision, receipt, link, changed });
+            let row = AppliedRow { id, revision: self.revision, receipt, link, changed };
+            self.record(row).map_err(|error| error.to_string())?;
         }
         Ok(reply)
     }

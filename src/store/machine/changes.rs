@@ -9,6 +9,9 @@ use super::{receipts, rows};
 use crate::block_in_place::{FEW, block_in_place_if};
 use seedbed_model::{Key, Object, Revision};
 
+/// Replaces the keys of an entry that was [trimmed](super::retention). An entry without changes has none at all.
+pub(super) const TRIMMED: &str = "[]";
+
 /// The changes of the state since an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangesSince {
@@ -34,20 +37,23 @@ pub(super) fn since(
     if after.0.saturating_add(1) < receipts::oldest_kept(applied.map_or(0, |id| id.index)) {
         return Ok(None);
     }
-    let mut keys = keys(connection, after)?;
+    let Some(mut keys) = keys(connection, after)? else { return Ok(None) };
     keys.retain(is_wanted);
     let read = |key: Key| rows::get(connection, &key).map(|object| (key, object));
     let objects = block_in_place_if(keys.len() >= FEW, || keys.into_iter().map(read).collect::<rusqlite::Result<_>>())?;
     Ok(Some(ChangesSince { revision, objects }))
 }
 
-fn keys(connection: &Connection, after: Revision) -> rusqlite::Result<BTreeSet<Key>> {
+fn keys(connection: &Connection, after: Revision) -> rusqlite::Result<Option<BTreeSet<Key>>> {
     let sql = "SELECT changed FROM entries WHERE idx > ?1 AND changed IS NOT NULL";
     let mut statement = connection.prepare_cached(sql)?;
     let mut rows = statement.query([after.0.cast_signed()])?;
     let mut keys = BTreeSet::new();
     while let Some(row) = rows.next()? {
+        if row.get_ref(0)?.as_str()? == TRIMMED {
+            return Ok(None);
+        }
         keys.extend(rows::from_json::<Vec<Key>>(row, 0)?);
     }
-    Ok(keys)
+    Ok(Some(keys))
 }

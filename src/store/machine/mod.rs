@@ -12,6 +12,7 @@ mod placements;
 mod reads;
 mod receipts;
 mod record;
+mod retention;
 mod rows;
 mod snapshot;
 pub mod state_view;

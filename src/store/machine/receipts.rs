@@ -5,7 +5,6 @@ use std::collections::{HashMap, VecDeque};
 use rusqlite::Connection;
 use sha2::{Digest, Sha256};
 
-use super::chain;
 use seedbed_model::{Reply, Revision};
 
 /// The number of entries for which a retry is recognised. Calls time out long before that.
@@ -74,15 +73,10 @@ pub(super) fn oldest_kept(index: u64) -> u64 {
     (index / SWEEP * SWEEP).saturating_sub(KEPT)
 }
 
-/// Removes expired entries from the file, with their receipts and audit entries, when the batch from `first` to `last`
-/// has passed a step.
-pub(super) fn sweep(connection: &Connection, first: u64, last: u64) -> rusqlite::Result<()> {
-    if oldest_kept(last) > oldest_kept(first.saturating_sub(1)) && !is_skipped(connection, oldest_kept(last))? {
-        chain::drop_before(connection, oldest_kept(last))?;
-        let sql = "DELETE FROM entries WHERE idx < ?1";
-        connection.prepare_cached(sql)?.execute([oldest_kept(last).cast_signed()])?;
-    }
-    Ok(())
+/// The entry before which all rows expire, if the entries from `first` to `last` pass a step.
+pub(super) fn expiring(connection: &Connection, first: u64, last: u64) -> rusqlite::Result<Option<u64>> {
+    let kept = oldest_kept(last);
+    Ok((kept > oldest_kept(first.saturating_sub(1)) && !is_skipped(connection, kept)?).then_some(kept))
 }
 
 /// Whether a recovery has skipped the entries before `index`. The audit log from before it is not that old, and stays.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::stream;
 use openraft::storage::RaftStateMachine;
-use openraft::{EntryPayload, RaftSnapshotBuilder};
+use openraft::{EntryPayload, Membership, RaftSnapshotBuilder};
 use rusqlite::Connection;
 use tempfile::TempDir;
 
@@ -13,6 +13,7 @@ use crate::BlockingIo;
 use crate::failure::FatalFailure;
 use crate::machine::{AuditQuery, StateMachine};
 use crate::raft::codec;
+use crate::raft::types::{Node, RaftEntry};
 use seedbed_model::{
     AuditCheck, ChainedEntry, Change, Command, Condition, ConditionState, Config, Generation, Key, Level, Origin,
     PlacementPhase, PlacementPolicy, PlacementReport, Put, Report, Revision, Stage, Timestamp, Write,
@@ -37,10 +38,18 @@ impl Member {
         let entry = |command| {
             self.index += 1;
             let payload = EntryPayload::Normal(codec::propose(command, Level::NEWEST).expect("it is small"));
-            Ok((crate::raft::types::RaftEntry { log_id: codec::log_id(1, 1, self.index), payload }, None))
+            Ok((RaftEntry { log_id: codec::log_id(1, 1, self.index), payload }, None))
         };
         let entries: Vec<_> = batch.into_iter().map(entry).collect();
         self.machine.apply(stream::iter(entries)).await.expect("it applies");
+    }
+
+    async fn switch_to(&mut self, level: Level) {
+        self.index += 1;
+        let nodes = BTreeMap::from([(1, Node { addr: String::new(), level })]);
+        let payload = EntryPayload::Membership(Membership::new(vec![[1].into()], nodes).expect("it is sound"));
+        let entry = RaftEntry { log_id: codec::log_id(1, 1, self.index), payload };
+        self.machine.apply(stream::iter([Ok((entry, None))])).await.expect("it applies");
     }
 
     fn list(&self, query: &AuditQuery) -> Vec<ChainedEntry> {
@@ -221,5 +230,55 @@ async fn old_entries_go_and_the_chain_still_holds() {
     member.restart();
     member.apply(vec![write("later", profile("later"), "new", None)]).await;
     assert_eq!((member.check().entries, member.check().broken), (2, None));
+    member.machine.close();
+}
+
+/// A write whose audit entry has a little more than 1 MiB.
+fn large(number: u64) -> Command {
+    let mut command = write(&number.to_string(), profile(&format!("p{number}")), "new", None);
+    if let Command::Write(write) = &mut command {
+        write.by = "x".repeat(1 << 20);
+    }
+    command
+}
+
+#[tokio::test]
+async fn the_audit_log_is_limited_in_bytes_however_entries_are_batched() {
+    let (mut one, mut other) = (Member::new(), Member::new());
+    for member in [&mut one, &mut other] {
+        member.switch_to(Level(2)).await;
+    }
+    one.apply((2..40).map(large).collect()).await;
+    for number in 2..40 {
+        other.apply(vec![large(number)]).await;
+        if number == 35 {
+            other.restart();
+        }
+    }
+    let check = one.check();
+    assert_eq!(check, other.check());
+    assert_eq!((check.entries, check.first.0, &check.broken), (31, 9, &None));
+
+    let changed = |after| one.machine.reads().changes_since(Revision(after), &|_| true).expect("it reads");
+    assert_eq!((changed(7), changed(8).map(|it| it.objects.len())), (None, Some(31)));
+
+    one.apply(vec![written("0", vec![Change::Forget { key: profile("p2") }]), large(2)]).await;
+    assert_eq!(one.machine.reads().get(&profile("p2")).expect("it reads"), None, "its receipt is kept");
+    for member in [one, other] {
+        member.machine.close();
+    }
+}
+
+#[tokio::test]
+async fn a_larger_audit_log_of_level_one_stays_and_stops_growing() {
+    let mut member = Member::new();
+    member.switch_to(Level(1)).await;
+    member.apply((10..45).map(large).collect()).await;
+    member.switch_to(Level(2)).await;
+    member.restart();
+    assert_eq!(member.check().entries, 35);
+    member.apply((45..47).map(large).collect()).await;
+    let check = member.check();
+    assert_eq!((check.entries, check.first.0, check.broken), (35, 4, None));
     member.machine.close();
 }
