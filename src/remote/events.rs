@@ -1,8 +1,12 @@
 //! The events of a server, as hints that something may have drifted. They name neither keys nor values, and some are lost.
 
-use futures_util::StreamExt as _;
+use std::sync::Arc;
+
+use futures_util::{FutureExt as _, StreamExt as _};
+use parking_lot::Mutex;
 use serde_json::Value;
 
+use crate::snapshot::stale_profiles::StaleProfiles;
 use crate::{paths, records};
 use seedbed_api::Socket;
 use seedbed_api::paths::escape;
@@ -16,7 +20,10 @@ const HARMLESS: [&str; 8] =
     ["-retrieved", "-exec", "-console", "-console-reset", "-file-pushed", "-file-deleted", "-log-deleted", "-ready"];
 
 /// An open stream of events.
-pub struct ServerEvents(Socket);
+pub struct ServerEvents {
+    socket: Socket,
+    stale: Arc<Mutex<StaleProfiles>>,
+}
 
 /// A change on a server.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,26 +39,53 @@ impl ServerEvents {
     pub(crate) async fn open(client: &Client, only: Option<ProjectName>) -> Result<Self, ClientError> {
         let scope =
             only.map_or("all-projects=true".to_owned(), |project| format!("project={}", escape(project.as_str())));
-        client.websocket(&format!("{PATH}&{scope}")).await.map(Self)
+        client.websocket(&format!("{PATH}&{scope}")).await.map(|socket| Self { socket, stale: Arc::default() })
+    }
+
+    /// The same stream, which records the profiles that it reports until it is dropped.
+    pub(crate) fn reporting_to(mut self, stale: Arc<Mutex<StaleProfiles>>) -> Self {
+        self.stale = stale;
+        self.assume_lost();
+        self
+    }
+
+    /// Assumes that events were lost, so that the next plan reads the whole server.
+    pub fn assume_lost(&self) {
+        *self.stale.lock() = StaleProfiles::All;
+    }
+
+    /// The result of [`next`](Self::next), if that needs no wait.
+    pub fn next_if_ready(&mut self) -> Option<Option<ServerChange>> {
+        self.next().now_or_never()
     }
 
     /// The next change; `None` when the connection is lost. Cancel-safe.
     pub async fn next(&mut self) -> Option<ServerChange> {
         loop {
-            let message = self.0.next().await?.ok()?;
-            if let Some(change) = serde_json::from_slice(&message.into_data()).ok().and_then(|event| change(&event)) {
+            let message = self.socket.next().await?.ok()?;
+            let event = serde_json::from_slice(&message.into_data()).unwrap_or_default();
+            if let Some(change) = change(&event, &mut self.stale.lock()) {
                 return Some(change);
             }
         }
     }
 }
 
-fn change(event: &Value) -> Option<ServerChange> {
+impl Drop for ServerEvents {
+    fn drop(&mut self) {
+        *self.stale.lock() = StaleProfiles::Unreported;
+    }
+}
+
+fn change(event: &Value, stale: &mut StaleProfiles) -> Option<ServerChange> {
     let [action, source] = ["action", "source"].map(|field| event["metadata"][field].as_str().unwrap_or_default());
     let key = paths::key_of(source);
     // The locks are renewed all the time. The inventory has the holds.
     let is_lock = key.as_ref().is_some_and(|key| records::is_record(key) && key.name != records::INVENTORY);
     let by = event["metadata"]["requestor"]["username"].as_str().filter(|name| !name.is_empty()).map(str::to_owned);
-    (!is_lock && !HARMLESS.iter().any(|ending| action.ends_with(ending)))
-        .then(|| ServerChange { object: key.map_or_else(|| source.to_owned(), |key| key.to_string()), by })
+    if !event.is_object() || is_lock || HARMLESS.iter().any(|ending| action.ends_with(ending)) {
+        return None;
+    }
+    stale.add(action, key.as_ref());
+    Some(ServerChange { object: key.map_or_else(|| source.to_owned(), |key| key.to_string()), by })
 }

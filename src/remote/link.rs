@@ -1,5 +1,6 @@
 //! The connection to a server: reads that tell "unknown" from "empty", and writes under the lock.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -134,6 +135,18 @@ impl ServerLink {
         let inventory = earlier.inventory.clone();
         let snapshot = self.read(earlier.into_profiles_but(planned)).await?;
         if snapshot.inventory == inventory { Ok(snapshot) } else { self.snapshot().await }
+    }
+
+    /// Reads it again, except for the profiles that have not changed. `changed` has the names that the events report.
+    pub async fn snapshot_since(
+        &self,
+        earlier: ServerSnapshot,
+        changed: &BTreeSet<String>,
+    ) -> Result<ServerSnapshot, TargetError> {
+        let changed = earlier.profiles_named(changed);
+        let snapshot = self.snapshot_after(earlier, &changed).await?;
+        let with_other_users = snapshot.profiles_named(&snapshot.profiles_with_other_users());
+        if with_other_users.is_empty() { Ok(snapshot) } else { self.snapshot_after(snapshot, &with_other_users).await }
     }
 
     /// Reads the files that the instances of a set declare.

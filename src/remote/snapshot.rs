@@ -2,6 +2,7 @@
 
 pub(crate) mod access;
 pub(crate) mod guest_files;
+pub(crate) mod stale_profiles;
 mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};

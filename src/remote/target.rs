@@ -1,6 +1,7 @@
 //! An LXD or Incus as a [`Target`].
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -14,6 +15,7 @@ use crate::records::inventory::Inventory;
 use crate::records::lease::{LockName, ServerLock, remove_records};
 use crate::snapshot::ServerSnapshot;
 use crate::snapshot::guest_files::GuestFiles;
+use crate::snapshot::stale_profiles::StaleProfiles;
 use crate::write::commit::{commit, is_untidy, tidy};
 use crate::write::control::ApplyControl;
 use crate::{drift, planning, view};
@@ -34,6 +36,7 @@ pub struct LxdTarget {
     pub product: Product,
     pub(crate) link: ServerLink,
     last: Mutex<Option<LastRead>>,
+    stale: Arc<Mutex<StaleProfiles>>,
     pub(crate) control: ApplyControl,
 }
 
@@ -45,6 +48,7 @@ impl LxdTarget {
             info,
             product,
             last: Mutex::new(None),
+            stale: Arc::default(),
             control: ApplyControl::default(),
         }
     }
@@ -101,11 +105,18 @@ impl LxdTarget {
         .await
     }
 
-    /// Listens to the changes on the server.
+    /// Listens to the changes on the server. While that stream is open, a plan may read only the profiles that its events name.
     ///
     /// # Errors
     /// When the server does not answer.
-    pub async fn events(&self) -> Result<ServerEvents, TargetError> {
+    pub async fn follow(&self) -> Result<ServerEvents, TargetError> {
+        // A restricted client lacks the events of most projects.
+        let is_useful = self.info.lists_profiles_slowly() && !self.link.access().await?.is_restricted();
+        let events = self.events().await?;
+        Ok(if is_useful { events.reporting_to(Arc::clone(&self.stale)) } else { events })
+    }
+
+    async fn events(&self) -> Result<ServerEvents, TargetError> {
         let access = self.link.access().await?;
         Ok(ServerEvents::open(&self.link.client, access.home().filter(|_| access.is_restricted())).await?)
     }
@@ -138,6 +149,15 @@ impl LxdTarget {
         Ok((reply, snapshot))
     }
 
+    async fn snapshot_for_plan(&self) -> Result<ServerSnapshot, TargetError> {
+        // Both are taken, so that a failed or cancelled read is followed by a whole one.
+        let (changed, last) = (self.stale.lock().take(), self.last.lock().take());
+        match changed.zip(last) {
+            Some((changed, last)) => self.link.snapshot_since(last.snapshot, &changed).await,
+            None => self.link.snapshot().await,
+        }
+    }
+
     fn keep(&self, snapshot: ServerSnapshot, planned: Vec<Key>) {
         *self.last.lock() = Some(LastRead { snapshot, at: Some(Instant::now()), planned });
     }
@@ -166,7 +186,7 @@ impl Target for LxdTarget {
     fn plan(&self, request: PlanRequest, secrets: SecretsInPlan) -> TargetFuture<'_, Plan> {
         Box::pin(async move {
             self.link.expect_pools(&request.desired).await?;
-            let mut snapshot = self.link.snapshot().await?;
+            let mut snapshot = self.snapshot_for_plan().await?;
             let open = Inventory::of(&snapshot)?.open;
             // A plan can be shown while an operation goes on. The commit insists on its end.
             if inquiry::wait_for_operations(&self.link, &open.keys, &self.control).await != Ok(false) {

@@ -2,6 +2,7 @@
 """remote.py PROGRAM: applies 200 profiles to a real LXD with Seedbed, the bare API calls, a loop of `lxc` and Ansible.
 
 `make bench-remote` runs it in namespaces of its own. Each round has a new LXD for each tool. Prints a table of medians.
+With ONLY=watch, it only compares `watch` with `apply`.
 """
 
 import http.client
@@ -41,8 +42,12 @@ class Api(http.client.HTTPConnection):
         return answer["metadata"]
 
 
+def environment_of(home: Path) -> dict[str, str]:
+    return {**os.environ, "LXD_DIR": str(home), "LXD_CONF": str(home / "client"), "HOME": str(home)}
+
+
 def run(home: Path, *command: str, text: str = "", check: bool = True) -> None:
-    environment = {**os.environ, "LXD_DIR": str(home), "LXD_CONF": str(home / "client"), "HOME": str(home)}
+    environment = environment_of(home)
     done = subprocess.run(command, input=text, text=True, env=environment, cwd=home, capture_output=True, check=False)
     if check and done.returncode:
         raise RuntimeError(f"{command}: {done.stdout}{done.stderr}")
@@ -131,12 +136,58 @@ def row(name: str, tool: Tool, count: int, rounds: int) -> None:
     print("|", " | ".join([name, *cells, f"{memory} MiB" if memory else ""]), "|", flush=True)
 
 
+def watched(count: int) -> None:
+    """Prints the seconds from saving one of `count` files until it has converged, by `apply` and by `watch`."""
+    with server() as home:
+        (home / "site").mkdir()
+
+        def save(profile: Profile) -> None:
+            (home / f"site/{profile['name']}.yaml").write_text(json.dumps({"profiles": [profile]}))
+
+        for profile in profiles(count):
+            save(profile)
+        program, options = str(Path(sys.argv[1]).resolve()), ["site", "--source", "site", "--remote", "lxd"]
+        run(home, program, "apply", *options)
+
+        def change(number: int, wait: Callable[[], None]) -> float:
+            begun = time.monotonic()
+            save(profiles(1, str(number))[0])
+            wait()
+            seconds = time.monotonic() - begun
+            if Api(home).call("GET", "/1.0/profiles/p0")["config"]["limits.cpu"] != str(number):
+                raise RuntimeError("p0 was not applied")
+            # A controller reads its own change back.
+            time.sleep(3)
+            return seconds
+
+        applies = [change(2 + n, lambda: run(home, program, "apply", *options)) for n in range(ROUNDS)]
+        command = [program, "watch", *options, "--interval", "1h"]
+        pipes: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
+        with subprocess.Popen(command, env=environment_of(home), cwd=home, **pipes) as watch:
+
+            def wait_for(text: str) -> None:
+                if not any(text in line for line in watch.stdout or []):
+                    raise RuntimeError(f"watch has ended before `{text}`")
+
+            try:
+                wait_for("nothing to change")
+                rounds = [change(100 + n, lambda: wait_for("converged in")) for n in range(ROUNDS)]
+            finally:
+                watch.terminate()
+        by_apply, by_watch = statistics.median(applies), statistics.median(rounds)
+        print(f"| one changed file of {count:,} | `apply` | `watch` | ratio |\n|---|---|---|---|")
+        print(f"| until converged | {by_apply:.2f} s | {by_watch:.2f} s | {by_watch / by_apply:.2f} |", flush=True)
+
+
 def main() -> None:
     if len(sys.argv) != 2:
         sys.exit(__doc__)
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     subprocess.run(["mount", "-t", "tmpfs", "none", "/run"], check=True)
-    print(f"| {PROFILES} profiles |", " | ".join(STAGES), "| memory |\n|---|---|---|---|---|")
+    watched(1000)
+    if os.environ.get("ONLY") == "watch":
+        return
+    print(f"\n| {PROFILES} profiles |", " | ".join(STAGES), "| memory |\n|---|---|---|---|---|")
     row("the bare API calls", floor, PROFILES, ROUNDS)
     row("Seedbed", seedbed, PROFILES, ROUNDS)
     row("Seedbed, 1,000 profiles", seedbed, 1000, 1)

@@ -47,6 +47,58 @@ fn a_controller_follows_its_directory_repairs_drift_and_prunes() {
 }
 
 #[test]
+fn a_controller_reads_the_profiles_that_events_name_and_all_of_them_at_its_interval() {
+    with(|server| {
+        let others: String = (10..30).map(|n| format!("- {{name: p{n}, config: {{user.n: n{n}}}}}\n")).collect();
+        server.sh("mkdir site; lxc storage create data dir; lxc profile device add default root disk path=/ pool=data");
+        server.write("site/a.yaml", &(manifest(1) + &others));
+        let watch = server.spawn("watch.log", "watch site --source site --prune --interval 1h");
+        let count = |text: &str| server.read("watch.log").matches(text).count();
+        let repairs_web = || {
+            let before = count("repaired profile/web");
+            server.sh("lxc profile set web limits.cpu=9");
+            eventually("the repair", || count("repaired profile/web") > before);
+        };
+        let value = || server.get("/1.0/profiles/p10")["config"]["user.n"].clone();
+        let change_without_event = || {
+            let query = "UPDATE profiles_config SET value = 'silent' WHERE value = 'n10'";
+            server.write("sql.json", &serde_json::json!({"database": "global", "query": query}).to_string());
+            server.sh("lxc query --request POST /internal/sql --data \"$(cat sql.json)\"");
+        };
+        eventually("the first set", || count("applied 21 objects") == 1);
+        repairs_web();
+        change_without_event();
+        repairs_web();
+        // Only LXD 5.0 lists profiles slowly.
+        if server.get("/1.0")["environment"]["server"] == "lxd" {
+            assert_eq!(value(), "silent");
+        }
+        server.sh("lxc project create other");
+        eventually("a whole read after another kind of event", || value() == "n10");
+
+        // No event of a profile reports its users.
+        server.sh("lxc init --empty c1 --profile default --profile p29");
+        repairs_web();
+        server.write("site/a.yaml", &(manifest(2) + &others.replace("- {name: p29, config: {user.n: n29}}\n", "")));
+        eventually("the second set", || cpu(server) == "2");
+        repairs_web();
+        assert!(server.has("/1.0/profiles/p29"));
+        server.sh("lxc delete c1");
+        eventually("the late deletion", || !server.has("/1.0/profiles/p29"));
+
+        kill_process(Pid::from_child(&watch.0), Signal::TERM).expect("a signal");
+        eventually("its end", || count("You have stopped watching") == 1);
+        let _watch = server.spawn("next.log", "watch site --source site --interval 3s");
+        eventually("its first round", || server.read("next.log").contains("nothing to change"));
+        change_without_event();
+        eventually("a whole read in spite of constant events", || {
+            server.sh("lxc profile set default user.time=$(date +%s%N)");
+            value() == "n10"
+        });
+    });
+}
+
+#[test]
 fn a_controller_reads_secrets_again_and_its_repairs_neither_prune_nor_interrupt() {
     with(|server| {
         server.sh("mkdir site; printf old-password > password; echo A=1 > vars");

@@ -45,12 +45,15 @@ impl EntryTexts {
     ) -> rusqlite::Result<()> {
         // An upgrade deletes nothing: texts above the limit only give way to new ones.
         let allowed = self.bytes.max(BYTES_MAX);
-        self.bytes += (audit.map_or(0, str::len) + changed.map_or(0, |keys| keys.len() - changes::TRIMMED.len())) as u64;
+        self.bytes +=
+            (audit.map_or(0, str::len) + changed.map_or(0, |keys| keys.len() - changes::TRIMMED.len())) as u64;
         if self.bytes <= allowed || !may_trim(connection)? {
             return Ok(());
         }
         let (from, mut has_hash) = (self.oldest, false);
-        let sql = format!("SELECT idx, {TEXT_BYTES}, hash IS NOT NULL FROM entries WHERE idx >= ?1 AND idx < ?2 ORDER BY idx");
+        let sql = format!(
+            "SELECT idx, {TEXT_BYTES}, hash IS NOT NULL FROM entries WHERE idx >= ?1 AND idx < ?2 ORDER BY idx"
+        );
         let mut statement = connection.prepare_cached(&sql)?;
         let mut older = statement.query([from, index].map(u64::cast_signed))?;
         while self.bytes > allowed

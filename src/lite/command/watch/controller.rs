@@ -70,12 +70,15 @@ pub struct DriftHints<'a> {
     events: Option<ServerEvents>,
     interval: Duration,
     due: Instant,
+    /// When the whole server is read again, however many events arrive until then.
+    whole_due: Instant,
     changes: Vec<ServerChange>,
 }
 
 impl<'a> DriftHints<'a> {
     async fn open(lxd: &'a LxdTarget, interval: Duration) -> Self {
-        Self { lxd, events: listen(lxd).await, interval, due: Instant::now() + interval, changes: Vec::new() }
+        let (events, due) = (listen(lxd).await, Instant::now() + interval);
+        Self { lxd, events, interval, due, whole_due: due, changes: Vec::new() }
     }
 
     /// Waits for the next hint, at most until a retry is due, and returns the events since the last one. Cancel-safe.
@@ -87,19 +90,36 @@ impl<'a> DriftHints<'a> {
                 () = sleep_until(self.due) => break,
                 change = events.next() => change,
             };
-            self.due = self.due.min(Instant::now() + if change.is_some() { GATHERING_TIME } else { RETRY_INTERVAL });
-            self.events = self.events.take().filter(|_| change.is_some());
-            self.changes.extend(change.filter(|_| self.changes.len() < CHANGES_MAX));
+            self.add(change);
         }
         sleep_until(self.due).await;
+        self.catch_up();
         if self.events.is_none() {
             self.events = listen(self.lxd).await;
         }
-        self.due = Instant::now() + self.interval;
+        self.due = self.whole_due;
         std::mem::take(&mut self.changes)
+    }
+
+    /// Prepares a plan: takes the events that have arrived during the last round.
+    pub fn catch_up(&mut self) {
+        while let Some(change) = self.events.as_mut().and_then(ServerEvents::next_if_ready) {
+            self.add(change);
+        }
+        if self.whole_due <= Instant::now() {
+            self.events.iter().for_each(ServerEvents::assume_lost);
+            self.whole_due = Instant::now() + self.interval;
+        }
+    }
+
+    /// Adds an event, or with `None` the loss of the stream.
+    fn add(&mut self, change: Option<ServerChange>) {
+        self.due = self.due.min(Instant::now() + if change.is_some() { GATHERING_TIME } else { RETRY_INTERVAL });
+        self.events = self.events.take().filter(|_| change.is_some());
+        self.changes.extend(change.filter(|_| self.changes.len() < CHANGES_MAX));
     }
 }
 
 async fn listen(lxd: &LxdTarget) -> Option<ServerEvents> {
-    timeout(RETRY_INTERVAL, lxd.events()).await.ok()?.ok()
+    timeout(RETRY_INTERVAL, lxd.follow()).await.ok()?.ok()
 }

@@ -153,6 +153,7 @@ async fn follow(
                 continue;
             }
         };
+        hints.iter_mut().for_each(DriftHints::catch_up);
         match watch.round(event, &feed.commit(), feed.scope(watch.args)).await? {
             RoundOutcome::Ended => return Ok(None),
             RoundOutcome::Round(_, exit) | RoundOutcome::NoSet(exit) if watch.args.once => return Ok(Some(exit)),
