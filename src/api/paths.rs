@@ -7,7 +7,7 @@ use seedbed_model::MemberName;
 /// The header that marks a response from an outdated replica. Its value is an [`Outdated`](seedbed_model::Outdated) as
 /// JSON.
 pub const OUTDATED: &str = "x-seedbed-outdated";
-/// The header that marks a read which no leader has confirmed in time. It may lack an acknowledged write.
+/// The header that marks a read or a refusal which no leader has confirmed in time. It may lack an acknowledged write.
 pub const UNCONFIRMED: &str = "x-seedbed-unconfirmed";
 
 /// The server.

@@ -11,7 +11,8 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::{Machine, three};
-use seedbed_client::{Client, ClientError};
+use seedbed_api::paths;
+use seedbed_client::{Client, ClientError, body};
 use seedbed_model::Key;
 use seedbed_plan::membership;
 use seedbed_service::commit::commit_once;
@@ -154,6 +155,21 @@ async fn a_laggard_decides_nothing_on_its_old_copy() {
         let late: Value = machine.client.get("/1.0/profiles/late").await.expect("shown");
         assert_eq!(late["config"]["user.value"], "seen");
         assert_eq!(machine.client.get::<Value>("/1.0/profiles/gone").await.expect_err("gone").status(), Some(404));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_laggard_that_does_not_find_a_workload_has_tried_to_catch_up_and_marks_its_refusal() {
+    let machines = three().await;
+    let [leader, _, laggard] = &machines;
+    level(&machines).await;
+    deaf(laggard).await;
+    leader.client.post::<Value>("/1.0/profiles", &json!({"name": "late"})).await.expect("created");
+    let volume = "/1.0/storage-pools/default/volumes/custom/v/snapshots";
+    for path in ["/1.0/instances/c1/snapshots", "/1.0/instances/c1/snapshots/s", volume] {
+        let request = hyper::Request::post(path).body(body(Bytes::from(r#"{"name": "s"}"#))).expect("a request");
+        let answer = laggard.client.exchange(request).await.expect("an answer");
+        assert!(answer.status == 503 || answer.header(paths::UNCONFIRMED).is_some(), "{path}: {}", answer.status);
     }
 }
 

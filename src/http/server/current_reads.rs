@@ -1,5 +1,7 @@
 //! Middleware for linearizable reads: this member catches up with the leader before it responds, so that a read sees
 //! all writes that were acknowledged before it. Without a leader the response may be old, and is marked.
+//!
+//! It does the same before a change of an instance, an image or a volume, whose handler reads that object first.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,7 +31,7 @@ const FIRST_CONTACT: Duration = Duration::from_secs(2);
 /// Paths below which an operator finds out what is wrong: they are answered while this member is behind.
 const DIAGNOSTIC: [&str; 3] = [paths::CLUSTER, paths::OPERATIONS, "/1.0/seedbed/"];
 
-/// Catches up with the leader before a read of a trusted caller.
+/// Catches up with the leader before a request of a trusted caller that depends on the local replica.
 pub async fn catch_up(State(server): State<Arc<ServerCore>>, request: Request, next: Next) -> Response {
     let path = request.uri().path();
     let is_diagnostic = path == paths::SERVER || DIAGNOSTIC.iter().any(|prefix| path.starts_with(prefix));
@@ -40,10 +42,10 @@ pub async fn catch_up(State(server): State<Arc<ServerCore>>, request: Request, n
     {
         return error.into_response();
     }
-    let is_unconfirmed = reads && !is_confirmed(&server).await;
-    let outdated = if is_unconfirmed && !is_diagnostic { cut_off(&server).await } else { None };
+    let is_unconfirmed = (reads || changes_a_workload(&request)) && !is_confirmed(&server).await;
+    let outdated = if is_unconfirmed && reads && !is_diagnostic { cut_off(&server).await } else { None };
     let mut response = next.run(request).await;
-    if is_unconfirmed {
+    if is_unconfirmed && (reads || response.status().is_client_error()) {
         response.headers_mut().insert(paths::UNCONFIRMED, HeaderValue::from_static("true"));
     }
     outdated_header::set(&mut response, outdated);
@@ -90,12 +92,22 @@ fn wait_max(copy: &Freshness) -> Duration {
     }
 }
 
+fn is_trusted(request: &Request) -> bool {
+    request.extensions().get::<Caller>().is_some_and(Caller::is_trusted)
+}
+
+fn changes_a_workload(request: &Request) -> bool {
+    let parts: Vec<&str> = request.uri().path().split('/').skip(2).take(3).collect();
+    let is_workload =
+        matches!(parts[..], ["instances" | "containers" | "images", _, ..] | ["storage-pools", _, "volumes"]);
+    *request.method() != Method::GET && is_trusted(request) && is_workload
+}
+
 fn is_about_the_state(request: &Request) -> bool {
     let path = request.uri().path();
-    let is_trusted = request.extensions().get::<Caller>().is_some_and(Caller::is_trusted);
     let waits = request.uri().query().is_some_and(|query| query.split('&').any(|part| part.starts_with("after=")));
     *request.method() == Method::GET
-        && is_trusted
+        && is_trusted(request)
         && path.starts_with(paths::SERVER)
         && !waits
         && !LOCAL.contains(&path)
