@@ -6,8 +6,11 @@ use serde_json::{Value, json};
 
 use crate::instance::{InProject, operate};
 use crate::session::Session;
+use seedbed_model::read_bool;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+
+const PROTECTION: &str = "security.protection.delete";
 
 /// The arguments of `seedbed start` and `pause`.
 #[derive(Args, Debug)]
@@ -108,10 +111,17 @@ pub async fn delete(args: &DeleteArgs, session: &Session) -> Result<Exit, Failur
         let path = instances.place.one(name, "", &[]);
         let (shown, _) = session.fetch(&path).await?;
         let is_up = shown["status"] == "Running" || shown["status"] == "Frozen";
+        let option = instances.place.option();
         if is_up && !args.force {
-            return Err(Failure::new(Exit::Refused, format!("{name} runs"))
+            return Err(Failure::new(Exit::Refused, format!("{name} is running"))
                 .untouched("Nothing was deleted.")
-                .hint(format!("end it and delete it: seedbed delete {name} --force{}", instances.place.option())));
+                .hint(format!("stop it first, or use: seedbed delete {name} --force{option}")));
+        }
+        // The server checks this only after the stop.
+        if is_up && shown["expanded_config"][PROTECTION].as_str().and_then(read_bool) == Some(true) {
+            return Err(Failure::new(Exit::Failed, format!("{name} is protected by {PROTECTION}"))
+                .untouched("Nothing was stopped or deleted.")
+                .hint(format!("to allow it: seedbed config set {name} {PROTECTION}=false{option}")));
         }
         if is_up {
             switch(instances, session, name, &json!({"action": "stop", "force": true}), "Stopping").await?;

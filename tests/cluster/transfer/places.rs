@@ -31,7 +31,10 @@ fn an_instance_changes_pools_and_stays_itself() {
 
         run(lab, &["start c1"]);
         refused(lab, "move c1 --storage other", "is running: stop it first");
-        run(lab, &["stop --force c1", "config set c1 security.protection.delete=true"]);
+        run(lab, &["config set c1 security.protection.delete=true"]);
+        assert!(one.run_exit(&["delete", "c1", "--force"], 1).contains("Nothing was stopped or deleted"));
+        assert_eq!(run(lab, &["list c1 --format csv --columns s"]), "RUNNING");
+        run(lab, &["stop --force c1"]);
         refused(lab, "move c1 --storage other", "is protected");
         run(lab, &["config unset c1 security.protection.delete"]);
         refused(lab, "move c1 --storage data", "in that pool and project already");
