@@ -69,7 +69,7 @@ fn kept_problem(kept: &KeptStatus) -> (String, String) {
     let KeptStatus { id, instance, member, replica_at, .. } = kept;
     let (of_volumes, to_read_volumes) = match kept.volumes.join(", ") {
         names if names.is_empty() => Default::default(),
-        names => (format!(" or of {names}"), format!(" That is its root; --volume reads {names}.")),
+        names => (format!(" or of {names}"), format!(" (its root; --volume reads {names})")),
     };
     let (size, advice) = match kept.state.as_str() {
         "Pending" => (
@@ -81,7 +81,7 @@ fn kept_problem(kept: &KeptStatus) -> (String, String) {
         _ => (
             format!(" (size: {})", size(kept)),
             format!(
-                "To read it: seedbed kept export {id} --file kept.tar.{to_read_volumes} To delete it: seedbed kept delete {id}"
+                "To read it: seedbed kept export {id} --file kept.tar{to_read_volumes} · to delete it: seedbed kept delete {id}"
             ),
         ),
     };
