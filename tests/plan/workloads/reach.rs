@@ -4,7 +4,7 @@ use seedbed::kinds::{Rng as _, SeededRng};
 use seedbed::model::{
     ClusterState, Command, Config, Desired, Finding, Key, PlacementPhase, PlacementPolicy, SyncPolicy, Timestamp,
 };
-use seedbed::plan::{Context, Mode, plan, read_set};
+use seedbed::plan::{Context, Mode, Plan, plan, read_set};
 use seedbed_sync::child_protocol::OutlinedSet;
 use seedbed_sync::round::{FileDigests, KnownFiles, ReachedFiles, StoredChanges};
 use seedbed_sync::{OmittedObjects, RawSource, Recipe};
@@ -88,13 +88,17 @@ fn load(files: Vec<RawSource>, omitted: &OmittedObjects) -> OutlinedSet {
     OutlinedSet::load(vec![files], &Recipe::default(), Some(omitted), &|_| ())
 }
 
-/// The commit of a plan with its notes, or its errors.
-fn planned(world: &World, desired: &Desired, prune: Option<usize>) -> Result<(Command, Vec<Finding>), Vec<Finding>> {
+fn plan_of(world: &World, desired: &Desired, prune: Option<usize>) -> Result<Plan, Vec<Finding>> {
     let policy = SyncPolicy { source: Some(SOURCE.to_owned()), prune, ..SyncPolicy::default() };
     let state = world.state().part(&|known| read_set::of_plan(desired, Mode::Declarative, &policy, known));
     let context = Context { sync_policy: Some(&policy), ..world.context(Mode::Declarative) };
-    let plan = plan(desired, &state, &context, &mut SeededRng::new(1))?;
-    Ok((plan.write(format!("round-{}", state.revision), Timestamp(2), "test".to_owned()), plan.notes))
+    plan(desired, &state, &context, &mut SeededRng::new(1))
+}
+
+/// The commit of a plan with its notes, or its errors.
+fn planned(world: &World, desired: &Desired, prune: Option<usize>) -> Result<(Command, Vec<Finding>), Vec<Finding>> {
+    let plan = plan_of(world, desired, prune)?;
+    Ok((plan.write(format!("round-{}", plan.base), Timestamp(2), "test".to_owned()), plan.notes))
 }
 
 fn changes(before: &ClusterState, now: &ClusterState) -> StoredChanges {
@@ -167,6 +171,9 @@ fn history(seed: u64, changes: fn(&ClusterState, &ClusterState) -> StoredChanges
             continue;
         };
         world.commit(&command);
+        if let Some(next) = plan_of(&world, &whole.set.desired, Some(10)).ok().filter(|_| notes.is_empty()) {
+            assert!(next.is_empty() || next.only_retries(), "seed {seed} has left a change: {:?}", next.changes);
+        }
         let known = known.unwrap_or_else(|| KnownFiles::new(FileDigests::of(&files), &whole));
         (applied, good) = (notes.is_empty().then(|| (known, world.state().clone())), files);
         disturb(&mut world, rng);
