@@ -98,7 +98,7 @@ impl From<OperationStatus> for u16 {
 
 /// A number that is no status.
 #[derive(Debug, thiserror::Error)]
-#[error("{0} is no status of an operation")]
+#[error("{0} is not an operation status")]
 pub struct UnknownStatus(u16);
 
 impl TryFrom<u16> for OperationStatus {

@@ -42,7 +42,7 @@ pub enum Verb {
     Source(source::SourceArgs),
     /// Cancel the deletion of objects while it is in progress
     Undelete(undelete::UndeleteArgs),
-    /// Watch objects, members and instances on the whole screen
+    /// Watch objects, members and instances in a full-screen view
     Top,
     /// Show what is missing on this machine and wrong in this cluster, with the command for each
     Doctor,
@@ -58,16 +58,16 @@ pub enum Verb {
     Operation(operation::OperationArgs),
     /// List and acknowledge warnings
     Warning(warning::WarningArgs),
-    /// Send events of the cluster to addresses outside of it
+    /// Send events of the cluster to external URLs
     Webhook(webhook::WebhookArgs),
     /// List the objects of a kind, or show one
     Get(get::GetArgs),
-    /// Make an instance from an image, and start it
+    /// Create an instance from an image, and start it
     Launch(launch::LaunchArgs),
     /// List the instances
     #[command(visible_alias = "ls")]
     List(list::ListArgs),
-    /// Show an instance with what it uses
+    /// Show an instance and its resource usage
     Info(info::InfoArgs),
     /// Run a program in an instance
     Exec(exec::ExecArgs),
@@ -92,17 +92,17 @@ pub enum Verb {
     /// Delete instances with everything in them
     #[command(visible_alias = "rm")]
     Delete(power::DeleteArgs),
-    /// Make a snapshot of an instance, or delete one
+    /// Create or delete a snapshot of an instance
     Snapshot(snapshot::SnapshotArgs),
-    /// Give a stopped instance a new root from an image
+    /// Replace the root of a stopped instance from an image
     Rebuild(rebuild::RebuildArgs),
-    /// Bring back a snapshot of an instance, or a backup of the database
+    /// Restore a snapshot of an instance, or a backup of the database
     Restore(snapshot::RestoreArgs),
     /// Copy an instance or a snapshot to a new instance
     Copy(copy::CopyArgs),
     /// Move an instance to another member
     Move(copy::MoveArgs),
-    /// Give an instance or a snapshot another name
+    /// Rename an instance or a snapshot
     Rename(copy::RenameArgs),
     /// Back up and restore instances, volumes and the database
     Backup(backup::BackupArgs),
@@ -110,17 +110,17 @@ pub enum Verb {
     Failover(failover::FailoverArgs),
     /// Read and delete the data that members have kept aside after failovers
     Kept(kept::KeptArgs),
-    /// Make an image of an instance or a snapshot
+    /// Create an image from an instance or a snapshot
     Publish(publish::PublishArgs),
-    /// Bring an LXD or Incus over: its configuration, images, volumes and containers
+    /// Migrate an LXD or Incus: its configuration, images, volumes and containers
     Migrate(migrate::MigrateArgs),
     /// Manage the members
     Cluster(cluster::ClusterArgs),
     /// Manage the configuration of the server and of instances
     Config(config::ConfigArgs),
-    /// Manage the images that instances are made from
+    /// Manage images
     Image(image::ImageArgs),
-    /// Set this server up, form a cluster or join one: by questions, or as a manifest says
+    /// Set up this server, form a cluster or join one, interactively or from a manifest
     Init(init::InitArgs),
     /// Run the daemon of this machine
     Daemon(daemon::DaemonArgs),
@@ -132,7 +132,7 @@ pub enum Verb {
     Explain(explain::ExplainArgs),
     /// Print the JSON Schema of manifests
     Schema(schema::SchemaArgs),
-    /// Run a whole cluster on this machine, made from one manifest
+    /// Run a whole cluster on this machine, from one manifest
     Sandbox(sandbox::SandboxArgs),
     /// Print the completions of a shell
     Completions(completions::CompletionsArgs),

@@ -55,7 +55,7 @@ impl InProject {
 /// One project, or all of them.
 #[derive(Args, Clone, Debug, Default)]
 pub struct InProjects {
-    /// Those of all projects
+    /// Include all projects
     #[arg(long, conflicts_with = Project::WORDS.noun)]
     all_projects: bool,
     #[command(flatten)]
@@ -112,7 +112,7 @@ pub async fn operate(
 /// Why the operation has failed.
 pub async fn follow_operation(session: &Session, answer: &BufferedResponse, doing: &str) -> Result<Operation, Failure> {
     let Some(operation) = answer.operation() else {
-        return Err(Failure::new(Exit::Failed, "the daemon has begun no operation").exiting(Exit::Bug));
+        return Err(Failure::new(Exit::Failed, "the daemon did not start an operation").exiting(Exit::Bug));
     };
     let is_live = session.screen.is_live && !session.screen.is_quiet;
     let ended = loop {

@@ -145,7 +145,7 @@ fn tls_failed(address: &str, cause: &io::Error) -> ClientError {
             rustls::CertificateError::ApplicationVerificationFailure => {
                 "compare it with `cluster.crt` on a member of the cluster".to_owned()
             }
-            fault => format!("no authority of this machine vouches for it ({fault})"),
+            fault => format!("no certificate authority of this machine has signed it ({fault})"),
         };
         return ClientError::WrongCertificate { address: address.to_owned(), cause };
     }

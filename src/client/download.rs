@@ -97,7 +97,7 @@ impl Downloader {
         let (start, mut body) = self.get_from(url, from).await.map_err(|failure| failure.error)?;
         match tokio::io::copy(&mut (&mut body).take(from - start), &mut tokio::io::sink()).await {
             Ok(skipped) if skipped == from - start => Ok(body),
-            Ok(_) | Err(_) => Err(Refused(format!("the file breaks off before byte {from}"))),
+            Ok(_) | Err(_) => Err(Refused(format!("the file ends before byte {from}"))),
         }
     }
 
@@ -148,9 +148,8 @@ impl Downloader {
 
     async fn send(&self, uri: &Uri, pinned: &str, headers: &HeaderMap) -> Result<Response<Incoming>, Failure> {
         let config = match pinned {
-            "" => {
-                trusting("").map_err(|_| "this machine has no authorities (Debian package ca-certificates)".to_owned())
-            }
+            "" => trusting("")
+                .map_err(|_| "this machine has no certificate authorities (Debian package ca-certificates)".to_owned()),
             pinned => client_config(pinned, None).map_err(|cause| cause.to_string()),
         };
         let connector = TlsConnector::from(config.map_err(Refused)?);
@@ -186,7 +185,7 @@ fn authority(uri: &Uri) -> &str {
 
 fn secure(url: &str) -> Result<Uri, DownloadError> {
     let uri = url.parse::<Uri>().ok().filter(|uri| uri.scheme_str() == Some("https"));
-    uri.ok_or_else(|| Refused("the server leads to an address that is not one of HTTPS".to_owned()))
+    uri.ok_or_else(|| Refused("the server redirects to an address without HTTPS".to_owned()))
 }
 
 /// Where a `Location` leads, by RFC 3986, section 5.2.

@@ -187,7 +187,7 @@ fn retry_after(text: &str, now: jiff::Timestamp) -> Option<Duration> {
 pub(super) fn roots(authorities: &str) -> Result<RootCertStore, ExternalServerError> {
     let text = match authorities {
         "" => AUTHORITIES.iter().find_map(|path| fs::read(path).ok()).ok_or(ExternalServerError::Unusable(
-            "this machine has no list of authorities (Debian package ca-certificates): give the webhook its own",
+            "this machine has no certificate authorities (Debian package ca-certificates): give the webhook its own",
         ))?,
         given => given.as_bytes().to_vec(),
     };
@@ -195,7 +195,7 @@ pub(super) fn roots(authorities: &str) -> Result<RootCertStore, ExternalServerEr
     // Unreadable certificates are skipped.
     let (taken, _) = roots.add_parsable_certificates(CertificateDer::pem_slice_iter(&text).filter_map(Result::ok));
     if taken == 0 {
-        return Err(ExternalServerError::Unusable("there is no readable certificate among the authorities"));
+        return Err(ExternalServerError::Unusable("none of the certificate authorities can be read"));
     }
     Ok(roots)
 }
@@ -204,7 +204,7 @@ pub(super) fn trusting(authorities: &str) -> Result<Arc<ClientConfig>, ExternalS
     let roots = roots(authorities)?;
     let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
-        .map_err(|_| ExternalServerError::Unusable("TLS cannot be spoken"))?;
+        .map_err(|_| ExternalServerError::Unusable("TLS cannot be set up"))?;
     Ok(Arc::new(config.with_root_certificates(roots).with_no_client_auth()))
 }
 

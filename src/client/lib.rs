@@ -98,8 +98,8 @@ impl Client {
     #[doc(hidden)]
     pub fn https_by_authority(address: &str, identity: &Identity) -> Result<Self, ClientError> {
         let cause = "there are none (Debian package ca-certificates)".to_owned();
-        let roots =
-            external::roots("").or(Err(ClientError::Certificate { what: "the authorities of this machine", cause }))?;
+        let roots = external::roots("")
+            .or(Err(ClientError::Certificate { what: "the certificate authorities of this machine", cause }))?;
         let config = tls::vouched_config(roots, identity)?;
         let target = DaemonAddress::Https { address: address.to_owned(), name: tls::server_name(address), config };
         let fingerprint = Some(identity.fingerprint().into());
@@ -239,7 +239,7 @@ impl Client {
         let response = self.open(request).await?;
         if !response.status().is_success() {
             self.connections.whole(response).await?.checked()?;
-            let cause = "it answers without what was asked for".to_owned();
+            let cause = "its response lacks the requested data".to_owned();
             return Err(ClientError::Protocol { target: self.connections.to_string(), cause });
         }
         Ok(response)
@@ -274,7 +274,7 @@ impl Client {
         let mut response = self.open(request).await?;
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
             self.connections.whole(response).await?.checked()?;
-            return Err(unusable("it opens no websocket".to_owned()));
+            return Err(unusable("it did not open a websocket".to_owned()));
         }
         let accepted = response.headers().get(SEC_WEBSOCKET_ACCEPT).map(HeaderValue::as_bytes);
         if accepted != Some(websocket_accept(key.as_bytes()).as_bytes()) {

@@ -163,8 +163,8 @@ impl Daemon {
         announce_stop(&self.server).await;
         match timeout(HANDOVER_LIMIT, step_down(&self.server)).await {
             Ok(Ok(())) => {}
-            Ok(Err(error)) => tracing::warn!(error = %error.message, "the lead or the vote was not handed over"),
-            Err(_) => tracing::warn!("the lead was not handed over in time; the others elect a new leader"),
+            Ok(Err(error)) => tracing::warn!(error = %error.message, "the leadership or the vote was not handed over"),
+            Err(_) => tracing::warn!("the leadership was not handed over in time; the others elect a new leader"),
         }
         self.stop.send_replace(true);
         self.server.events.end();

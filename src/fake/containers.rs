@@ -131,7 +131,7 @@ impl FakeContainers {
         let found = self.containers.get().get(name).filter(|container| container.power == Power::Running).cloned();
         let doing = format!("{operation} in the container `{name}`");
         found.ok_or_else(|| {
-            HostError::permanent(doing, ReasonCode::NotRunning, "it does not run").hinting("start it first")
+            HostError::permanent(doing, ReasonCode::NotRunning, "it is not running").hinting("start it first")
         })
     }
 
@@ -169,8 +169,8 @@ fn configure(
     let taken: Vec<IdRange> = others.iter().map(|other| other.ids).collect();
     let Some(ids) = desired.ids.chosen(IDS, &taken) else { return Err(IdRange::exhausted(doing)) };
     if let Some(other) = others.iter().find(|other| other.ids.collides(ids)) {
-        let cause = format!("the container `{}` has the numbers {} for its users", other.name, other.ids);
-        return Err(HostError::permanent(doing, ReasonCode::IdsInUse, cause).hinting("give it other numbers"));
+        let cause = format!("the container `{}` has the user IDs {}", other.name, other.ids);
+        return Err(HostError::permanent(doing, ReasonCode::IdsInUse, cause).hinting("give it another ID range"));
     }
     let created_from = DesiredContainer { ids, ..desired.clone() };
     let new = || FakeContainer {
@@ -216,7 +216,7 @@ impl FakeContainer {
             (ContainerStep::Stop { .. } | ContainerStep::Kill, _) => self.stop(Some(Ending::Halt)),
             (ContainerStep::Freeze, Power::Stopped) => {
                 return Err(
-                    HostError::permanent(doing, ReasonCode::NotRunning, "it does not run").hinting("start it first")
+                    HostError::permanent(doing, ReasonCode::NotRunning, "it is not running").hinting("start it first")
                 );
             }
             (ContainerStep::Freeze, _) => self.power = Power::Frozen,

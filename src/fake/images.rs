@@ -74,10 +74,10 @@ impl FakeUpload {
         let files = files_of(&metadata, root.as_deref());
         faults.check("images.finish", files.fingerprint.as_str())?;
         if let Some(difference) = expected.differs_from(&files) {
-            return Err(HostError::permanent("take in the image", ReasonCode::WrongFingerprint, difference));
+            return Err(HostError::permanent("import the image", ReasonCode::WrongFingerprint, difference));
         }
         let image_metadata = image_metadata(&metadata)
-            .map_err(|cause| HostError::permanent("take in the image", ReasonCode::BadImage, cause))?;
+            .map_err(|cause| HostError::permanent("import the image", ReasonCode::BadImage, cause))?;
         let image = FakeImage { files: files.clone(), image_metadata, metadata, root: root.unwrap_or_default() };
         images.change(std::slice::from_ref(&files.fingerprint), |images| {
             Ok(images.insert(files.fingerprint.clone(), image))
@@ -117,7 +117,7 @@ fn files_of(metadata: &[u8], root: Option<&[u8]>) -> ImageFiles {
 
 fn image_metadata(metadata: &[u8]) -> Result<ImageMetadata, ArchiveError> {
     let form = archive::form(&mut &*metadata)?;
-    let form = form.ok_or_else(|| ArchiveError::refused("it is no archive of a known form"))?;
+    let form = form.ok_or_else(|| ArchiveError::refused("it is not an archive in a known format"))?;
     archive::read_metadata(&mut form.entries(Cursor::new(metadata.to_vec()))?)
 }
 

@@ -151,7 +151,7 @@ fn free_source(pools: &Pools, desired: &DesiredPool) -> Result<(), HostError> {
         None => Ok(()),
         Some((other, _)) => {
             let cause = format!("`{source}` is the storage pool `{other}`");
-            Err(HostError::permanent(format!("make storage pool `{}`", desired.name), ReasonCode::SourceInUse, cause)
+            Err(HostError::permanent(format!("create storage pool `{}`", desired.name), ReasonCode::SourceInUse, cause)
                 .hinting("choose another source"))
         }
     }
@@ -159,7 +159,7 @@ fn free_source(pools: &Pools, desired: &DesiredPool) -> Result<(), HostError> {
 
 fn made(desired: &DesiredPool) -> Result<ObservedPool, HostError> {
     let failed =
-        |cause| HostError::permanent(format!("make storage pool `{}`", desired.name), ReasonCode::InvalidSize, cause);
+        |cause| HostError::permanent(format!("create storage pool `{}`", desired.name), ReasonCode::InvalidSize, cause);
     let size = desired.config.value("size").map(str::parse::<ByteSize>).transpose().map_err(failed)?;
     let given = desired.config.value("source");
     let mut keys = Config::default();

@@ -130,7 +130,7 @@ fn strict_size(desired: &DesiredVolume) -> Option<u64> {
 }
 
 fn foreign(id: &VolumeId) -> VolumeMedium {
-    let what = format!("the volume `{id}` was made for an earlier object of this name");
+    let what = format!("the volume `{id}` was created for an earlier object of this name");
     VolumeMedium::Foreign { what, hint: "remove it once nobody needs what is in it".to_owned() }
 }
 

@@ -29,7 +29,7 @@ pub async fn fetch_image(
     context: &StepContext,
 ) -> Result<ImageFiles, HostError> {
     let Some(image) = &expected.fingerprint else {
-        return Err(HostError::permanent("fetch an image", ReasonCode::NoFingerprint, "nobody has said which one"));
+        return Err(HostError::permanent("fetch an image", ReasonCode::NoFingerprint, "no image was named"));
     };
     if let Some(files) = here(host, image, expected).await? {
         return Ok(files);

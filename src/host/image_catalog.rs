@@ -74,7 +74,7 @@ pub enum RemoteImageError {
     #[error("the address of an image server is https://SERVER/PATH, without a user and without a query")]
     Address,
     /// The alias is missing or malformed.
-    #[error("the image needs an alias without blanks, as in images:debian/12 or https://SERVER/PATH#debian/12")]
+    #[error("the image needs an alias without spaces, as in images:debian/12 or https://SERVER/PATH#debian/12")]
     Alias,
 }
 

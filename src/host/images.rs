@@ -80,7 +80,7 @@ pub struct Fingerprint(String);
 
 /// Text that is no fingerprint.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is no fingerprint: those are 64 hexadecimal digits")]
+#[error("`{0}` is not a fingerprint: those are 64 hexadecimal digits")]
 pub struct FingerprintError(String);
 
 /// One of the files of an image.

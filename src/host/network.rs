@@ -301,12 +301,12 @@ pub struct Dns {
 impl fmt::Display for BridgeStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Make => f.write_str("make the bridge"),
+            Self::Make => f.write_str("create the bridge"),
             Self::SetIpv6 { on: true } => f.write_str("switch IPv6 on"),
             Self::SetIpv6 { on: false } => f.write_str("switch IPv6 off"),
             Self::SetMtu(mtu) => write!(f, "set the mtu to {mtu}"),
             Self::SetHwaddr(mac) => write!(f, "set the hardware address to {mac}"),
-            Self::Up => f.write_str("switch it on"),
+            Self::Up => f.write_str("bring it up"),
             Self::AddAddress(address) => write!(f, "add the address {address}"),
             Self::DropAddress(address) => write!(f, "remove the address {address}"),
             Self::AddRoute(route) => write!(f, "add a route to {route}"),

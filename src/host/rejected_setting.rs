@@ -34,8 +34,8 @@ impl fmt::Display for RejectedSetting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { setting, program, why, .. } = self;
         match program {
-            Some(program) => write!(f, "{setting} was not taken: {program}: {why}"),
-            None => write!(f, "{setting} was not taken: {why}"),
+            Some(program) => write!(f, "{setting} was rejected: {program}: {why}"),
+            None => write!(f, "{setting} was rejected: {why}"),
         }
     }
 }

@@ -165,7 +165,7 @@ impl fmt::Display for PoolStep {
             Self::Mount => f.write_str("mount it"),
             Self::Remount { options } => write!(f, "remount it with {options}"),
             Self::Grow { from, to } => write!(f, "grow it from {} to {}", ByteSize(*from), ByteSize(*to)),
-            Self::Furnish => f.write_str("make its subdirectories"),
+            Self::Furnish => f.write_str("create its subdirectories"),
             Self::Adopt => f.write_str("take over the empty pool that an earlier one of this name left"),
             Self::Remove => f.write_str("remove it"),
         }

@@ -253,14 +253,14 @@ impl fmt::Display for VolumeStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Make(VolumeSource::Empty) => f.write_str("make it"),
-            Self::Make(VolumeSource::Image(image)) => write!(f, "make it from the image {image:.12}"),
+            Self::Make(VolumeSource::Image(image)) => write!(f, "create it from the image {image:.12}"),
             Self::Make(VolumeSource::Volume { of, .. }) => write!(f, "copy it from {of}"),
             Self::Make(VolumeSource::Snapshot { of, snapshot }) => {
                 write!(f, "copy it from the snapshot {snapshot} of {of}")
             }
             Self::Resize => f.write_str("change its size"),
             Self::Rename { from } => write!(f, "rename it from {from}"),
-            Self::Snapshot { name, .. } => write!(f, "make the snapshot {name}"),
+            Self::Snapshot { name, .. } => write!(f, "create the snapshot {name}"),
             Self::Restore { snapshot, .. } => write!(f, "restore the snapshot {snapshot}"),
             Self::Rebuild { .. } => f.write_str("rebuild it"),
             Self::RenameSnapshot { from, to } => write!(f, "rename the snapshot {from} to {to}"),
@@ -272,7 +272,7 @@ impl fmt::Display for VolumeStep {
 
 /// The refusal to use a pool whose driver keeps no volumes.
 pub fn no_volumes(pool: &str, driver: &str) -> HostError {
-    let cause = format!("storage pools of the driver `{driver}` keep no containers, images and volumes yet");
+    let cause = format!("storage pools of the driver `{driver}` cannot hold containers, images or volumes yet");
     HostError::permanent(format!("use storage pool `{pool}`"), ReasonCode::VolumesUnsupported, cause)
         .hinting("use a pool of the driver dir, btrfs, zfs or lvm")
 }

@@ -118,7 +118,7 @@ impl AclRule {
     /// The rule for a host, without its direction and its prefix in the log.
     pub(crate) fn entry(&self) -> Result<AclEntry, RuleFault> {
         if !["enabled", "disabled", "logged"].contains(&self.state.as_str()) {
-            return Err(invalid("state", format!("`{}` is none of enabled, disabled, logged", self.state)));
+            return Err(invalid("state", format!("`{}` is not one of enabled, disabled, logged", self.state)));
         }
         let protocol = match self.protocol.as_str() {
             "" => None,
@@ -126,7 +126,7 @@ impl AclRule {
             "udp" => Some(IpProtocol::Udp),
             "icmp4" => Some(IpProtocol::Icmp4),
             "icmp6" => Some(IpProtocol::Icmp6),
-            other => return Err(invalid("protocol", format!("`{other}` is none of tcp, udp, icmp4, icmp6"))),
+            other => return Err(invalid("protocol", format!("`{other}` is not one of tcp, udp, icmp4, icmp6"))),
         };
         let entry = AclEntry {
             protocol,
@@ -149,9 +149,9 @@ impl AclRule {
     fn wrong_action(&self) -> RuleFault {
         match self.action.as_str() {
             "allow-stateless" => {
-                RuleFault { code: Code::UnsupportedInNetwork, ..invalid("action", "bridges keep state: use allow") }
+                RuleFault { code: Code::UnsupportedInNetwork, ..invalid("action", "bridges are stateful: use allow") }
             }
-            other => invalid("action", format!("`{other}` is none of allow, reject, drop")),
+            other => invalid("action", format!("`{other}` is not one of allow, reject, drop")),
         }
     }
 }
@@ -168,7 +168,7 @@ fn icmp_number(field: &'static str, text: &str, protocol: Option<IpProtocol>) ->
     match protocol {
         _ if text.is_empty() => Ok(None),
         Some(IpProtocol::Icmp4 | IpProtocol::Icmp6) => {
-            text.parse().map(Some).map_err(|_| invalid(field, format!("`{text}` is no number from 0 to 255")))
+            text.parse().map(Some).map_err(|_| invalid(field, format!("`{text}` is not a number from 0 to 255")))
         }
         _ => Err(invalid(field, "it needs the protocol icmp4 or icmp6")),
     }
@@ -190,7 +190,7 @@ fn subjects(field: &'static str, text: &str, protocol: Option<IpProtocol>) -> Re
             code: Code::UnsupportedInNetwork,
             ..invalid(field, format!("`{subject}`: the rules of bridges take addresses, ranges and subnets, no names"))
         }),
-        None => Err(invalid(field, format!("`{subject}` is no address, range or subnet"))),
+        None => Err(invalid(field, format!("`{subject}` is not an address, range or subnet"))),
     };
     let listed = text.split(',').filter(|_| !text.is_empty());
     listed.map(|subject| read(subject.trim())).collect::<Result<_, _>>().map(merged)

@@ -68,7 +68,7 @@ pub fn schema(kind: &str, directive: &str) -> Value {
         }),
         COUNT => json!({
             "type": ["integer", "null"],
-            "description": "Declares so many instances, from 0 to 100, with the names NAME-1, NAME-2 and so on.",
+            "description": "Declares this number of instances, from 0 to 100, with the names NAME-1, NAME-2 and so on.",
         }),
         SECRETS => json!({
             "type": "array", "items": { "type": "string" },

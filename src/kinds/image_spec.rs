@@ -159,7 +159,7 @@ pub fn alias_fault(alias: &str) -> Option<&'static str> {
     let is_step = |step: &str| !step.is_empty() && step != "." && step != "..";
     match alias {
         "" => Some("the name is empty"),
-        _ if alias.chars().any(|c| c.is_control() || c.is_whitespace()) => Some("it contains blanks"),
+        _ if alias.chars().any(|c| c.is_control() || c.is_whitespace()) => Some("it contains spaces"),
         _ if alias.contains(Key::SEPARATORS) => Some("it contains `:` or `@`"),
         _ if !alias.strip_suffix('/').unwrap_or(alias).split('/').all(is_step) => {
             Some("it is a path with an empty step or dots")

@@ -21,7 +21,7 @@ pub(crate) fn problem(parent: &Parent, key: &Key) -> Option<Problem> {
     let text = match address_of(name).parse::<IpAddr>().map(|address| name_of(&address.to_string())) {
         Ok(shortest) if shortest == name => return None,
         Ok(shortest) => format!("write the listen address `{name}` as `{shortest}`"),
-        Err(_) => format!("`{name}` is no listen address, such as `192.0.2.1` or `2001-db8--1`"),
+        Err(_) => format!("`{name}` is not a listen address, such as `192.0.2.1` or `2001-db8--1`"),
     };
     Some(Problem::in_value(Code::InvalidName, &["name"], text))
 }
@@ -37,6 +37,6 @@ mod tests {
             |name: &str| problem(&parent, &Key::new("forward", &format!("br0/forwards/{name}"))).map(|it| it.message);
         assert_eq!((found("192.0.2.1"), found("fd42--1")), (None, None));
         assert_eq!(found("FD42-0--1").expect("an error"), "write the listen address `FD42-0--1` as `fd42--1`");
-        assert!(found("web").expect("an error").starts_with("`web` is no listen address"));
+        assert!(found("web").expect("an error").starts_with("`web` is not a listen address"));
     }
 }

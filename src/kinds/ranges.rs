@@ -9,7 +9,8 @@ pub fn ports(text: &str) -> Result<Vec<PortRange>, String> {
     let read = |item: &str| {
         let (first, last) = item.split_once('-').unwrap_or((item, item));
         let range = first.trim().parse().ok().zip(last.trim().parse().ok()).filter(|(first, last)| first <= last);
-        range.ok_or_else(|| format!("`{}` is no port from 0 to 65535, and no range such as 8000-8100", item.trim()))
+        range
+            .ok_or_else(|| format!("`{}` is neither a port from 0 to 65535 nor a range such as 8000-8100", item.trim()))
     };
     text.split(',').map(read).collect()
 }

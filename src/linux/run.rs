@@ -129,7 +129,7 @@ impl Output {
         match (lines.is_empty(), self.code) {
             (false, _) => lines.join("; "),
             (true, Some(code)) => format!("it ended with exit code {code} and no message"),
-            (true, None) => "it was ended by a signal".to_owned(),
+            (true, None) => "it was killed by a signal".to_owned(),
         }
     }
 }

@@ -56,9 +56,9 @@ impl Global {
             Ok(session.ended(runtime.block_on(command(&session))?))
         });
         match ended {
-            Ok(_) if screen.list.is_some_and(|list| !list.is_used()) => {
-                screen.fail(&Failure::usage("--columns, --sort and --filter are for lists, and this is none"))
-            }
+            Ok(_) if screen.list.is_some_and(|list| !list.is_used()) => screen.fail(&Failure::usage(
+                "--columns, --sort and --filter are for lists, and this command does not print one",
+            )),
             Ok(exit) => exit,
             Err(failure) => screen.fail(&failure),
         }

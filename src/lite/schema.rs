@@ -36,7 +36,7 @@ pub fn run(args: &SchemaArgs, screen: Screen) -> Result<Exit, Failure> {
         return Ok(Exit::Done);
     };
     std::fs::create_dir_all(directory)
-        .map_err(|cause| Failure::because(format!("make the directory {}", directory.display()), &cause))?;
+        .map_err(|cause| Failure::because(format!("create the directory {}", directory.display()), &cause))?;
     for (name, schema) in manifest::schemas() {
         let file = directory.join(name);
         std::fs::write(&file, format!("{schema:#}\n"))

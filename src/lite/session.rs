@@ -260,8 +260,11 @@ pub fn header(outdated: &Outdated, display_time: &DisplayTime) -> String {
     let age = spoken(*age_ms);
     let may_be_lost =
         matches!(outdated.lack, StaleReason::Leader | StaleReason::Quorum) && *age_ms >= RECOVERY_HINT_AFTER_MS;
-    let hint =
-        if may_be_lost { "\n  If the others are lost for good: seedbed cluster recover-from-quorum-loss" } else { "" };
+    let hint = if may_be_lost {
+        "\n  If the others are permanently lost: seedbed cluster recover-from-quorum-loss"
+    } else {
+        ""
+    };
     format!("! {outdated}, for {age}: {follows}.\n  Nothing can be changed now: {}.{hint}", outdated.remedy())
 }
 

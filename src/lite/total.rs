@@ -81,7 +81,7 @@ impl Total {
     /// Adds a finding on those that were left out, if any.
     pub fn close(&mut self) -> LeftOut {
         if let Some(severity) = self.left_out.worst() {
-            let message = format!("there is more than the {KEPT_MAX} findings that reports hold");
+            let message = format!("there are more findings than the {KEPT_MAX} that a report holds");
             let LeftOut { errors, warnings, notes } = self.left_out;
             let help = format!("left out: {errors} errors, {warnings} warnings, {notes} notes; correct these first");
             self.findings.push(Finding { severity, ..Code::TooManyFindings.error(message) }.helping(help));

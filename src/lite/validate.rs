@@ -21,8 +21,8 @@ use seedbed_terminal::screen::Screen;
 
 /// The arguments of `seedbed validate`.
 #[derive(Args, Debug)]
-#[command(after_help = "A file .seedbedignore, with the syntax of .gitignore, lists files that are no manifests.\n\
-    A comment `# seedbed: allow CODE REASON`, behind a line or above it, allows that finding there.")]
+#[command(after_help = "A file .seedbedignore, with the syntax of .gitignore, lists files that are not manifests.\n\
+    A comment `# seedbed: allow CODE REASON`, at the end of a line or above it, allows that finding there.")]
 pub struct ValidateArgs {
     /// Files, directories (every .yaml and .yml below), or `-` for standard input; together they are one desired state
     #[arg(required = true, value_name = "PATH")]
@@ -60,14 +60,14 @@ pub struct ValidateArgs {
 enum DialectName {
     /// Any product that accepts the whole file; a warning when it mixes two products, or Seedbed cannot host it.
     Auto,
-    /// Seedbed alone.
+    /// Only Seedbed.
     Seedbed,
     /// LXD 5.0.
     #[value(name = "lxd-5.0")]
     Lxd50,
-    /// LXD of today.
+    /// The current LXD.
     Lxd,
-    /// Incus of today.
+    /// The current Incus.
     Incus,
 }
 

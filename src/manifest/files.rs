@@ -397,6 +397,6 @@ mod tests {
         let read = read_paths(&[path, "/dev/zero".to_owned()], None);
         writer.join().expect("it ended").expect("written");
         assert_eq!(read.sources[0].text, "config: {}");
-        assert_eq!(read.findings[0].message, "cannot read `/dev/zero`: it is no regular file");
+        assert_eq!(read.findings[0].message, "cannot read `/dev/zero`: it is not a regular file");
     }
 }

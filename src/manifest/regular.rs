@@ -32,7 +32,7 @@ pub fn open_regular(path: &Path) -> io::Result<File> {
 /// # Errors
 /// When the file cannot be opened, is outside of `root`, or is no regular file.
 pub fn open_regular_below(root: &Path, real: &Path) -> io::Result<File> {
-    let below = real.strip_prefix(root).map_err(|_| io::Error::other("it lies outside"))?;
+    let below = real.strip_prefix(root).map_err(|_| io::Error::other("it is outside"))?;
     is_regular(&fs::symlink_metadata(real)?)?;
     checked(File::from(open_without_links(root, below)?))
 }
@@ -99,7 +99,7 @@ fn checked(file: File) -> io::Result<File> {
 fn is_regular(met: &fs::Metadata) -> io::Result<()> {
     match met.is_file() {
         true => Ok(()),
-        false => Err(io::Error::new(io::ErrorKind::InvalidInput, "it is no regular file")),
+        false => Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file")),
     }
 }
 
@@ -118,7 +118,7 @@ mod tests {
         symlink("/dev/zero", top.join("zero")).expect("a link");
         for path in [&fifo, &top.join("zero"), Path::new("/dev/ptmx"), &top] {
             let why = open_regular(path).expect_err("no regular file").to_string();
-            assert_eq!(why, "it is no regular file", "{}", path.display());
+            assert_eq!(why, "it is not a regular file", "{}", path.display());
         }
         assert!(open_regular_below(&top, &fifo).is_err());
     }

@@ -31,8 +31,8 @@ pub(super) fn check(section: &ClusterNode<'_>, now: Option<Timestamp>) -> Vec<Fi
     let at = |message: String| Code::InvalidToken.error(message).at(section.key_place(&["cluster_token"]));
     let again = |name: &str| format!("ask a member for a new one: seedbed cluster add {name}");
     let Some(token) = read(text) else {
-        let finding = at("this is no whole join token".to_owned());
-        return vec![finding.helping("copy it whole, in one line: it is one word of base64")];
+        let finding = at("the join token is incomplete".to_owned());
+        return vec![finding.helping("copy the whole token, which is one line of base64")];
     };
     let mut findings = Vec::new();
     let name = section.cluster.server_name.as_ref().filter(|name| !admits(&token.server_name, name.as_str()));
@@ -42,7 +42,7 @@ pub(super) fn check(section: &ClusterNode<'_>, now: Option<Timestamp>) -> Vec<Fi
         findings.push(finding.helping(format!("use one name in both; {}", again(name.as_str()))));
     }
     if let Some(ended) = now.and_then(|now| ended(&token, now)) {
-        findings.push(at(format!("the token has expired at {ended}")).helping(again(&token.server_name)));
+        findings.push(at(format!("the token expired at {ended}")).helping(again(&token.server_name)));
     }
     findings
 }

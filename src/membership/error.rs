@@ -32,7 +32,7 @@ pub enum DaemonError {
     #[error("there is no user `{0}` on this machine: create it, or leave --source-user out")]
     NoUser(String),
     /// A file has invalid content.
-    #[error("`{}` cannot be read ({detail}): put it back from a backup, or move it away", .path.display())]
+    #[error("`{}` cannot be read ({detail}): restore it from a backup, or move it away", .path.display())]
     Unreadable {
         /// The file.
         path: PathBuf,

@@ -45,7 +45,7 @@ pub async fn check(
     // In a task of its own, because leaving ends the loop that runs this check.
     tokio::spawn(async move {
         if let Err(error) = form::leave(&membership, LeaveReason::RemovedWhileOffline, "daemon").await {
-            tracing::error!(error = %error.message, "cannot stand alone; restart the daemon");
+            tracing::error!(error = %error.message, "cannot become standalone; restart the daemon");
         }
     });
     RemovalStatus::Removed

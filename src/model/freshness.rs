@@ -69,10 +69,12 @@ impl fmt::Display for Outdated {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { member, lack, as_of, .. } = self;
         match (lack, as_of) {
-            (StaleReason::Leader, Some(_)) => write!(f, "{member} has heard no leader"),
-            (StaleReason::Leader, None) => write!(f, "{member} has started and heard no leader yet"),
-            (StaleReason::Quorum, _) => write!(f, "{member} leads and has not heard most voters"),
-            (StaleReason::Entries, Some(_)) => write!(f, "{member} hears the leader and has not got what that one has"),
+            (StaleReason::Leader, Some(_)) => write!(f, "{member} has not heard from a leader"),
+            (StaleReason::Leader, None) => write!(f, "{member} has started, and has not heard from a leader yet"),
+            (StaleReason::Quorum, _) => write!(f, "{member} is the leader, but has not heard from most voters"),
+            (StaleReason::Entries, Some(_)) => {
+                write!(f, "{member} is connected to the leader, but lacks some of its entries")
+            }
             (StaleReason::Entries, None) => write!(f, "{member} has started and catches up with the leader"),
             (StaleReason::Store, _) => write!(f, "the store of {member} has stopped"),
         }
@@ -97,6 +99,6 @@ mod tests {
             lonely(&["node1", "node2", "node3"]).remedy(),
             "2 of the voters must be up and reach each other: node1, node2, node3"
         );
-        assert_eq!(lonely(&[]).to_string(), "node3 has heard no leader");
+        assert_eq!(lonely(&[]).to_string(), "node3 has not heard from a leader");
     }
 }

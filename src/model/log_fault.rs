@@ -87,11 +87,11 @@ impl fmt::Display for LogFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::PutBack { age_ms, is_healed } => {
-                let healed = if *is_healed { "it has everything again" } else { "it is sent what it has lost" };
-                write!(f, "its disk was put back to an old copy {}s ago: {healed}", age_ms / 1000)
+                let healed = if *is_healed { "it has caught up" } else { "it is receiving the lost entries" };
+                write!(f, "its disk was restored from an old copy {}s ago: {healed}", age_ms / 1000)
             }
-            Self::Refused { why } => write!(f, "it takes in nothing of the log: {why}"),
-            Self::Stuck { age_ms } => write!(f, "it has taken in nothing of the log for {}s", age_ms / 1000),
+            Self::Refused { why } => write!(f, "it accepts no log entries: {why}"),
+            Self::Stuck { age_ms } => write!(f, "it has accepted no log entries for {}s", age_ms / 1000),
         }
     }
 }

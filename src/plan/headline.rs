@@ -24,7 +24,7 @@ impl Plan {
         let waiting = self.consequences.iter().filter(|it| it.message == AWAITS_RESTORE).count();
         let effects = [
             (rebuilt, "rebuilt"),
-            (replaced.saturating_sub(rebuilt + waiting), "made anew without data"),
+            (replaced.saturating_sub(rebuilt + waiting), "recreated without data"),
             (of_instances.count(), "restarted"),
         ];
         let effects: Vec<String> =

@@ -363,7 +363,7 @@ fn waits(change: &PlannedChange, offline: &[OfflineMember], options: &RenderOpti
     for silent in offline.iter().filter(|silent| change.waits_for.contains(&silent.member)) {
         let since = match silent.silent_ms {
             Some(ms) => format!("has been silent for {} s", ms / 1000),
-            None => "has not been heard yet".to_owned(),
+            None => "has not answered yet".to_owned(),
         };
         let then = match change.action {
             _ if change.is_blocked() => "defined now, created everywhere when it is back",

@@ -168,11 +168,13 @@ fn refusal(candidate: &PlacementCandidate, requirements: &Requirements) -> Optio
         return Some(misfit);
     }
     if requirements.allowed_groups.as_ref().is_some_and(|allowed| allowed.is_disjoint(groups)) {
-        return Some("is in no group that the project may use".to_owned());
+        return Some("is not in a group that the project may use".to_owned());
     }
     match (&requirements.group, scheduling) {
-        (_, Scheduling::Manual) => Some("takes only what names it (scheduler.instance is manual)".to_owned()),
-        (None, Scheduling::Group) => Some("takes only what names its group (scheduler.instance is group)".to_owned()),
+        (_, Scheduling::Manual) => Some("accepts only objects that name it (scheduler.instance is manual)".to_owned()),
+        (None, Scheduling::Group) => {
+            Some("accepts only objects that name its group (scheduler.instance is group)".to_owned())
+        }
         (Some(group), _) if !groups.contains(group) => Some(format!("is not in the group {group}")),
         (Some(_), _) | (None, Scheduling::All) => None,
     }
@@ -276,8 +278,8 @@ mod tests {
         let wanted = Request { requirements, ..request(PlacementPolicy::One, None) };
         assert_eq!(
             choose(&wanted, &members),
-            Err("no member can take it: a does not answer; b takes only what names it (scheduler.instance is manual); \
-                 c takes only what names its group (scheduler.instance is group); d has the architecture aarch64, not x86_64"
+            Err("no member can take it: a does not answer; b accepts only objects that name it (scheduler.instance is manual); \
+                 c accepts only objects that name its group (scheduler.instance is group); d has the architecture aarch64, not x86_64"
                 .to_owned())
         );
         let named = Request { named: BTreeSet::from(["d".into()]), ..wanted };

@@ -30,6 +30,6 @@ pub(super) async fn attempt(services: MemberServices, task: Task, context: StepC
 
 fn unknown_kind(task: &Task) -> HostError {
     let cause = format!("this version does not know the kind `{}`", task.object.key.kind);
-    HostError::permanent(format!("bring about {}", task.object.key), ReasonCode::UnknownKind, cause)
+    HostError::permanent(format!("reconcile {}", task.object.key), ReasonCode::UnknownKind, cause)
         .hinting("a newer version has written it: upgrade this member")
 }

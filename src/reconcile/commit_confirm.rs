@@ -48,7 +48,7 @@ pub(super) async fn run(
         if now.is_me {
             let work = reconcile(&store, clock.as_ref(), &now, &countdown, rng.as_mut());
             tokio::select! {
-                done = work => log_failure("take back what nobody confirmed", waits.and(done)),
+                done = work => log_failure("roll back an unconfirmed apply", waits.and(done)),
                 _ = shutdown.changed() => continue,
             }
             wait = countdown
@@ -92,7 +92,7 @@ async fn reconcile(
     let Some(me) = member_set.me() else { return Ok(()) };
     let (term, liveness) = (leadership.term.0, member_set.liveness(clock.now()));
     let Some(write) = decide(store, me, &liveness, term, (&record, &pending), rng)? else { return Ok(()) };
-    tracing::warn!(by = %pending.by, what = %pending.summary, why = %pending.why(), "an apply is taken back");
+    tracing::warn!(by = %pending.by, what = %pending.summary, why = %pending.why(), "an apply is rolled back");
     match store.submit(Command::Write(write)).await? {
         Reply::Applied { .. } | Reply::Nothing => {}
         Reply::Refused { faults } => {
@@ -123,12 +123,12 @@ fn decide(
     let taken: Rollback = match roll_back(before, &written, &state, &context, rng) {
         Ok(taken) if is_known => taken,
         Ok(taken) => {
-            let why = "what it was before is not remembered".to_owned();
+            let why = "its earlier state is not in the history".to_owned();
             let left = pending.named.iter().map(|key| RemainingChange { key: key.clone(), why: why.clone() });
             Rollback { left: left.collect(), ..taken }
         }
         Err(findings) => {
-            tracing::error!(?findings, "an apply that nobody confirmed cannot be taken back");
+            tracing::error!(?findings, "an unconfirmed apply cannot be rolled back");
             return Ok(None);
         }
     };

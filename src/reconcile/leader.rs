@@ -106,7 +106,7 @@ impl Leader {
             tracing::info!(current = ?member_set.voters, ?next, "changing the voters");
             self.store.set_voters(next).await?;
         } else if let Some(next) = better_leader(&members, &member_set.voters, member_set.leader, limits) {
-            tracing::info!(%next, "handing over the lead, as the roles ask");
+            tracing::info!(%next, "transferring the leadership, as the roles require");
             self.store.hand_over(next).await?;
         }
         Ok(())

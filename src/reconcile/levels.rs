@@ -32,7 +32,7 @@ impl Levels {
             let Some(spoken) = self.spoken.get(&id).copied().filter(|level| *level != peer.level) else { continue };
             let level = level_max(store)?.map_or(spoken, |max| spoken.min(max));
             if level != peer.level {
-                tracing::info!(member = %id, from = %peer.level, to = %level, "the member speaks another level");
+                tracing::info!(member = %id, from = %peer.level, to = %level, "the member supports another level");
                 store.set_level(id, level).await?;
             }
         }

@@ -84,7 +84,7 @@ pub async fn run_member(
 /// a member may be older than its host: it would create again what it has removed.
 async fn catch_up(store: &Store) {
     while let Err(error) = store.read_index().await {
-        tracing::debug!(%error, "waiting for the cluster before the first look at the host");
+        tracing::debug!(%error, "waiting for the cluster before the first check of the host");
         sleep(Duration::from_millis(200)).await;
     }
 }

@@ -63,11 +63,11 @@ pub fn checked(address: &str, member: &Object, all: &[&Object]) -> Result<String
     let (name, address) = (&member.key.name, with_port(address));
     let no_port = address.ends_with(":0").then_some("nobody can connect to port 0");
     if let Some(fault) = address_fault(&address).or(no_port) {
-        return Err(ApiError::bad_request(format!("`{address}` is no address for {name}: {fault}")));
+        return Err(ApiError::bad_request(format!("`{address}` is not an address for {name}: {fault}")));
     }
     match all.iter().find(|other| other.key != member.key && other.spec.text("address") == address) {
         Some(other) => Err(ApiError::conflict(format!(
-            "{name} cannot have {address} while the database lists {} there: go by way of another address or port",
+            "{name} cannot have {address} while the database lists {} there: move it to another address or port first",
             other.key.name
         ))),
         None => Ok(address),
@@ -79,7 +79,7 @@ pub fn require_local(address: &str) -> Result<(), ApiError> {
     if address.to_socket_addrs().is_ok_and(|mut all| all.any(|it| UdpSocket::bind((it.ip(), 0)).is_ok())) {
         return Ok(());
     }
-    Err(ApiError::bad_request(format!("{address} is no address of this machine: give one with --address")))
+    Err(ApiError::bad_request(format!("{address} is not an address of this machine: give one with --address")))
 }
 
 /// Unsets the keys with addresses of another machine, with which no daemon would start here, and says so.
@@ -87,7 +87,10 @@ pub fn unset_foreign(own: &mut Config) -> Vec<String> {
     let mut foreign = listen_keys(own);
     foreign.retain(|_, address| !address.starts_with(':') && require_local(&with_port(address)).is_err());
     own.retain(|key, _| !foreign.contains_key(key));
-    foreign.iter().map(|(key, address)| format!("{key} is unset: {address} is no address of this machine.")).collect()
+    foreign
+        .iter()
+        .map(|(key, address)| format!("{key} is unset: {address} is not an address of this machine."))
+        .collect()
 }
 
 /// The changes of a member's record, and of its keys in the server configuration.

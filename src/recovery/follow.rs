@@ -112,7 +112,7 @@ pub async fn follow_newer_epoch(
         return Ok(());
     };
     if !status.is_member {
-        tracing::error!(reported_by = %member, "the cluster was recovered, and this is no member of it any more: it leaves");
+        tracing::error!(reported_by = %member, "the cluster was recovered without this member, which leaves it");
         return form::leave(membership, LeaveReason::RemovedWhileOffline, "daemon").await;
     }
     let _one_at_a_time = membership.busy.lock().await;

@@ -26,7 +26,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 const SKIPPED_MIN: u64 = 1_000_000;
 /// What is lost when there is no present state to compare with.
 const BLIND: &str = "Who has joined, left or moved since: removed members and revoked clients are trusted again, and newer \
-                     members stop their containers and leave. A member that still has its database knows better.";
+                     members stop their containers and leave. A member that still has its database has newer data.";
 
 /// A recovery that has changed nothing yet.
 pub struct PreparedRecovery {
@@ -136,7 +136,7 @@ impl Preparer<'_> {
             draft.losses.extend(differences(present, &draft.state));
         } else if is_clustered(present) {
             return Err(ApiError::conflict(
-                "the backup is of another cluster: restore it on a machine that is in none",
+                "the backup is of another cluster: restore it on a machine that is not in a cluster",
             ));
         } else {
             draft.losses.push("All that the database of this machine has now.".to_owned());
@@ -159,7 +159,7 @@ impl Preparer<'_> {
         if let Some(EpochReply { member, .. }) = answers.iter().find(|answer| !answer.status.is_member) {
             return Err(ApiError::conflict(format!(
                 "{member} still runs, and does not know this machine: there would be two clusters. Do this on {member}, \
-                 or switch it off for good"
+                 or switch it off permanently"
             )));
         }
         draft.known.extend(answers.iter().map(|answer| (Epoch(answer.status.epoch), answer.status.last_index)));
@@ -190,7 +190,7 @@ impl Preparer<'_> {
             true => format!("{name} answers, and follows by itself."),
             false => format!(
                 "{name} does not answer, and follows when it is back. Make sure that it is off, and not just cut off. \
-                 If it is lost for good: seedbed cluster remove {name} --force"
+                 If it is permanently lost: seedbed cluster remove {name} --force"
             ),
         };
         members(state).into_iter().filter(|member| !self.is_me(member)).map(name_of).map(describe).collect()
@@ -202,7 +202,10 @@ impl Preparer<'_> {
         let is_meant = |it: &Object| options.member.as_ref().map_or(all.len() == 1, |name| *name == name_of(it));
         let Some(mut me) = all.iter().copied().find(|it| is_meant(it)).cloned() else {
             let names: Vec<&str> = all.iter().map(|member| member.key.name.as_str()).collect();
-            let text = format!("this machine is new: say with --as whose place it takes, of {}", names.join(", "));
+            let text = format!(
+                "this machine is new: use --as to name the member that it replaces, one of {}",
+                names.join(", ")
+            );
             return Err(ApiError::bad_request(text));
         };
         me.spec.0.insert("certificate".to_owned(), self.own.certificate.clone().into());
@@ -217,7 +220,7 @@ impl Preparer<'_> {
             .losses
             .push("The files of instances, volumes and images: they are not in a backup of the database.".to_owned());
         draft.effects.push(
-            "The old machines do not know this one, and would go on as a second cluster: never start them again. Further \
+            "The old machines do not know this one, and would continue as a second cluster: never start them again. Further \
              new machines take their places with: seedbed cluster replace NAME"
                 .to_owned(),
         );

@@ -38,14 +38,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Moves this member, if most voters and all members that are online reach it at the new address.
 pub async fn renumber(dir: &StateDir, server: &ServerCore, address: &str, by: &str) -> Result<(), ApiError> {
     if !server.replica.is_clustered()? {
-        return Err(ApiError::bad_request("this server is in no cluster: set core.https_address instead"));
+        return Err(ApiError::bad_request("this server is not in a cluster: set core.https_address instead"));
     }
     server.replica.require_current().await?;
     let turn = server.ports.lock().await;
     let name = server.replica.node().name.clone();
     let (me, to) = checked(server, &name, address)?;
     if let Some(change) = own_change(server) {
-        return Err(ApiError::conflict(format!("{name} is still moving to {}: try again when it has", change.to)));
+        return Err(ApiError::conflict(format!("{name} is still moving to {}: try again afterwards", change.to)));
     }
     if me.spec.text("address") == to {
         return Ok(());

@@ -67,13 +67,13 @@ fn halt_maintenance(state: &mut ClusterState) -> Vec<String> {
     let mut notes = Vec::new();
     if RollingRestart::of(state).is_some_and(|restart| restart.current(state).is_some()) {
         state.objects.remove(&RollingRestart::key());
-        notes.push("The rolling upgrade does not go on.".to_owned());
+        notes.push("The rolling upgrade is cancelled.".to_owned());
     }
     for name in state.members() {
         let open = Evacuation::of(state, &name).filter(|it| it.phase != EvacuationPhase::Evacuated);
         if let Some(record) = open.and_then(|it| state.objects.get_mut(&Evacuation::key(it.member))) {
             record.spec.0.insert("error".to_owned(), "the cluster was recovered meanwhile".into());
-            notes.push(format!("No further instance leaves {name} or comes back to it, until you ask again."));
+            notes.push(format!("No further instance leaves {name} or comes back to it, until you repeat the command."));
         }
     }
     notes

@@ -36,7 +36,7 @@ async fn backup(
     Extension(caller): Extension<Caller>,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
-    tracing::info!(by = %caller.audit(), "a backup of the database is handed out, with its secrets");
+    tracing::info!(by = %caller.audit(), "a backup of the database was downloaded, with its secrets");
     let bytes = requests::backup(&membership).await?;
     Ok(([(CONTENT_TYPE, "application/octet-stream"), (CACHE_CONTROL, "no-store")], body_of(bytes)).into_response())
 }

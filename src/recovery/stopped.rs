@@ -110,7 +110,9 @@ impl StoppedMember {
     pub fn open_or_create(state_dir: &Path) -> Result<Self, ApiError> {
         let refused = |why: &str| ApiError::conflict(format!("`{}` {why}", state_dir.display()));
         let dir = match StateDir::open(state_dir) {
-            Err(DaemonError::Busy(_)) => return Err(refused("is in use: stop its daemon first; containers run on")),
+            Err(DaemonError::Busy(_)) => {
+                return Err(refused("is in use: stop its daemon first; containers keep running"));
+            }
             opened => opened.map_err(|error| api_error(&error))?,
         };
         if dir.is_for_inspection() {
@@ -202,7 +204,7 @@ impl StoppedMember {
         let state = self.cluster()?;
         if state.members().iter().ne(new.keys()) {
             return Err(ApiError::bad_request(
-                "only addresses can be edited: list every member under its name. To go on without lost ones: seedbed \
+                "only addresses can be edited: list every member under its name. To continue without lost ones: seedbed \
                  cluster recover-from-quorum-loss",
             ));
         }
@@ -233,7 +235,7 @@ impl StoppedMember {
         let copy = scratch.copy_applied(&self.dir.database())?;
         Some(copy.state().clone())
             .filter(is_clustered)
-            .ok_or_else(|| ApiError::bad_request("this server is in no cluster"))
+            .ok_or_else(|| ApiError::bad_request("this server is not in a cluster"))
     }
 }
 

@@ -55,7 +55,7 @@ pub fn plan(
     state::declared::match_image_names(&mut state, &desired);
     request.sync_policy.source.iter().for_each(|source| add_source(&mut state, source));
     let mut selected = select(&desired, &request.selection, mode, &state).map_err(|findings| {
-        TargetError::invalid("these objects cannot be picked out: nothing was changed").with_findings(findings)
+        TargetError::invalid("these objects cannot be selected: nothing was changed").with_findings(findings)
     })?;
     let mut findings = Vec::new();
     selected.desired.objects.retain(|key, declared| {

@@ -82,7 +82,7 @@ pub(crate) fn not_applied(key: &Key, declared: &Declared, snapshot: &ServerSnaps
         }
         Some(api) if api.is_on(info) => return None,
         Some(api) if api.needs_cluster && !info.is_clustered => {
-            refusal(format!("{server} is no cluster, so it has no {spoken}"))
+            refusal(format!("{server} is not a cluster, so it has no {spoken}"))
         }
         Some(api) => absent(&key.to_string(), api.extension.unwrap_or_default(), &[server], Severity::Error),
         None => refusal(format!("{server} has no {spoken}")),

@@ -45,7 +45,7 @@ pub fn management_after(object: &Object, request: &ManageRequest) -> Management 
 /// 400 for a request that asks nothing, 404 for a missing object or source, 409 for an object that is being removed.
 pub async fn manage(server: &ServerCore, caller: &Caller, request: &ManageRequest) -> Result<(), ApiError> {
     if request.keys.is_empty() || (request.source.is_none() && request.protect.is_none()) {
-        return Err(ApiError::bad_request("this names no object, or nothing to change of it"));
+        return Err(ApiError::bad_request("the request names no object, or no change"));
     }
     commit_changes(server, &caller.audit(), || {
         let mut expect = expected_source(&server.replica, request)?;

@@ -10,7 +10,7 @@ impl Rng for SystemRng {
         let mut bytes = [0; 8];
         // Without random numbers choices become predictable. That is acceptable, because secrets are made elsewhere.
         if let Err(error) = getrandom::fill(&mut bytes) {
-            tracing::warn!(%error, "the system gives no random numbers");
+            tracing::warn!(%error, "the system cannot provide random numbers");
         }
         u64::from_le_bytes(bytes) % bound.max(1)
     }

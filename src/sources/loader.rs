@@ -152,7 +152,7 @@ fn find_user(named: Option<&str>) -> Result<Option<User>, UserError> {
     };
     match &user {
         Some(user) if user.uid == 0 => {
-            tracing::warn!("sources are read by processes that are root, as it was asked for")
+            tracing::warn!("sources are read by processes that are root, as configured")
         }
         Some(user) => tracing::info!(user = %user.name, uid = user.uid, "sources are read by processes of this user"),
         None => {
@@ -170,7 +170,7 @@ fn git_user(user: &User, state_dir: &Path) -> Option<RunAs> {
     }
     if !is_open_to_all(state_dir) {
         let (user, dir) = (&user.name, state_dir.display());
-        tracing::warn!(%user, %dir, "git runs as root: the user cannot get to what lies below the state directory");
+        tracing::warn!(%user, %dir, "git runs as root: the user has no access to the state directory");
         return None;
     }
     Some(RunAs { uid: user.uid, gid: user.gid })
@@ -242,7 +242,7 @@ async fn converse(
         (Ok(Some(answer)), None) => Ok(answer),
         // When an answer is too large, its pipe is closed, and the child then fails as well. The first reason counts.
         (Err(why), _) | (Ok(_), Some(why)) => Err((why, at)),
-        (Ok(None), None) => Err((Why::Garbled("it said nothing".to_owned()), at)),
+        (Ok(None), None) => Err((Why::Garbled("it printed nothing".to_owned()), at)),
     }
 }
 
@@ -331,11 +331,11 @@ mod tests {
         assert_eq!(read(good, LONG).await.expect("an answer").errors, 3);
         for (script, path, text) in [
             ("echo '{\"reading\":1}'; kill -9 $$", Some("b.yaml"), "was killed"),
-            ("echo '{\"reading\":0}'; kill -SEGV $$", Some("a.yaml"), "met a bug"),
+            ("echo '{\"reading\":0}'; kill -SEGV $$", Some("a.yaml"), "hit a bug"),
             ("echo 'memory allocation of 9 bytes failed' >&2; kill -ABRT $$", None, "more than 64 MiB of memory"),
             ("echo '{\"reading\":0}'; echo '{\"reading\":null}'; kill -XCPU $$", None, "7 s of processor time"),
             ("echo '{\"reading\":7}'; echo no >&2; exit 1", None, "cannot begin: no"),
-            ("true", None, "it said nothing"),
+            ("true", None, "it printed nothing"),
             ("echo '{\"objects\":[]}'", None, "an invalid answer"),
             ("cat /dev/zero", None, "takes more than 96 MiB"),
         ] {

@@ -100,7 +100,7 @@ pub fn with_request(status: SourceStatus) -> SourceStatus {
 /// 400 when that has passed, 404.
 pub async fn suspend(server: &ServerCore, caller: &Caller, name: &str, until: Timestamp) -> Result<(), ApiError> {
     if until <= server.replica.now() {
-        return Err(ApiError::bad_request("a source cannot be suspended until a moment that has passed"));
+        return Err(ApiError::bad_request("a source cannot be suspended until a time in the past"));
     }
     change(server, caller, name, |spec| spec.suspended_until = Some(until)).await
 }

@@ -155,7 +155,7 @@ async fn forget_orphans(server: &ServerCore, statuses: &[Object], names: &[Strin
     let no_source = gone.iter().map(|status| Expect::absent(SourceKind::key(&status.key.name)));
     let same_status = gone.iter().map(|status| Expect::unchanged(status));
     if let Err(error) = commit_once(server, "sources", (no_source.chain(same_status).collect(), changes)).await {
-        tracing::debug!(error = %error.message, "the status of a removed source is dropped at the next look");
+        tracing::debug!(error = %error.message, "the status of a removed source is dropped in the next round");
     }
 }
 

@@ -44,7 +44,7 @@ pub enum Why {
     #[error("parsing it takes more than {0} s of processor time")]
     Processor(u64),
     /// The program has a bug.
-    #[error("the process that parses it has met a bug, which does not affect the daemon: {0}")]
+    #[error("the process that parses it has hit a bug, which does not affect the daemon: {0}")]
     Crashed(String),
     /// The set declares too much.
     #[error("what it declares takes more than {} MiB", .0 >> 20)]
@@ -117,9 +117,9 @@ mod tests {
             (15, "", true, "was killed"),
             (24, "", false, "more than 7 s of processor time"),
             (6, "memory allocation of 1048576 bytes failed", false, "more than 64 MiB of memory"),
-            (6, "", false, "has met a bug"),
-            (11, "", false, "has met a bug"),
-            (70 << 8, "seedbed 0.1.0 has met a bug: index\nmore", false, "met a bug: index"),
+            (6, "", false, "has hit a bug"),
+            (11, "", false, "has hit a bug"),
+            (70 << 8, "seedbed 0.1.0 has hit a bug: index\nmore", false, "hit a bug: index"),
             (1 << 8, "cannot give up new rights: no", true, "cannot give up new rights"),
             (1 << 8, "", true, "exit code 1"),
         ] {

@@ -132,9 +132,7 @@ impl StatusView {
             let kept = if kept.is_empty() { String::new() } else { format!("; {} {keep}", some_members(kept)) };
             lines.push(format!("{} stopped after {failures} on {failed}{kept}.", keys.join(", ")));
             lines.push(format!("  It continues once {failed} can do it: apply a fixed manifest, or fix the host."));
-            lines.push(
-                "  To continue in spite of it: seedbed apply --resume PATH · to roll back: seedbed history".to_owned(),
-            );
+            lines.push("  To continue anyway: seedbed apply --resume PATH · to roll back: seedbed history".to_owned());
         }
         lines
     }

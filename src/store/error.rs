@@ -9,7 +9,7 @@ use seedbed_model::{Level, MemberId};
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// The directory or a file in it cannot be used.
-    #[error("cannot {doing} `{}`: check that the directory exists, belongs to this user and lies on a writable disk", .path.display())]
+    #[error("cannot {doing} `{}`: check that the directory exists, belongs to this user and is on a writable disk", .path.display())]
     Disk {
         /// What was being done: `open`, `create`, `rename` …
         doing: &'static str,
@@ -48,7 +48,7 @@ pub enum StoreError {
     },
     /// The cluster has switched to a later level than this program speaks.
     #[error(
-        "this cluster has switched to level {level}, but this seedbed speaks only level {speaks}: install the version that ran here before, or a newer one"
+        "this cluster has switched to level {level}, but this seedbed supports only level {speaks}: install the version that ran here before, or a newer one"
     )]
     Level {
         /// The level that all members speak.
@@ -131,7 +131,7 @@ pub enum StoreError {
         detail: String,
     },
     /// A command is larger than the log takes.
-    #[error("the change is {bytes} bytes large, more than the {bytes_max} that one change may have: split it")]
+    #[error("the change has {bytes} bytes, and the limit is {bytes_max}: split it")]
     TooLarge {
         /// Its size.
         bytes: usize,

@@ -37,7 +37,7 @@ impl Ignored {
         let mut builder = GitignoreBuilder::new(dir);
         for (at, line) in text.lines().enumerate() {
             // The message does not quote the line: the file may be something else, with content that must stay private.
-            let failed = |_| io::Error::other(format!("{NAME}: line {} is no pattern", at + 1));
+            let failed = |_| io::Error::other(format!("{NAME}: line {} is not a pattern", at + 1));
             builder.add_line(None, line).map_err(failed)?;
         }
         let level = builder.build().map_err(|_| io::Error::other(format!("{NAME}: its patterns cannot be used")))?;

@@ -47,7 +47,7 @@ pub enum ProgramError {
     #[error("cannot run `{0}`: {1}")]
     Start(String, std::io::Error),
     /// It did not end in time.
-    #[error("`{0}` took longer than {1} s and was ended")]
+    #[error("`{0}` took longer than {1} s and was killed")]
     Late(String, u64),
     /// It failed. The text is the start of its standard error.
     #[error("{1}")]

@@ -133,7 +133,7 @@ impl Root {
             Err(ScanError { at, cause }) => {
                 let why = match cause.kind() {
                     // It was there a moment ago.
-                    io::ErrorKind::NotFound => ScanFailure::Moving(format!("`{}` has just gone", at.display())),
+                    io::ErrorKind::NotFound => ScanFailure::Moving(format!("`{}` has just been removed", at.display())),
                     _ => ScanFailure::Nothing(format!("`{}` cannot be read: {cause}", at.display())),
                 };
                 Err((Scan { roots: vec![root] }.watch(), why))
@@ -238,7 +238,7 @@ impl FileStamp {
     fn of(path: &Path) -> io::Result<Self> {
         let metadata = fs::symlink_metadata(path)?;
         if !metadata.is_file() {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is no regular file"));
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file"));
         }
         Ok(Self {
             real: path.to_owned(),

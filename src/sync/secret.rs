@@ -225,7 +225,9 @@ async fn content(reference: SecretReference, resolver: &Resolver<'_>) -> Result<
                 "the variable {name} may not be used here; allow it for a source: `source add --allow-env {name}`"
             ));
         }
-        SecretReference::Env(name) => (resolver.env)(&name).ok_or_else(|| format!("the environment has no {name}"))?,
+        SecretReference::Env(name) => {
+            (resolver.env)(&name).ok_or_else(|| format!("the environment has no variable {name}"))?
+        }
         SecretReference::File(path) => read(path, resolver.files.clone()).await?,
         SecretReference::Exec(_) if resolver.exec == Exec::Refused => {
             return Err("programs may not be run here; allow them for a source: `source add --allow-exec`".to_owned());
@@ -443,7 +445,7 @@ mod tests {
         fs::write(dir.path().join("long"), [b'x'; 70_000]).expect("a file");
         for path in ["/dev/ptmx".into(), "/dev/zero".into(), dir.path().join("long")] {
             let why = resolved(&format!("file:{}", path.display()), Exec::Refused).await.expect_err("no secret");
-            assert!(why.contains("no regular file") || why.contains("more than 64 KiB"), "{why}");
+            assert!(why.contains("not a regular file") || why.contains("more than 64 KiB"), "{why}");
         }
     }
 }

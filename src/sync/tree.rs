@@ -157,7 +157,7 @@ fn try_scan(roots: &[PathBuf], top: Option<&Path>) -> Result<(BTreeSet<PathBuf>,
     let watch = before.watch();
     let fail = |unread| (watch.clone(), unread);
     if let Some(busy) = before.roots.iter().find_map(|root| git_at_work(&root.way.real)) {
-        return Err(fail(ScanFailure::Moving(format!("git is at work: {} exists", busy.display()))));
+        return Err(fail(ScanFailure::Moving(format!("git is running: {} exists", busy.display()))));
     }
     if let Some(empty) = before.roots.iter().position(|root| root.files.is_empty()) {
         let text = match unread_marks(&roots[empty], &before.roots[empty]).find_map(|mark| mark.unread_directory()) {
@@ -219,7 +219,7 @@ fn content(root: &Root, mark: &FileStamp, shown: &Path, left: u64) -> Result<Vec
         Ok(Some(content)) => Ok(content),
         Ok(None) => Err(too_large()),
         Err(cause) if cause.kind() == io::ErrorKind::NotFound => {
-            Err(ScanFailure::Moving(format!("`{}` has just gone", shown.display())))
+            Err(ScanFailure::Moving(format!("`{}` has just been removed", shown.display())))
         }
         Err(cause) => Err(ScanFailure::Nothing(format!("cannot read `{}`: {cause}", shown.display()))),
     }

@@ -17,7 +17,7 @@ const VARS_BYTES_MAX: u64 = 16 << 20;
 /// Options that adapt manifests to one place.
 #[derive(Args, Clone, Debug, Default)]
 pub struct LayerArgs {
-    /// Files or a directory laid over the others, object by object: null removes a key; may be given several times
+    /// Files or a directory that override the others, object by object: null removes a key; may be given several times
     #[arg(long = "overlay", value_name = "PATH")]
     pub overlays: Vec<String>,
     /// A value for ${NAME}; without any variable, ${ is plain text
@@ -38,7 +38,7 @@ pub struct LayerArgs {
 pub fn variable(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((name, value)) if !name.trim().is_empty() => Ok((name.trim().to_owned(), value.to_owned())),
-        _ => Err(format!("`{text}` is no NAME=VALUE")),
+        _ => Err(format!("`{text}` is not NAME=VALUE")),
     }
 }
 

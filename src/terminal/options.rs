@@ -8,13 +8,13 @@ use crate::screen::{ColourChoice, Format, ListOptions, Screen};
 #[derive(Args, Clone, Copy, Debug)]
 #[expect(missing_docs, reason = "see above")]
 pub struct OutputArgs {
-    /// How data is written: table, json, yaml, csv or compact
+    /// The output format: table, json, yaml, csv or compact
     #[arg(short, long, global = true, value_enum, default_value_t, hide_possible_values = true)]
     pub format: Format,
     /// When to use colours: auto, always or never
     #[arg(long, global = true, value_enum, default_value_t, hide_possible_values = true, value_name = "WHEN")]
     pub color: ColourChoice,
-    /// Leave out everything but data and errors
+    /// Print only data and errors
     #[arg(short, long, global = true)]
     pub quiet: bool,
 }

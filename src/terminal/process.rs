@@ -9,7 +9,7 @@ use seedbed_model::program::full_version;
 pub fn report_panics() {
     std::panic::set_hook(Box::new(|panic| {
         eprintln!(
-            "seedbed {} has met a bug: {panic}\nYour cluster's state is safe: it is only changed by committed log entries.\n\
+            "seedbed {} has hit a bug: {panic}\nYour cluster's state is safe: it is only changed by committed log entries.\n\
              Please report this text and what you ran.",
             full_version()
         );

@@ -101,7 +101,10 @@ async fn decide(visit: &Visit, path: &str) -> Result<Value, ApiError> {
     let state: ConfirmState = visit.get(paths::CONFIRM).await?;
     let seen = Timestamp(visit.fields.parsed::<i64>("at")?);
     if state.pending.is_none_or(|pending| timestamp(&pending.at) != seen) {
-        return Err(ApiError::new(412, "this apply waits no longer: it was confirmed or rolled back; see the history"));
+        return Err(ApiError::new(
+            412,
+            "this apply is no longer waiting: it was confirmed or rolled back; see the history",
+        ));
     }
     visit.post(path, Value::Null).await
 }
@@ -145,7 +148,7 @@ fn hold_path(key: &Key) -> String {
 fn until(visit: &Visit) -> Result<Timestamp, ApiError> {
     let time = read_duration(visit.fields.text("for"));
     time.map(|time| visit.display_time.after(time))
-        .ok_or_else(|| ApiError::bad_request("the field `for` is no time like 4h"))
+        .ok_or_else(|| ApiError::bad_request("the field `for` is not a duration such as 4h"))
 }
 
 fn confirm_ms(visit: &Visit) -> Result<Option<u64>, ApiError> {

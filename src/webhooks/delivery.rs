@@ -196,7 +196,7 @@ impl Delivery {
         };
         if self.status.failing_since.is_none() {
             self.status.failing_since = Some(self.server.replica.now());
-            tracing::warn!(webhook = %self.key.name, %why, "a message was not taken; it is sent again until it is");
+            tracing::warn!(webhook = %self.key.name, %why, "a message was not accepted; it is sent again");
         }
         self.status.error = why;
         Sent::Failed

@@ -57,6 +57,6 @@ async fn test(
     let key = spec.key().ok_or_else(|| ApiError::bad_request("the webhook has no usable secret"))?;
     let to = message::receiver(&spec.url, &spec.ca)?;
     let sent = message::test_message(server.replica.now(), &caller.audit()).send(&server, &to, &key, 0).await;
-    sent.map_err(|why| ApiError::new(502, format!("the message was not taken: {why}")))?;
+    sent.map_err(|why| ApiError::new(502, format!("the message was not accepted: {why}")))?;
     Ok(ApiResponse::done()?.into_response())
 }

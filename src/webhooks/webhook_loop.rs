@@ -111,6 +111,6 @@ async fn forget_orphans(server: &ServerCore, statuses: &[Object], webhooks: &[Ob
     let no_webhook = gone.iter().map(|status| Expect::absent(Webhook::key(&status.key.name)));
     let same = gone.iter().map(|status| Expect::unchanged(status));
     if let Err(error) = commit_once(server, "webhooks", (no_webhook.chain(same).collect(), changes)).await {
-        tracing::debug!(error = %error.message, "the status of a removed webhook is dropped at the next look");
+        tracing::debug!(error = %error.message, "the status of a removed webhook is dropped in the next round");
     }
 }

@@ -56,7 +56,7 @@ is_unharmed 1
 section "restic is killed; a backup is cancelled; a snapshot does not wait, and a restore interrupts"
 begin_backup
 kill -9 "$held"
-fails 'ended by a signal'
+fails 'killed by a signal'
 begin_backup
 expect 0 '' seedbed snapshot $db meanwhile
 expect 0 '' seedbed operation cancel "$(seedbed operation list -f json | json '[op["id"] for op in it if op["may_cancel"]][-1]')"

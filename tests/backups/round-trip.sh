@@ -66,7 +66,7 @@ diff volume.txt <(describe $volume)
 expect 0 "$db.*RUNNING" seedbed list
 expect 0 kept seedbed info $db
 expect 0 'nothing to change' seedbed plan target.yaml site.yaml
-expect 5 "$db runs with" seedbed backup restore --volume one/data --overwrite
+expect 5 "$db is running with" seedbed backup restore --volume one/data --overwrite
 
 section "a restore is done once, and the backups follow a rename"
 inside $db 'echo newer >/newer'

@@ -183,7 +183,7 @@ fn sets_of_their_own_do_not_add_up() {
     let output = bounded(&arguments, &paths);
     assert_eq!(output.status.code(), Some(FINDINGS), "{:.500}", String::from_utf8_lossy(&output.stderr));
     let report = fs::read_to_string(report).expect("the report");
-    assert!(report.contains("more than the 10000 findings that reports hold"), "{:.500}", report);
+    assert!(report.contains("more findings than the 10000 that a report holds"), "{:.500}", report);
 }
 
 #[test]

@@ -100,7 +100,7 @@ fn a_follower_that_is_left_alone_says_so_everywhere_and_recovers() {
         let (other, last) = ((leader + 1) % 3, (leader + 2) % 3);
         lab.nodes[leader].kill9();
         lab.nodes[other].kill9();
-        assert_says_so(lab, last, "has heard no leader", Instant::now());
+        assert_says_so(lab, last, "has not heard from a leader", Instant::now());
         assert_refuses(&lab.nodes[last]);
         lab.nodes[other].start();
         lab.nodes[other].wait_ready();
@@ -124,9 +124,9 @@ fn a_leader_that_has_lost_its_voters_says_so_everywhere() {
         wait_for("an answer that says that it is old", NOTICED, || is_old(node));
         assert!(since.elapsed() < NOTICED);
         let told = node.run_exit(&["cluster", "list"], 4);
-        assert!(told.contains(&format!("! {name} leads and has not heard most voters, for ")), "{told}");
+        assert!(told.contains(&format!("! {name} is the leader, but has not heard from most voters, for ")), "{told}");
         assert!(!told.contains("database-leader"), "{told}");
-        assert_says_so(lab, leader, "leads and has not heard most voters", Instant::now());
+        assert_says_so(lab, leader, "is the leader, but has not heard from most voters", Instant::now());
     });
 }
 
@@ -135,7 +135,7 @@ fn the_second_of_two_says_so_when_the_only_voter_is_gone() {
     with(&["10.93.0.1", "10.93.0.2"], |lab| {
         formed(lab);
         lab.nodes[0].kill9();
-        assert_says_so(lab, 1, "has heard no leader", Instant::now());
+        assert_says_so(lab, 1, "has not heard from a leader", Instant::now());
         lab.nodes[0].start();
         lab.nodes[0].wait_ready();
         wait_for("a current copy", Duration::from_secs(30), || !is_old(&lab.nodes[1]));
@@ -155,7 +155,7 @@ fn a_leader_that_is_cut_off_says_so_and_the_others_do_not() {
         wait_for("an answer that says that it is old", NOTICED, || is_old(node));
         assert!(since.elapsed() < NOTICED);
         let told = node.run_exit(&["cluster", "list"], 4);
-        assert!(told.contains("has not heard most voters") && !told.contains("database-leader"), "{told}");
+        assert!(told.contains("has not heard from most voters") && !told.contains("database-leader"), "{told}");
         wait_for("a new leader", Duration::from_secs(30), || !is_old(&lab.nodes[via]));
         lab.nodes[via].run_ok(&["cluster", "list"]);
         lab.cable(leader + 1, "up");
@@ -252,7 +252,7 @@ fn copy(from: &Path, to: &Path) {
 
 /// Asked of any member, now and when another one leads.
 fn assert_put_back(node: &Node, name: &str) {
-    let words = format!("{name}: its disk was put back to an old copy ");
+    let words = format!("{name}: its disk was restored from an old copy ");
     wait_for("the screens to say so", Duration::from_secs(30), || {
         let out = node.run(&["status"]);
         out.status.code() == Some(4) && String::from_utf8_lossy(&out.stdout).contains(&words)

@@ -23,7 +23,7 @@ fn a_setting_that_no_server_takes_is_refused_and_the_servers_go_on() {
         let servers: Vec<String> = lab.nodes.iter().map(|node| server(node, "br1")).collect();
 
         let said = lab.nodes[0].run_exit(&["network", "set", "br1", "raw.dnsmasq=nonsense"], 1);
-        let wanted = "raw.dnsmasq was not taken: dnsmasq on node1, node2, node3: bad option `nonsense` (line 1). \
+        let wanted = "raw.dnsmasq was rejected: dnsmasq on node1, node2, node3: bad option `nonsense` (line 1). \
                       Nothing was changed; br1 serves as before on all members";
         assert!(said.contains(wanted), "{said}");
         let file = lab.write("wrong.yaml", &network(", raw.dnsmasq: nonsense"));
@@ -59,8 +59,8 @@ fn interfaces_and_sources_that_one_member_cannot_give_are_named_before_anything_
         let cases = [
             (
                 network("br7", "node2: {bridge.external_interfaces: ext9}"),
-                "network/br7 on node2: there is no interface `ext9` (bridge.external_interfaces); plug it in, or take it \
-                 out of bridge.external_interfaces of this member. Nothing was changed",
+                "network/br7 on node2: there is no interface `ext9` (bridge.external_interfaces); plug it in, or remove it \
+                 from bridge.external_interfaces of this member. Nothing was changed",
             ),
             (
                 network("br7", "node2: {bridge.external_interfaces: ext7}"),

@@ -211,7 +211,7 @@ fn a_join_with_pools_that_cannot_be_made_says_that_the_member_has_joined() {
             !out.status.success() && told.contains("made for") && told.contains("node2") && told.contains("other"),
             "{told}"
         );
-        for done in ["has joined", "is as the file says"] {
+        for done in ["has joined", "matches the file"] {
             let out = lab.nodes[1].run_with(&["init", "--preseed"], &join("node2"));
             let told = String::from_utf8_lossy(&out.stderr).into_owned();
             assert_eq!(out.status.code(), Some(4), "{told}");

@@ -41,7 +41,7 @@ fn a_crowd_that_guesses_passwords_takes_little_memory_and_few_lines_and_holds_up
         assert!(codes.contains("429"), "nobody was sent away:\n{codes}");
         assert!(after < before + 40, "{before} MiB before the attack, {after} MiB after it");
         assert_eq!(lab.leader(), leader, "the lead has moved");
-        let told = "strangers gave a wrong trust password or token";
+        let told = "untrusted clients sent a wrong trust password or token";
         wait_for("the line that tells of it", Duration::from_secs(5), || lab.nodes[0].log().contains(told));
         let log = lab.nodes[0].log();
         let lines: Vec<&str> = log.lines().filter(|line| line.contains(told)).collect();
@@ -105,7 +105,7 @@ fn connections_that_never_begin_take_no_descriptors_from_the_socket_and_the_memb
         wait_for("the end of those that say nothing", Duration::from_secs(15), || {
             lab.nodes[0].shell(counted).trim() == "0"
         });
-        assert!(lab.nodes[0].log().contains("strangers have too many open"), "nothing tells of it");
+        assert!(lab.nodes[0].log().contains("untrusted clients have too many open"), "nothing tells of it");
         flood.kill().expect("the end of the flood");
         flood.wait().expect("the end of the flood");
     });

@@ -110,7 +110,7 @@ fn what_is_new_may_cut_members_off_as_well() {
         ("ipv4.address: 10.93.0.2/24", "10.93.0.2 is the address at which node2 is reached: node2 would be cut off"),
         (
             "ipv4.address: 10.93.7.1/16",
-            "10.93.0.2, at which node2 is reached, is in 10.93.0.0/16: node2 would be looked for there and be cut off",
+            "10.93.0.2, at which node2 is reached, is in 10.93.0.0/16: node2 would be routed there and be cut off",
         ),
         (
             "ipv4.address: 10.1.0.1/24, ipv4.routes: '10.9.0.0/24, 10.93.0.2/32'",

@@ -228,7 +228,7 @@ fn a_protection_outlives_the_file_and_only_an_explicit_word_lifts_it() {
     applied(&mut world, &SyncPolicy::default(), SITE);
     let refusal = remove(&mut world, "profile/web").expect_err("it is protected");
     assert_eq!((refusal.status, refusal.message.as_str()), (403, "The profile web is protected"));
-    assert_eq!(refusal.hint.as_deref(), Some("to lift that: seedbed protect profile/web --off"));
+    assert_eq!(refusal.hint.as_deref(), Some("to remove the protection: seedbed protect profile/web --off"));
     applied(&mut world, &SyncPolicy::default(), &with_policy(SITE, "protect: false"));
     remove(&mut world, "profile/web").expect("removed");
 }
@@ -266,7 +266,7 @@ fn a_plan_shows_its_deletions_in_their_order() {
       ~ profile/more              config.user.a: (none) -> b
       - profile/web               no longer declared
       - network/br0       bridge  no longer declared
-      ! profile/kept is no longer declared, but stays: it is protected; to lift that: seedbed protect profile/kept --off
+      ! profile/kept is no longer declared, but stays: it is protected; to remove the protection: seedbed protect profile/kept --off
     ");
 }
 
@@ -301,7 +301,7 @@ fn what_stays_keeps_what_it_uses() {
     assert_eq!(
         kept(&plan),
         [
-            "profile/web is no longer declared, but stays: it is protected; to lift that: seedbed protect profile/web --off",
+            "profile/web is no longer declared, but stays: it is protected; to remove the protection: seedbed protect profile/web --off",
             "network/br0 is no longer declared, but stays: profile/web uses it",
         ]
     );

@@ -89,10 +89,18 @@ fn a_certificate_of_an_authority_is_not_pinned() {
         for remote in ["theirs", "ours"] {
             let export = format!("export --remote {remote}");
             assert_has(&server.sh(&trusting(own, &export)), &["name: default"]);
-            fails(server, &trusting("client/client.crt", &export), 4, &["no authority of this machine vouches"]);
+            fails(
+                server,
+                &trusting("client/client.crt", &export),
+                4,
+                &["no certificate authority of this machine has signed"],
+            );
         }
         let other_name = trusting(own, &format!("remote add other 10.86.0.1 {add}"));
-        assert_has(&server.try_on(1, &other_name).1, &["no authority of this machine vouches", "10.86.0.1"]);
+        assert_has(
+            &server.try_on(1, &other_name).1,
+            &["no certificate authority of this machine has signed", "10.86.0.1"],
+        );
     });
 }
 

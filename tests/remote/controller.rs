@@ -222,7 +222,7 @@ fn the_status_shows_drift_hints_can_be_typed_and_name_the_right_daemon() {
         server.seedbed(0, "protect profile/web");
         server.write("rest.yaml", "profiles: [{name: fine}, {name: new}]");
         let plan = server.seedbed(2, "plan rest.yaml --source site --prune");
-        assert_eq!(typed(&plan, "to lift that: "), 0);
+        assert_eq!(typed(&plan, "to remove the protection: "), 0);
 
         let _watch = server.spawn("watch.log", "watch site.yaml --source site --interval 1s");
         eventually("the first set", || server.read("watch.log").contains("applied"));

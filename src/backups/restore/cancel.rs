@@ -35,8 +35,10 @@ pub async fn cancel(server: &ServerCore, caller: &Caller, post: &RestoreCancelPo
             }
         }
         if changes.is_empty() {
-            let text =
-                format!("{} waits for no restore; to cancel a running backup, see: seedbed operation list", named.key);
+            let text = format!(
+                "{} is not waiting for a restore; to cancel a running backup, see: seedbed operation list",
+                named.key
+            );
             return Err(ApiError::bad_request(text));
         }
         Ok(changes.into_iter().unzip())

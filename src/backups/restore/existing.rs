@@ -89,7 +89,7 @@ fn must_be_unused(volume: &Object, subject: &Object, state: &ClusterState) -> Re
         with_data(state).filter(|it| is_instance(&it.key) && it.key != subject.key && has_files(volume)).find(uses);
     user.map_or(Ok(()), |Object { key: user, .. }| {
         Err(ApiError::conflict(format!(
-            "{user} runs with {}; stop it first: seedbed stop {}",
+            "{user} is running with {}; stop it first: seedbed stop {}",
             volume.key,
             arguments(user)
         )))

@@ -37,7 +37,7 @@ struct ListArgs {
     /// Only changes of this object, as in network/lxdbr0
     #[arg(long, value_name = "KEY")]
     object: Option<Key>,
-    /// Only changes since this long ago, as in 30m or 12h
+    /// Only changes that are newer than this, as in 30m or 12h
     #[arg(long, value_name = "TIME", value_parser = duration::parse)]
     since: Option<Duration>,
     /// How many entries to show; 0 shows all
@@ -152,7 +152,7 @@ async fn verify(session: &Session) -> Result<Exit, Failure> {
         });
     }
     if !verdict.is_complete() {
-        screen.say("All audit logs that could be read are whole; at least one member gave no answer");
+        screen.say("All audit logs that could be read are intact; at least one member gave no answer");
         return Ok(Exit::NotConverged);
     }
     Ok(Exit::Done)

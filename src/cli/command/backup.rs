@@ -55,14 +55,14 @@ enum BackupVerb {
         #[command(flatten)]
         place: InProject,
     },
-    /// Make an instance of such a file, or of one of LXD
+    /// Create an instance from an export of Seedbed or LXD
     Import {
         #[command(flatten)]
         from: FromFile,
-        /// The storage pool of its root, unless it is that of its devices and profiles
+        /// The storage pool of its root; that of its devices and profiles by default
         #[arg(long, short, value_name = "POOL")]
         storage: Option<String>,
-        /// Its member, unless it is the one that is asked
+        /// The member; by default the one that receives the request
         #[arg(long, value_name = "MEMBER")]
         target: Option<String>,
         #[command(flatten)]
@@ -88,7 +88,7 @@ pub struct ToFile {
 pub struct FromFile {
     /// The file
     file: PathBuf,
-    /// The new name, unless it is the one in the file
+    /// The new name; that in the file by default
     name: Option<String>,
 }
 

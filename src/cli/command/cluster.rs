@@ -70,7 +70,7 @@ enum ClusterVerb {
     },
     /// Replace the certificate of the cluster, with which all members answer
     ///
-    /// Without files, a new certificate is made. Clients and scrapers that trust the old one need the new one
+    /// Without files, a new certificate is generated. Clients and scrapers that trust the old one need the new one
     /// (cluster.crt on any member), and unused tokens become invalid.
     UpdateCertificate {
         /// The certificate as PEM, with its chain
@@ -160,7 +160,7 @@ async fn clustered(session: &Session) -> Result<(), Failure> {
         return Ok(());
     }
     if let Some(notice) = cluster.removal {
-        let alone = Failure::new(Exit::Failed, "this daemon is not part of a cluster any more");
+        let alone = Failure::new(Exit::Failed, "this daemon is no longer part of a cluster");
         return Err(notice.lines().fold(alone, Failure::detail));
     }
     Err(Failure::new(Exit::Failed, "this daemon is not part of a cluster")
@@ -183,7 +183,7 @@ pub fn token(operation: &Operation) -> Result<String, Failure> {
         expires_at: text("expiresAt"),
     };
     if token.secret.is_empty() {
-        return Err(Failure::new(Exit::Failed, "the daemon gave no token: its answer holds no secret"));
+        return Err(Failure::new(Exit::Failed, "the daemon did not return a token: its response has no secret"));
     }
     Ok(STANDARD.encode(json!(token).to_string()))
 }
@@ -206,7 +206,7 @@ async fn remove(member: &str, force: bool, yes: bool, session: &Session) -> Resu
     }
     for source in unread {
         session.screen.say(&format!(
-            "The source {source} was read by {member}, and is not read any more; its objects stay. To remove it: seedbed source remove {source}"
+            "The source {source} was read by {member}, and is no longer read; its objects stay. To remove it: seedbed source remove {source}"
         ));
     }
     Ok(Exit::Done)

@@ -15,7 +15,7 @@ use seedbed_terminal::failure::Failure;
 pub struct ConsoleArgs {
     /// The instance
     name: String,
-    /// Print what was written to it so far, and do not attach
+    /// Print the console log instead of attaching
     #[arg(long)]
     show_log: bool,
     #[command(flatten)]

@@ -20,13 +20,13 @@ pub struct CopyArgs {
     /// Leave its snapshots out
     #[arg(long)]
     instance_only: bool,
-    /// The member of the copy, unless it is that of the instance
+    /// The member of the copy; that of the instance by default
     #[arg(long, value_name = "MEMBER")]
     target: Option<String>,
-    /// The storage pool of the copy, unless it is that of the instance
+    /// The storage pool of the copy; that of the instance by default
     #[arg(long, short, value_name = "POOL")]
     storage: Option<String>,
-    /// Give an earlier copy of this name the present files and snapshots
+    /// Update the files and snapshots of an existing copy
     #[arg(long)]
     refresh: bool,
     #[command(flatten)]
@@ -36,7 +36,7 @@ pub struct CopyArgs {
 /// The arguments of `seedbed move`.
 #[derive(Args, Debug)]
 pub struct MoveArgs {
-    /// The instance, which must not run without --restart
+    /// The instance, which must be stopped unless you add --restart
     name: String,
     /// Move a running instance: it is shut down, on btrfs and ZFS only for the last changes, and started on the new member
     #[arg(long, conflicts_with_all = ["storage", "target_project"])]
@@ -57,9 +57,9 @@ pub struct MoveArgs {
 /// The arguments of `seedbed rename`.
 #[derive(Args, Debug)]
 pub struct RenameArgs {
-    /// The instance, which must not run, or one of its snapshots: c1/before
+    /// The instance, which must be stopped, or one of its snapshots: c1/before
     from: String,
-    /// Its new name; that of a snapshot without its instance
+    /// The new name; for a snapshot, without the name of its instance
     to: String,
     #[command(flatten)]
     place: InProject,

@@ -40,7 +40,7 @@ pub struct DaemonArgs {
     /// Send traces of applies to this OpenTelemetry collector (OTLP over HTTP), as in `http://localhost:4318`
     #[arg(long, value_name = "URL", env = "SEEDBED_OTLP_ENDPOINT", hide_env_values = true)]
     otlp_endpoint: Option<String>,
-    /// The user that parses the manifests of sources: one without files and rights [default: seedbed-source
+    /// The user that parses the manifests of sources: one without files and privileges [default: seedbed-source
     /// where there is one, or nobody]
     #[arg(long, value_name = "USER")]
     source_user: Option<String>,
@@ -69,7 +69,7 @@ pub struct DaemonArgs {
 enum HostWord {
     /// This one; needs root.
     Linux,
-    /// A simulated one, for trying things out; needs no rights.
+    /// A simulated one, for trying things out; needs no privileges.
     Fake,
 }
 
@@ -149,7 +149,7 @@ fn failure_of(error: &DaemonError) -> Failure {
 }
 
 fn not_root() -> Failure {
-    Failure::new(Exit::Refused, "the daemon makes pools and bridges on this machine, and only root may do that")
+    Failure::new(Exit::Refused, "the daemon creates pools and bridges on this machine, which needs root")
         .hint("run it as root, or on a simulated machine: seedbed daemon --host fake --state-dir DIR")
 }
 
@@ -159,7 +159,7 @@ fn log(args: &DaemonArgs) -> Result<(), Failure> {
     let levels = format!("openraft=off,{}", log_targets::of_crates(&args.log));
     let filter = EnvFilter::builder().with_default_directive(LevelFilter::INFO.into()).parse(levels);
     let filter = filter.map_err(|cause| {
-        Failure::usage(format!("`{}` are no log levels: {cause}", args.log))
+        Failure::usage(format!("`{}` are not valid log levels: {cause}", args.log))
             .hint("as in --log info,seedbed::store=debug")
     })?;
     let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);

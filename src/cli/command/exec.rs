@@ -24,19 +24,19 @@ pub struct ExecArgs {
     /// A variable for the program; may be given several times
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = variable)]
     environment: Vec<(String, String)>,
-    /// The number of its user
+    /// The user ID
     #[arg(long, value_name = "UID", default_value_t = 0, hide_default_value = true)]
     user: u32,
-    /// The number of its group
+    /// The group ID
     #[arg(long, value_name = "GID", default_value_t = 0, hide_default_value = true)]
     group: u32,
-    /// The directory in which it begins
+    /// The working directory
     #[arg(long, value_name = "DIR")]
     cwd: Option<String>,
-    /// Give it a terminal, whatever this command has
+    /// Always allocate a terminal
     #[arg(short = 't', long, conflicts_with = "no_terminal")]
     terminal: bool,
-    /// Give it no terminal
+    /// Never allocate a terminal
     #[arg(short = 'T', long)]
     no_terminal: bool,
     #[command(flatten)]

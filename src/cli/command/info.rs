@@ -17,7 +17,7 @@ use seedbed_terminal::failure::Failure;
 pub struct InfoArgs {
     /// The instance
     name: String,
-    /// Also print what was written when it was last started
+    /// Also print the log of its last start
     #[arg(long)]
     show_log: bool,
     #[command(flatten)]

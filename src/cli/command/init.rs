@@ -32,7 +32,7 @@ pub struct InitArgs {
     /// Read a manifest in preseed form instead of asking questions
     #[arg(long, group = "mode")]
     preseed: bool,
-    /// Ask nothing: add the storage pool and the bridge that the default profile lacks, and what the options say
+    /// Without questions, add the storage pool and the bridge that the default profile lacks, and what the options say
     #[arg(long, group = "mode")]
     auto: bool,
     /// The same without options: a dir storage pool and a bridge
@@ -89,7 +89,7 @@ pub async fn run(args: &InitArgs, session: &Session) -> Result<Exit, Failure> {
 async fn compose(args: &InitArgs, session: &Session) -> Result<Option<String>, Failure> {
     let asks = !args.auto && !args.minimal;
     if asks && !std::io::stdin().is_terminal() {
-        return Err(Failure::usage("init asks its questions at a terminal, and standard input is none")
+        return Err(Failure::usage("init needs a terminal for its questions, and standard input is not one")
             .hint("seedbed init --preseed FILE, or seedbed init --auto"));
     }
     if asks && session.remote.remote_url.is_some() {
@@ -123,7 +123,7 @@ pub fn outcome_line(reply: &InitReply) -> String {
         InitOutcome::Bootstrapped => format!("{server_name} has formed a cluster{at}. Next: seedbed cluster add NAME"),
         InitOutcome::Joined => format!("{server_name} has joined the cluster{at}. Next: seedbed cluster list"),
         InitOutcome::Applied => format!("Applied{at}. Next: seedbed status"),
-        InitOutcome::Unchanged => "Nothing to do: everything is as the file says.".to_owned(),
+        InitOutcome::Unchanged => "Nothing to do: everything matches the file.".to_owned(),
     }
 }
 

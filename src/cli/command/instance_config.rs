@@ -49,7 +49,7 @@ pub enum DeviceVerb {
     Override {
         #[command(flatten)]
         of: DeviceName,
-        /// The keys that are to differ
+        /// The keys to override
         #[arg(value_name = "KEY=VALUE")]
         words: Vec<String>,
     },

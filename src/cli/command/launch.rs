@@ -25,7 +25,7 @@ pub struct LaunchArgs {
     /// The member that gets it; the cluster chooses one when it is left out
     #[arg(long, value_name = "MEMBER")]
     target: Option<String>,
-    /// A profile in the place of the usual ones; may be given several times
+    /// A profile to use instead of the default one; may be given several times
     #[arg(short, long = "profile", value_name = "PROFILE")]
     profiles: Vec<String>,
     /// Use no profile

@@ -12,7 +12,7 @@ use seedbed_terminal::screen::Table;
 /// The arguments of `seedbed list`.
 #[derive(Args, Debug)]
 pub struct ListArgs {
-    /// Only instances whose names begin so
+    /// Only instances whose names begin with one of these
     #[arg(value_name = "NAME")]
     names: Vec<String>,
     /// Show the instances of all projects

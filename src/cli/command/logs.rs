@@ -30,10 +30,10 @@ pub struct LogsArgs {
     /// Keep printing new lines until Ctrl-C
     #[arg(short = 'F', long)]
     follow: bool,
-    /// The newest so many lines [default: 100, or all with --since]
+    /// The number of lines, counted from the end [default: 100, or all with --since]
     #[arg(short = 'n', long, value_name = "N")]
     lines: Option<usize>,
-    /// Only lines of this last time, as in 10m
+    /// Only lines that are newer than this, as in 10m
     #[arg(long, value_name = "TIME", value_parser = duration::parse)]
     since: Option<Duration>,
     /// Only lines that are at least this severe

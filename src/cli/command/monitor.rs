@@ -18,7 +18,7 @@ pub struct MonitorArgs {
     /// Only events of this type
     #[arg(long = "type", value_name = "TYPE", value_parser = [Event::LIFECYCLE, Event::OPERATION])]
     kind: Option<String>,
-    /// End after this many events
+    /// Exit after this many events
     #[arg(long, value_name = "N")]
     count: Option<usize>,
     #[command(flatten)]

@@ -31,7 +31,7 @@ enum OperationVerb {
         /// Its id
         id: String,
     },
-    /// Wait for the end of an operation, and fail if it has
+    /// Wait until an operation ends, and fail if it has failed
     Wait {
         /// Its id
         id: String,

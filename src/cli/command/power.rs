@@ -27,10 +27,10 @@ pub struct InstancesArgs {
 pub struct StopArgs {
     #[command(flatten)]
     instances: InstancesArgs,
-    /// End them at once, whatever they are doing
+    /// Kill the instances instead of shutting them down
     #[arg(short = 'F', long)]
     force: bool,
-    /// How many seconds they may take
+    /// How many seconds to wait for a clean shutdown
     #[arg(long, value_name = "SECONDS", conflicts_with = "force")]
     timeout: Option<u32>,
 }
@@ -40,7 +40,7 @@ pub struct StopArgs {
 pub struct DeleteArgs {
     #[command(flatten)]
     instances: InstancesArgs,
-    /// Also when they run: they are ended at once
+    /// Kill running instances, and delete them
     #[arg(short = 'F', long)]
     force: bool,
 }
@@ -67,9 +67,7 @@ pub async fn start(args: &InstancesArgs, session: &Session) -> Result<Exit, Fail
 pub async fn pause(args: &InstancesArgs, session: &Session) -> Result<Exit, Failure> {
     each(args, session, async |name: &str| {
         switch(args, session, name, &json!({"action": "freeze"}), "Pausing").await?;
-        session
-            .screen
-            .say(&format!("{name} stands still; to let it go on: seedbed start {name}{}", args.place.option()));
+        session.screen.say(&format!("{name} is frozen; to resume it: seedbed start {name}{}", args.place.option()));
         Ok(())
     })
     .await

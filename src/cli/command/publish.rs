@@ -14,7 +14,7 @@ use seedbed_terminal::layers::variable;
 /// The arguments of `seedbed publish`.
 #[derive(Args, Debug)]
 pub struct PublishArgs {
-    /// The instance, which must not run, or one of its snapshots: c1/before
+    /// The instance, which must be stopped, or one of its snapshots: c1/before
     name: String,
     /// A name for the image; may be given several times
     #[arg(long = "alias", value_name = "ALIAS")]
@@ -22,7 +22,7 @@ pub struct PublishArgs {
     /// A property, as in os=Debian; may be given several times
     #[arg(long = "property", value_name = "KEY=VALUE", value_parser = variable)]
     properties: Vec<(String, String)>,
-    /// Let strangers have it
+    /// Let untrusted clients download the image
     #[arg(long)]
     public: bool,
     /// gzip, bzip2 or none

@@ -19,7 +19,7 @@ pub struct ShutdownArgs {
     /// Stop even if the other members lose their quorum
     #[arg(long)]
     force: bool,
-    /// How long to wait for the end at most, in seconds or as in 500ms
+    /// How long to wait for the daemon to exit, in seconds or as in 500ms
     #[arg(short, long, value_parser = duration::parse, value_name = "TIME", default_value = "60")]
     timeout: Duration,
 }
@@ -40,7 +40,7 @@ pub async fn run(args: &ShutdownArgs, session: &Session) -> Result<Exit, Failure
     let start = Instant::now();
     while made() == before {
         if start.elapsed() > args.timeout {
-            return Err(Failure::new(Exit::Timeout, "the daemon is still stopping").hint("look at its log"));
+            return Err(Failure::new(Exit::Timeout, "the daemon is still stopping").hint("see its log"));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }

@@ -34,7 +34,7 @@ pub struct RestoreArgs {
     /// The instance
     #[arg(required_unless_present = "database")]
     name: Option<String>,
-    /// The snapshot that comes back
+    /// The snapshot to restore
     #[arg(required_unless_present = "database")]
     snapshot: Option<String>,
     /// Restore only the files, and keep the present configuration
@@ -61,11 +61,11 @@ pub async fn run(args: &SnapshotArgs, session: &Session) -> Result<Exit, Failure
     }
     let path = place.one(name, "/snapshots", &[]);
     let body = json!({ "name": called, "expires_at": no_expiry.then_some(NEVER) });
-    operate(session, (Method::POST, &path), &body, &format!("Making a snapshot of {name}")).await?;
+    operate(session, (Method::POST, &path), &body, &format!("Creating a snapshot of {name}")).await?;
     let listed = session.fetch(&place.one(name, "/snapshots", &["recursion=1".to_owned()])).await;
     let newest = listed.ok().and_then(|(all, _)| Some(all.as_array()?.last()?["expires_at"].as_str()?.to_owned()));
     let expiry = newest.filter(|at| at != NEVER).map(|at| format!(", and expires at {at}")).unwrap_or_default();
-    session.screen.say(&format!("The snapshot is made{expiry}; to see all: seedbed info {name}{}", place.option()));
+    session.screen.say(&format!("Snapshot created{expiry}; to see all: seedbed info {name}{}", place.option()));
     Ok(Exit::Done)
 }
 
@@ -84,7 +84,7 @@ pub async fn restore(args: &RestoreArgs, session: &Session) -> Result<Exit, Fail
     }
     let body = json!({ "restore": snapshot, "disk_only": disk_only });
     operate(session, (Method::PUT, &place.one(name, "", &[])), &body, &format!("Restoring {name}")).await?;
-    session.screen.say(&format!("{}{name} is as it was in {snapshot}", if *disk_only { "The root of " } else { "" }));
+    session.screen.say(&format!("{}{name} is restored to {snapshot}", if *disk_only { "The root of " } else { "" }));
     Ok(Exit::Done)
 }
 

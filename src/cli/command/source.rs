@@ -54,7 +54,7 @@ enum SourceVerb {
         /// The name of the source
         name: String,
     },
-    /// Change the limits and rights of a source
+    /// Change the limits and permissions of a source
     Set {
         /// The name of the source
         name: String,
@@ -80,7 +80,7 @@ enum SourceVerb {
     Suspend {
         /// The name of the source
         name: String,
-        /// How long; it resumes by itself
+        /// The duration; the source resumes automatically
         #[arg(long = "for", value_parser = duration::parse, value_name = "TIME")]
         time: Duration,
     },
@@ -105,10 +105,10 @@ struct AddArgs {
     /// The branch or tag; the repository's own default when it is left out
     #[arg(long = "ref", value_name = "NAME", requires = "git")]
     reference: Option<String>,
-    /// Take only commits that are signed by a key of this allowed signers file (see ssh-keygen); its text is stored
+    /// Accept only commits that are signed by a key of this allowed signers file (see ssh-keygen); its text is stored
     #[arg(long, value_name = "KEYS", requires = "git")]
     verify_signatures: Option<PathBuf>,
-    /// A directory below it that is a layer; may be given several times, the base first
+    /// A subdirectory to apply as an overlay; may be given several times, the base first
     #[arg(long = "layer", visible_alias = "overlay", value_name = "DIR")]
     layers: Vec<String>,
     /// A value for ${NAME}; without any, ${ is plain text
@@ -117,7 +117,7 @@ struct AddArgs {
     /// The member that has the directory: this one when it is left out
     #[arg(long, value_name = "MEMBER", conflicts_with = "git")]
     member: Option<String>,
-    /// How often to look for changes without a notification
+    /// How often to poll for changes
     #[arg(long, value_name = "TIME", default_value = "30s")]
     interval: String,
     /// Keep the keys that an earlier revision set and a later one does not
@@ -170,7 +170,7 @@ struct Limits {
     /// Delete objects that it has applied and no longer declares: on or off
     #[arg(long, value_name = "WHETHER", num_args = 0..=1, default_missing_value = "on", value_parser = ["on", "off"])]
     prune: Option<String>,
-    /// Apply nothing of a set that would delete more objects than this (10 by default)
+    /// Refuse a set that would delete more objects than this (10 by default)
     #[arg(long, value_name = "N")]
     max_deletes: Option<u32>,
     /// Whether members repair its objects when they change on their hosts: on, or off to only report it
@@ -182,7 +182,7 @@ struct Limits {
     /// With --canary: stop the rollout when more than this many members have failed
     #[arg(long, value_name = "N")]
     max_failures: Option<u32>,
-    /// Roll back a revision whose objects fail, or are not healthy within TIME (10m by default); off to end that
+    /// Roll back a revision whose objects fail, or are not healthy within TIME (10m by default); off to disable it
     #[arg(long, value_name = "TIME", num_args = 0..=1, require_equals = true, default_missing_value = "10m")]
     rollback: Option<String>,
     /// Apply only at these times, in UTC, as in 'sat,sun 02:00-04:00'; may be given several times; '' for always

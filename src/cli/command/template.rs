@@ -22,16 +22,16 @@ const BELOW: &str = "/metadata/templates";
 /// The commands of `seedbed template`.
 #[derive(Subcommand, Debug)]
 pub enum TemplateVerb {
-    /// List them, with the files that are made of them
+    /// List the templates, with the files that they render
     List {
         /// The instance
         instance: String,
         #[command(flatten)]
         place: InProject,
     },
-    /// Print one
+    /// Print a template
     Show(NamedTemplate),
-    /// Make or replace one
+    /// Create or replace a template
     Set {
         #[command(flatten)]
         named: NamedTemplate,

@@ -38,11 +38,11 @@ enum TrustVerb {
         /// The first digits of its fingerprint
         fingerprint: String,
     },
-    /// Trust a client by its certificate, or print a token with which it brings its own
+    /// Trust a client by its certificate, or print a token with which it adds its own
     Add(AddArgs),
     /// List the unused tokens of clients
     ListTokens,
-    /// Take back the unused tokens of a client
+    /// Revoke the unused tokens of a client
     RevokeToken {
         /// The name of the client
         name: String,
@@ -58,10 +58,10 @@ enum TrustVerb {
 /// The arguments of `seedbed config trust add`.
 #[derive(Args, Debug)]
 struct AddArgs {
-    /// The client's certificate as PEM; without one a token is made
+    /// The client's certificate as PEM; without one, a token is printed
     #[arg(id = "file", value_name = "CERTIFICATE", required_unless_present = "name")]
     certificate: Option<PathBuf>,
-    /// A name for it; the file's own without one
+    /// A name for the certificate; the file name by default
     #[arg(long)]
     name: Option<String>,
     /// What the certificate may do: use the API, or only read the metrics [default: client]
@@ -130,7 +130,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
 
 async fn issue(request: CertificateAdd, session: &Session) -> Result<(), Failure> {
     let operation: Operation = session.client.post(paths::CERTIFICATES, &request).await.map_err(failure)?;
-    let token = token_of(&operation).ok_or_else(|| Failure::new(Exit::Failed, "the daemon gave no token"))?;
+    let token = token_of(&operation).ok_or_else(|| Failure::new(Exit::Failed, "the daemon did not return a token"))?;
     session.screen.say(&format!("It admits one client until {}: lxc remote add NAME TOKEN", token.expires_at));
     let text = STANDARD.encode(json!(token).to_string());
     match session.screen.format.is_for_programs() {
@@ -175,7 +175,8 @@ async fn add_file(file: &Path, request: CertificateAdd, session: &Session) -> Re
     let doing = format!("read {}", file.display());
     let text = std::fs::read_to_string(file).map_err(|cause| Failure::because(&doing, &cause))?;
     let Some(der) = der_of(&text) else {
-        let text = format!("{} holds no certificate in PEM: it begins with BEGIN CERTIFICATE", file.display());
+        let text =
+            format!("{} contains no certificate in PEM format, which begins with BEGIN CERTIFICATE", file.display());
         return Err(Failure::new(Exit::Failed, text));
     };
     let own = file.file_name().unwrap_or_default().to_string_lossy().into_owned();

@@ -32,7 +32,7 @@ pub enum VolumeVerb {
     },
     /// Show a volume with all its keys
     Show(NamedVolume),
-    /// Create a volume, on the member that is asked unless --target names another
+    /// Create a volume, on the member that receives the request, unless --target names another
     Create {
         #[command(flatten)]
         volume: NamedVolume,
@@ -73,20 +73,20 @@ pub enum VolumeVerb {
     Attach {
         #[command(flatten)]
         device: AttachmentArgs,
-        /// The name of the device, unless it is that of the volume, and the path in the instance
+        /// The name of the device (that of the volume by default), and the path in the instance
         #[arg(required = true, num_args = 1..=2, value_names = ["DEVICE", "PATH"])]
         words: Vec<String>,
     },
-    /// Take one away from an instance; what is in it stays
+    /// Detach a volume from an instance; its data stays
     Detach(AttachmentArgs),
-    /// Write one with its snapshots to a file
+    /// Write a volume with its snapshots to a file
     Export {
         #[command(flatten)]
         volume: NamedVolume,
         #[command(flatten)]
         to: ToFile,
     },
-    /// Make one of such a file, or of one of LXD
+    /// Create a volume from an export of Seedbed or LXD
     Import {
         /// The storage pool
         pool: String,
@@ -155,7 +155,7 @@ impl NamedVolume {
 
 /// The commands, for the noun of storage pools.
 pub fn grammar() -> Command {
-    let about = "Manage what is kept in storage pools and attached to instances";
+    let about = "Manage custom volumes";
     VolumeVerb::augment_subcommands(Command::new(NOUN).arg_required_else_help(true).subcommand_required(true))
         .about(about)
         .long_about(None)

@@ -17,7 +17,7 @@ use seedbed_terminal::failure::Failure;
 /// The arguments of `seedbed waitready`.
 #[derive(Args, Debug)]
 pub struct WaitreadyArgs {
-    /// How long to wait at most, in seconds or as in 500ms; without it, for ever
+    /// How long to wait at most, in seconds or as in 500ms; no limit by default
     #[arg(short, long, value_parser = duration::parse, value_name = "TIME")]
     timeout: Option<Duration>,
 }

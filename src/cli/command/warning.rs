@@ -20,14 +20,14 @@ pub struct WarningArgs {
 /// The commands of `seedbed warning`.
 #[derive(Subcommand, Debug)]
 enum WarningVerb {
-    /// List the warnings that nobody has acknowledged
+    /// List the unacknowledged warnings
     #[command(visible_alias = "ls")]
     List {
-        /// The acknowledged ones, too
+        /// Include acknowledged warnings
         #[arg(long)]
         all: bool,
     },
-    /// Take note of a warning; it is new again when its cause comes back
+    /// Acknowledge a warning; it is shown again when its cause returns
     #[command(visible_alias = "ack")]
     Acknowledge {
         /// Its UUID

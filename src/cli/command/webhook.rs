@@ -39,7 +39,7 @@ enum WebhookVerb {
         /// The name of the webhook
         name: String,
     },
-    /// Add an address that receives events; without --secret-file, a secret is made and printed once
+    /// Add an address that receives events; without --secret-file, a secret is generated and printed once
     Add(AddArgs),
     /// Remove a webhook; messages that still wait are dropped
     #[command(visible_alias = "rm")]

@@ -51,7 +51,7 @@ pub struct SandboxArgs {
     /// How long to wait for the members
     #[arg(long, value_parser = super::duration::parse, default_value = "60s", value_name = "TIME")]
     timeout: Duration,
-    /// End a sandbox that was kept, and remove all that it made
+    /// End a sandbox that was kept, and remove all that it created
     #[arg(long, value_name = "DIR", conflicts_with = "file")]
     stop: Option<PathBuf>,
 }
@@ -72,7 +72,7 @@ enum HostChoice {
 pub async fn run(args: &SandboxArgs, screen: Screen) -> Result<Exit, Failure> {
     if let Some(dir) = &args.stop {
         SandboxRecord::read(dir)?.tear_down(dir).await?;
-        screen.say(&format!("The sandbox in {} has ended, and everything that it made is removed.", dir.display()));
+        screen.say(&format!("The sandbox in {} has ended, and everything that it created is removed.", dir.display()));
         return Ok(Exit::Done);
     }
     let dir = make_dir()?;
@@ -195,7 +195,7 @@ fn make_dir() -> Result<PathBuf, Failure> {
         // The root of a container is nobody here, and has to get to its files. What is secret is protected by itself.
         .mode(0o711)
         .create(&dir)
-        .map_err(|cause| Failure::because(format!("make the sandbox's directory {}", dir.display()), &cause))?;
+        .map_err(|cause| Failure::because(format!("create the sandbox's directory {}", dir.display()), &cause))?;
     Ok(dir)
 }
 

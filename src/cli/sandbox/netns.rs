@@ -70,10 +70,10 @@ fn prefix(addresses: &[SocketAddr]) -> u8 {
 
 async fn ip(arguments: &[&str], script: &str) -> Result<(), Failure> {
     let command = ToolCommand::new("ip", arguments.iter().copied()).reading(script);
-    let made = Tools.run(command).await.and_then(|output| output.checked("make the sandbox's network"));
+    let made = Tools.run(command).await.and_then(|output| output.checked("create the sandbox's network"));
     made.map(|_| ()).map_err(|cause| {
-        Failure::because("make the sandbox's network", &cause)
-            .hint("without rights to make namespaces: seedbed sandbox --host fake FILE")
+        Failure::because("create the sandbox's network", &cause)
+            .hint("without the right to create namespaces: seedbed sandbox --host fake FILE")
     })
 }
 

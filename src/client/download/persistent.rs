@@ -61,7 +61,7 @@ impl Downloader {
         let (mut body, mut bytes) = (BodyReader::new(body).take(DOCUMENT_BYTES_MAX), Vec::new());
         match timeout(DOCUMENT_TIME_MAX, body.read_to_end(&mut bytes)).await {
             Err(_) => Err(Refused(format!("{url} did not arrive within {} s", DOCUMENT_TIME_MAX.as_secs())).into()),
-            Ok(Err(_)) => Err(Failure::broken(format!("{url} did not arrive as a whole"))),
+            Ok(Err(_)) => Err(Failure::broken(format!("{url} did not arrive completely"))),
             Ok(Ok(_)) if body.limit() == 0 => Err(too_large(url).into()),
             Ok(Ok(_)) => {
                 let packed = spawn_blocking(move || FetchedDocument::new(&head.headers, bytes)).await;
@@ -117,7 +117,7 @@ impl FileDownload<'_> {
             let mut wanted = (&mut open.body).take(if is_repeated { self.done } else { self.size } - open.at);
             let Ok(Ok(count @ 1..)) = timeout(SILENCE_MAX, wanted.read(&mut self.chunk)).await else {
                 if self.open.take().is_some_and(|open| !open.has_advanced) {
-                    let cause = format!("{} breaks off after {} of {} bytes", self.url, self.done, self.size);
+                    let cause = format!("{} was cut off after {} of {} bytes", self.url, self.done, self.size);
                     pause(&mut self.retries, Failure::broken(cause)).await?;
                 }
                 continue;

@@ -86,7 +86,7 @@ async fn says_that_it_has_started(away: Away) -> Machine {
     let machine = away.start().await;
     let told = outdated_within(&machine, Duration::ZERO).await;
     assert_eq!((told.lack, told.as_of), (StaleReason::Leader, None));
-    assert_eq!(told.to_string(), "node3 has started and heard no leader yet");
+    assert_eq!(told.to_string(), "node3 has started, and has not heard from a leader yet");
     machine
 }
 

@@ -160,5 +160,5 @@ async fn files_stay_as_long_as_any_project_has_the_image() {
     delete(&machines[0], &format!("/1.0/images/{image}?project=shop")).await.expect("deleted");
     wait_copies(&machines, &image, 0).await;
     let wrong = import(&machines[0], "/1.0/images", b"no image".to_vec(), &[]).await.expect_err("no image");
-    assert!(wrong.to_string().contains("no archive"), "{wrong}");
+    assert!(wrong.to_string().contains("not an archive"), "{wrong}");
 }

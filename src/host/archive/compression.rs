@@ -66,7 +66,8 @@ pub fn form(file: &mut impl Read) -> std::io::Result<Option<FileFormat>> {
 pub fn open(mut archive: impl Read + 'static) -> Result<Entries<Box<dyn Read>>, ArchiveError> {
     let mut head = Vec::with_capacity(HEAD);
     archive.by_ref().take(HEAD as u64).read_to_end(&mut head)?;
-    let form = form(&mut head.as_slice())?.ok_or_else(|| ArchiveError::refused("it is no archive of a known form"))?;
+    let form =
+        form(&mut head.as_slice())?.ok_or_else(|| ArchiveError::refused("it is not an archive in a known format"))?;
     form.entries(std::io::Cursor::new(head).chain(archive))
 }
 

@@ -186,13 +186,12 @@ impl<R: Read> Entries<R> {
             b'6' => EntryKind::Fifo,
             other => {
                 let what = char::from(other).escape_debug();
-                return Err(ArchiveError::refused(format!("`{}` is of the unknown kind `{what}`", shown(&path))));
+                return Err(ArchiveError::refused(format!("`{}` is of the unknown type `{what}`", shown(&path))));
             }
         };
         self.is_whiteout = header.entry_type().is_character_special()
             && matches!((header.device_major(), header.device_minor()), (Ok(Some(0)), Ok(Some(0))));
-        let number =
-            |id: u64| u32::try_from(id).map_err(|_| ArchiveError::refused(format!("a user has the number {id}")));
+        let number = |id: u64| u32::try_from(id).map_err(|_| ArchiveError::refused(format!("a user has the ID {id}")));
         Ok(ArchiveEntry {
             path: inner(&path)?,
             kind,
@@ -254,7 +253,7 @@ fn inner(path: &[u8]) -> Result<PathBuf, ArchiveError> {
             }
         }
     }
-    if path.contains(&0) { Err(ArchiveError::refused("a path has a zero byte")) } else { Ok(inner) }
+    if path.contains(&0) { Err(ArchiveError::refused("a path contains a NUL byte")) } else { Ok(inner) }
 }
 
 fn path_of(bytes: &[u8]) -> PathBuf {

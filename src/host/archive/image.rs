@@ -20,7 +20,7 @@ pub fn read_metadata(archive: &mut Entries<impl Read>) -> Result<ImageMetadata, 
         }
         // A link would have files of this machine read in its place.
         let EntryKind::File { size, .. } = entry.kind else {
-            return Err(ArchiveError::refused(format!("its `{FILE}` is no file")));
+            return Err(ArchiveError::refused(format!("its `{FILE}` is not a file")));
         };
         if size > SIZE_MAX {
             return Err(ArchiveError::refused(format!(
@@ -32,7 +32,7 @@ pub fn read_metadata(archive: &mut Entries<impl Read>) -> Result<ImageMetadata, 
         archive.by_ref().take(SIZE_MAX).read_to_string(&mut text)?;
         return parse(&text);
     }
-    Err(ArchiveError::refused(format!("it has no `{FILE}`: it is no image")))
+    Err(ArchiveError::refused(format!("it has no `{FILE}`: it is not an image")))
 }
 
 /// Reads the text of `metadata.yaml`.

@@ -50,7 +50,8 @@ impl About {
             return self.sparse.get_or_insert_default().take(key, value);
         }
         let text = || std::str::from_utf8(value).unwrap_or_default();
-        let number = || text().parse::<u64>().map_err(|_| ArchiveError::refused(format!("its `{key}` is no number")));
+        let number =
+            || text().parse::<u64>().map_err(|_| ArchiveError::refused(format!("its `{key}` is not a number")));
         match key {
             "path" => self.path = Some(value.to_vec()),
             "linkpath" => self.link = Some(value.to_vec()),

@@ -217,9 +217,9 @@ impl fmt::Display for ContainerStep {
             Self::Plug => f.write_str("bring its devices up to date"),
             Self::Start => f.write_str("start it"),
             Self::Stop { within } => write!(f, "stop it within {} s", within.as_secs()),
-            Self::Kill => f.write_str("end it at once"),
+            Self::Kill => f.write_str("force it to stop"),
             Self::Freeze => f.write_str("freeze it"),
-            Self::Unfreeze => f.write_str("let it go on"),
+            Self::Unfreeze => f.write_str("resume it"),
             Self::Remove => f.write_str("remove it"),
         }
     }

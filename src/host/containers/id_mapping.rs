@@ -50,14 +50,14 @@ impl IdMap {
             let wrong = |why: &str| format!("line {number}: {why}");
             let words: Vec<&str> = line.split_whitespace().collect();
             let [kind @ ("both" | "uid" | "gid"), outside, inside] = words[..] else {
-                return Err(wrong("write both, uid or gid, the number on the member, and the one in the container"));
+                return Err(wrong("write both, uid or gid, the ID on the member, and the ID in the container"));
             };
             let ranges = range(outside).zip(range(inside)).filter(|(outside, inside)| outside.count == inside.count);
-            let (outside, inside) = ranges.ok_or_else(|| wrong("write two numbers, or two ranges of one size"))?;
+            let (outside, inside) = ranges.ok_or_else(|| wrong("write two IDs, or two ranges of one size"))?;
             let mapping = IdMapping { inside: inside.first, outside: outside.first, count: inside.count };
             for (_, list) in [("gid", &mut map.users), ("uid", &mut map.groups)].into_iter().filter(|it| it.0 != kind) {
                 if list.iter().any(|it| it.in_container().overlaps(inside) || it.on_machine().overlaps(outside)) {
-                    return Err(wrong("an earlier line maps one of these numbers"));
+                    return Err(wrong("an earlier line maps one of these IDs"));
                 }
                 if list.len() == MAPPINGS_MAX {
                     return Err(wrong(&format!("at most {MAPPINGS_MAX} lines may map users, and as many groups")));

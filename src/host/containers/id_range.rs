@@ -73,8 +73,8 @@ impl IdRange {
 
     /// The refusal of one container more than the machine has numbers for.
     pub fn exhausted(doing: &str) -> HostError {
-        HostError::permanent(doing, ReasonCode::NoIds, "all numbers for the users of containers are taken").hinting(
-            "give root more of them in /etc/subuid and /etc/subgid (`seedbed doctor` shows how), or remove containers",
+        HostError::permanent(doing, ReasonCode::NoIds, "all user ID ranges for containers are in use").hinting(
+            "give root a larger range in /etc/subuid and /etc/subgid (`seedbed doctor` shows how), or remove containers",
         )
     }
 

@@ -43,10 +43,10 @@ pub enum Memory {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LimitError {
     /// It names no processors.
-    #[error("`{0}` names no processors: write how many, as 2, or which, as 0-3 or 1,5")]
+    #[error("`{0}` is not a CPU limit: write a count such as 2, or a set such as 0-3 or 1,5")]
     Cpus(String),
     /// It is no part of a whole.
-    #[error("`{0}` is no part of the memory: write a percentage from 1% to 100%")]
+    #[error("`{0}` is not a share of the memory: write a percentage from 1% to 100%")]
     Percent(String),
     /// It is no size.
     #[error(transparent)]

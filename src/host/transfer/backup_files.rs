@@ -140,7 +140,8 @@ fn must_have_room(dir: &Path) -> io::Result<()> {
 fn text_in(path: &Path, inner: &str) -> Result<String, ArchiveError> {
     let mut file = std::fs::File::open(path)?;
     let bytes_max = BackupFiles::unpacked_max(file.metadata()?.len());
-    let form = archive::form(&mut file)?.ok_or_else(|| ArchiveError::refused("it is no archive of a known form"))?;
+    let form =
+        archive::form(&mut file)?.ok_or_else(|| ArchiveError::refused("it is not an archive in a known format"))?;
     file.rewind()?;
     let mut entries = form.entries(file)?.up_to(bytes_max);
     while let Some(entry) = entries.next_entry()? {
@@ -152,8 +153,8 @@ fn text_in(path: &Path, inner: &str) -> Result<String, ArchiveError> {
             EntryKind::File { size, .. } => Err(ArchiveError::refused(format!(
                 "its `{inner}` has {size} bytes, more than the limit of {TEXT_BYTES_MAX}"
             ))),
-            _ => Err(ArchiveError::refused(format!("its `{inner}` is no file"))),
+            _ => Err(ArchiveError::refused(format!("its `{inner}` is not a file"))),
         };
     }
-    Err(ArchiveError::refused(format!("it has no `{inner}`: it is no backup")))
+    Err(ArchiveError::refused(format!("it has no `{inner}`: it is not a backup")))
 }

@@ -79,7 +79,7 @@ pub async fn serve_tls(
     config: Arc<ServerConfig>,
     mut stop: watch::Receiver<bool>,
 ) {
-    let refused = EventSummary::new("connections were closed: strangers have too many open");
+    let refused = EventSummary::new("connections were closed: untrusted clients have too many open");
     loop {
         let accepted = tokio::select! {
             accepted = listener.accept() => accepted,
@@ -105,7 +105,7 @@ pub async fn serve_tls(
             match outcome {
                 Ok(Ok(stream)) => serve_one(&frontend, service, stream, (slot, address), stop),
                 Ok(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),
-                Err(_) => tracing::debug!(%address, "a TLS handshake did not come to its end"),
+                Err(_) => tracing::debug!(%address, "a TLS handshake did not complete"),
             }
         });
     }

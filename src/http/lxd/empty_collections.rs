@@ -62,5 +62,5 @@ async fn not_found(noun: &'static str, Extension(caller): Extension<Caller>) -> 
 
 async fn not_supported(noun: &'static str, Extension(caller): Extension<Caller>) -> ApiResult {
     caller.trusted()?;
-    Err(ApiError::new(501, format!("{noun}: this version of Seedbed does not make any")))
+    Err(ApiError::new(501, format!("{noun}: this version of Seedbed cannot create them")))
 }

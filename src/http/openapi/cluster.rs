@@ -93,7 +93,7 @@ fn members() -> Vec<Endpoint> {
     let (groups, group) = (at("/cluster/groups"), at("/cluster/groups/{group}"));
     let mut endpoints = vec![
         at("/cluster").get("Show the cluster").returns::<api::Cluster>(),
-        at("/cluster").put("Found, join or leave a cluster").takes::<api::ClusterPut>().operation().done(),
+        at("/cluster").put("Form, join or leave a cluster").takes::<api::ClusterPut>().operation().done(),
         at("/cluster/certificate").put("Replace the shared certificate").takes::<api::ClusterCertificatePut>().done(),
         members.get("List the members").lists::<api::ClusterMember>().query(&[FILTER]),
         members.post("Make a join token").takes::<api::joining::JoinTokenPost>().operation(),

@@ -16,7 +16,7 @@ pub type InlineObject = Map<String, Value>;
 pub type Parameter = (&'static str, &'static str, &'static str);
 
 /// `?target=`.
-pub const TARGET: Parameter = ("target", "string", "The member that is meant.");
+pub const TARGET: Parameter = ("target", "string", "The target member.");
 /// `?recursion=`.
 pub const RECURSION: Parameter = ("recursion", "integer", "1 for objects instead of paths, 2 for their state, too.");
 /// `?filter=`.

@@ -86,7 +86,7 @@ fn changes() -> Vec<Endpoint> {
             .put("Move a member to another address")
             .takes::<api::MemberAddressPut>()
             .done(),
-        at("/seedbed/drift/adopt").post("Take a change by hand as declared").takes::<api::DriftResolution>().done(),
+        at("/seedbed/drift/adopt").post("Accept a manual change as declared").takes::<api::DriftResolution>().done(),
         at("/seedbed/drift/revert").post("Apply the last declaration again").takes::<api::DriftResolution>().done(),
         at("/seedbed/ui-links").post("Make a link to this member's web page").returns::<api::UiLink>(),
         at("/seedbed/ui-links").delete("End this member's links and sessions").done(),
@@ -112,7 +112,7 @@ fn upgrades() -> Vec<Endpoint> {
     let upgrade = at("/seedbed/upgrade");
     let public = upgrade.join("public-access");
     vec![
-        upgrade.get("Show what the members run").returns::<UpgradeStatus>(),
+        upgrade.get("Show the version of each member").returns::<UpgradeStatus>(),
         upgrade.post("Begin a rolling restart").takes::<UpgradePost>().returns::<UpgradeStatus>(),
         upgrade.delete("Cancel the rolling restart").returns::<UpgradeStatus>(),
         public.get("List the unconfirmed public images and metrics").returns::<Vec<UnconfirmedAccess>>(),
@@ -131,7 +131,7 @@ fn observations() -> Vec<Endpoint> {
         ("since", "integer", "Only those from this time on, in milliseconds since 1970."),
         ("level", "string", "Only those that are at least this severe: debug, info, warn or error."),
         ("text", "string", "Only those that contain this text."),
-        ("limit", "integer", "The newest so many of each member."),
+        ("limit", "integer", "The number of lines from each member, newest first."),
     ];
     let entries = [
         ("object", "string", "Only those about this key."),

@@ -37,7 +37,7 @@ pub async fn undelete(
     caller.trusted()?;
     let UndeleteRequest { keys } = parse(&body)?;
     if keys.is_empty() {
-        return Err(ApiError::bad_request("this names no object"));
+        return Err(ApiError::bad_request("the request names no object"));
     }
     for key in keys {
         let kind = kinds::of(&key).ok_or_else(|| ApiError::not_found(format!("there is no {key}")))?;

@@ -137,7 +137,7 @@ fn refuse_while_joining(server: &ServerCore, caller: &Caller, request: &Request)
     }
     let is_joining = server.joining.borrow().is_some();
     if is_joining && request.method() != Method::GET {
-        return Err(ApiError::unavailable("this member is joining a cluster: try again when it has"));
+        return Err(ApiError::unavailable("this member is joining a cluster: try again afterwards"));
     }
     Ok(())
 }

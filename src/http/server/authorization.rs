@@ -125,7 +125,7 @@ fn text(field: Option<&Value>) -> Option<&str> {
 async fn with_fields(request: Request) -> Result<(Request, Map<String, Value>), ApiError> {
     let (head, body) = request.into_parts();
     let mut rest = body.into_data_stream().try_filter(|chunk| std::future::ready(!chunk.is_empty()));
-    let broken = |cause| ApiError::bad_request(format!("the body of the request broke off: {cause}"));
+    let broken = |cause| ApiError::bad_request(format!("the request body was cut off: {cause}"));
     let Some(first): Option<Bytes> = rest.try_next().await.map_err(broken)? else {
         return Ok((Request::from_parts(head, Body::empty()), Map::new()));
     };

@@ -51,6 +51,6 @@ fn check(server: &ServerCore, request: &Request) -> Result<(), ApiError> {
     let maintenance = Maintenance::new(&MemberRecords::read(&server.replica)?, server.replica.store().level());
     let Some(reason) = maintenance.blocked(name.as_str(), release) else { return Ok(()) };
     Err(ApiError::unavailable(format!(
-        "{name} is blocked, {reason}; its instances run on; see seedbed cluster upgrade"
+        "{name} is blocked, {reason}; its instances keep running; see seedbed cluster upgrade"
     )))
 }

@@ -200,7 +200,7 @@ where
         Some(deadline) => timeout_at(deadline, body.frame()).await.map_err(late)?,
         None => timeout(PAUSE_MAX, body.frame()).await.map_err(late)?,
     };
-    let broken = |cause: B::Error| ApiError::bad_request(format!("the body of the request broke off: {cause}"));
+    let broken = |cause: B::Error| ApiError::bad_request(format!("the request body was cut off: {cause}"));
     frame.transpose().map_err(broken)
 }
 

@@ -35,7 +35,7 @@ impl ObjectFilter {
                 None => break,
                 Some("and") => false,
                 Some("or") => true,
-                Some(other) => return Err(invalid(&format!("`and` or `or` must stand in the place of `{other}`"))),
+                Some(other) => return Err(invalid(&format!("`and` or `or` is expected instead of `{other}`"))),
             };
             if words.peek().is_none() {
                 return Err(invalid("nothing follows the last `and` or `or`"));

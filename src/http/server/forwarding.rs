@@ -46,7 +46,7 @@ pub async fn to_member(
 /// 400 when its body breaks off.
 pub async fn read(request: Request) -> Result<(Parts, Bytes), ApiError> {
     let (head, body) = request.into_parts();
-    let broken = |cause| ApiError::bad_request(format!("the body of the request broke off: {cause}"));
+    let broken = |cause| ApiError::bad_request(format!("the request body was cut off: {cause}"));
     Ok((head, body.collect().await.map_err(broken)?.to_bytes()))
 }
 
@@ -59,7 +59,7 @@ fn relay(server: Arc<ServerCore>, caller: Caller, client: OnUpgrade, (name, memb
         tokio::select! {
             () = forward::until_offline(&server, &name) => {}
             ended = copy_bidirectional(&mut client, &mut member) => if let Err(error) = ended {
-                tracing::debug!(%error, "a relayed connection broke off");
+                tracing::debug!(%error, "a relayed connection was interrupted");
             },
             () = server.trust.until_untrusted(&caller, &server.replica) => {}
         }

@@ -91,7 +91,7 @@ impl IntoResponse for ApiResponse {
 pub async fn enveloped(response: Response) -> Response {
     let is_plain = response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"text/plain"));
     if is_plain && response.status() == StatusCode::BAD_REQUEST {
-        return ApiError::bad_request("a part of the path cannot be read: it is no UTF-8, or no number")
+        return ApiError::bad_request("a part of the path cannot be read: it is not UTF-8, or not a number")
             .into_response();
     }
     response

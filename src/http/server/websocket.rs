@@ -24,7 +24,7 @@ where
     tokio::spawn(async move {
         match upgrade.await {
             Ok(connection) => talk(server_socket(connection).await).await,
-            Err(error) => tracing::debug!(%error, "a client went before its websocket was open"),
+            Err(error) => tracing::debug!(%error, "a client disconnected before its websocket was open"),
         }
     });
     let mut response = Response::new(Body::empty());

@@ -55,8 +55,8 @@ impl Sessions {
     pub fn redeem(&self, link: &str, address: Option<IpAddr>, now: Instant) -> Result<String, ApiError> {
         let mut links = self.links.lock();
         let found = links.iter().position(|grant| grant.has(link) && now < grant.until);
-        let at =
-            found.ok_or_else(|| ApiError::new(403, "This link was used, has expired, or is of another member."))?;
+        let at = found
+            .ok_or_else(|| ApiError::new(403, "This link was used, has expired, or belongs to another member."))?;
         let caller = links.remove(at).caller;
         tracing::info!(by = %caller.audit(), ?address, "a session of the web page begins");
         Ok(add(&self.open, Grant { secret: random()?, caller, address, until: now + SESSION_TIME }))

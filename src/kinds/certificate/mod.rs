@@ -79,7 +79,7 @@ impl Resource for Certificate {
     fn check(&self, key: &Key, spec: &CertificateSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
         let mut problems = Vec::new();
         if !is_sha256_hex(&key.name) {
-            let text = format!("`{}` is no fingerprint: 64 hexadecimal digits name a certificate", key.name);
+            let text = format!("`{}` is not a fingerprint: 64 hexadecimal digits name a certificate", key.name);
             problems.push(Problem::in_value(Code::InvalidName, &["name"], text));
         }
         if !spec.projects.is_empty() && !spec.restricted {

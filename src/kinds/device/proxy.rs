@@ -42,14 +42,14 @@ impl Sides<'_> {
         if to == 1 || to == from {
             return Vec::new();
         }
-        let text = format!("{} cannot lead to {}", counted(from), counted(to));
+        let text = format!("{} cannot forward to {}", counted(from), counted(to));
         vec![self.at("connect", text).helping("name one port in `connect`, or as many as in `listen`")]
     }
 
     fn header(&self) -> Option<Problem> {
         let fault = match self.connect.protocol {
             _ if !self.has("proxy_protocol") => return None,
-            Protocol::Tcp if self.has("nat") => "with `nat` it is not written",
+            Protocol::Tcp if self.has("nat") => "it is not written with `nat`",
             Protocol::Tcp => return None,
             Protocol::Udp | Protocol::Unix => "only TCP servers read it",
         };
@@ -75,7 +75,7 @@ impl Sides<'_> {
         let (listen, connect) = (&self.listen, &self.connect);
         if listen.protocol != connect.protocol || listen.protocol == Protocol::Unix {
             let (from, to) = (listen.protocol.as_str(), connect.protocol.as_str());
-            return Some(self.at("listen", format!("`nat` leads tcp to tcp and udp to udp, not {from} to {to}")));
+            return Some(self.at("listen", format!("`nat` forwards tcp to tcp and udp to udp, not {from} to {to}")));
         }
         let Some(address) = listen.host.filter(|address| !address.is_unspecified()) else {
             let problem = self.at("listen", "`nat` needs one address to listen on, not a wildcard".to_owned());
@@ -85,7 +85,7 @@ impl Sides<'_> {
         is_mixed.then(|| {
             let family = |address: IpAddr| if address.is_ipv4() { "IPv4" } else { "IPv6" };
             let (from, to) = (family(address), family(connect.host.unwrap_or(address)));
-            self.at("connect", format!("`nat` cannot lead {from} to {to}"))
+            self.at("connect", format!("`nat` cannot forward {from} to {to}"))
         })
     }
 }
@@ -115,19 +115,22 @@ mod tests {
             assert_eq!(messages(good), [""; 0]);
         }
         for (bad, message) in [
-            (&[(listen, "tcp:192.0.2.1:80-85"), (connect, "tcp:10.0.0.2:80-82")][..], "6 ports cannot lead to 3 ports"),
-            (&[(listen, "unix:/x"), (connect, "tcp:10.0.0.2:80-82")], "one port cannot lead to 3 ports"),
+            (
+                &[(listen, "tcp:192.0.2.1:80-85"), (connect, "tcp:10.0.0.2:80-82")][..],
+                "6 ports cannot forward to 3 ports",
+            ),
+            (&[(listen, "unix:/x"), (connect, "tcp:10.0.0.2:80-82")], "one port cannot forward to 3 ports"),
             (
                 &[(listen, "tcp:0.0.0.0:80"), (connect, "tcp:0.0.0.0:80"), ("nat", "true")],
                 "`nat` needs one address to listen on, not a wildcard",
             ),
             (
                 &[(listen, "tcp:192.0.2.1:80"), (connect, "tcp:[fd00::1]:80"), ("nat", "true")],
-                "`nat` cannot lead IPv4 to IPv6",
+                "`nat` cannot forward IPv4 to IPv6",
             ),
             (
                 &[(listen, "tcp:192.0.2.1:80"), (connect, "udp:10.0.0.1:80"), ("nat", "true")],
-                "`nat` leads tcp to tcp and udp to udp, not tcp to udp",
+                "`nat` forwards tcp to tcp and udp to udp, not tcp to udp",
             ),
             (
                 &[(listen, "tcp:192.0.2.1:80"), (connect, "tcp:10.0.0.1:80"), ("nat", "true"), ("bind", "instance")],
@@ -135,7 +138,7 @@ mod tests {
             ),
             (
                 &[(listen, "tcp:192.0.2.1:80"), (connect, "tcp:10.0.0.1:80"), ("nat", "1"), ("proxy_protocol", "1")],
-                "the PROXY header cannot be sent: with `nat` it is not written",
+                "the PROXY header cannot be sent: it is not written with `nat`",
             ),
             (
                 &[(listen, "tcp:192.0.2.1:80"), (connect, "tcp:10.0.0.1:80"), ("uid", "0")],

@@ -29,20 +29,22 @@ pub fn disk(name: &str, config: &Config) -> Vec<Problem> {
     if !is_root {
         let is_in_memory = matches!(config.value("source"), Some("tmpfs:" | "tmpfs-overlay:"));
         let of_root = config.keys().filter(|key| *key == "size.state" || *key == "size" && !is_in_memory);
-        problems.extend(of_root.filter(|key| has(key)).map(|key| {
-            at(key, format!("`{key}` limits the root disk alone: the size of a volume is set at the volume"))
-        }));
+        problems.extend(
+            of_root.filter(|key| has(key)).map(|key| {
+                at(key, format!("`{key}` limits only the root disk: set the size of a volume on the volume"))
+            }),
+        );
     }
     if has("pool") && has("shift") {
         let text = "`shift` is for directories of the host: a volume has security.shifted".to_owned();
         problems.push(at("shift", text));
     }
     if has("required") && has("optional") {
-        problems.push(at("optional", "`required` and `optional` say the same: keep `required`".to_owned()));
+        problems.push(at("optional", "`required` and `optional` have the same purpose: keep `required`".to_owned()));
     }
     let is_true = |key: &str| config.value(key).and_then(read_bool) == Some(true);
     if has("recursive") && (is_root || has("pool")) {
-        problems.push(at("recursive", "`recursive` is for directories of the host alone".to_owned()));
+        problems.push(at("recursive", "`recursive` is only for directories of the host".to_owned()));
     } else if is_true("recursive") && is_true("readonly") {
         problems.push(at("recursive", "the kernel cannot mount `recursive` and `readonly` at once".to_owned()));
     }
@@ -62,7 +64,7 @@ fn source(config: &Config) -> Option<String> {
     match (config.value("pool"), source.starts_with('/')) {
         (Some(_), true) => Some(format!("the volume `{source}` is named without a path: `pool` says where it is")),
         (None, false) if !is_special => {
-            Some(format!("the source `{source}` is no absolute path; a volume also needs its `pool`"))
+            Some(format!("the source `{source}` is not an absolute path; a volume also needs its `pool`"))
         }
         _ => None,
     }
@@ -76,7 +78,7 @@ pub fn unix(name: &str, config: &Config) -> Option<Problem> {
             Some(Problem::in_value(Code::InvalidDevice, &["devices", name], text))
         }
         (Some(source), _) if !source.starts_with("/dev/") => {
-            let text = format!("the source `{source}` is no device: it must be below /dev");
+            let text = format!("the source `{source}` is not a device: it must be below /dev");
             Some(Problem::in_value(Code::InvalidDevice, &["devices", name, "source"], text))
         }
         _ => None,
@@ -110,7 +112,7 @@ pub fn routed(name: &str, config: &Config) -> Vec<Problem> {
     let without_address =
         pairs.into_iter().filter(|(routes, address)| config.value(routes).is_some() && config.value(address).is_none());
     let problem = |(routes, address): (&str, &str)| {
-        let text = format!("`{routes}` needs `{address}`: they lead to it");
+        let text = format!("`{routes}` needs `{address}`: the routes point to that address");
         Problem::in_key(Code::InvalidDevice, &["devices", name, routes], text)
     };
     without_address.map(problem).collect()

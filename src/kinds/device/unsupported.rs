@@ -117,7 +117,7 @@ fn of_filters(nic: &Config) -> Option<(&'static str, String)> {
         return Some((IPV4, format!("`{IPV4}` needs a fixed `ipv4.address`")));
     }
     let stateless = ACTIONS.into_iter().find(|key| nic.value(key) == Some("allow-stateless"));
-    stateless.map(|key| (key, "interfaces keep state: use allow".to_owned()))
+    stateless.map(|key| (key, "interfaces are stateful: use allow".to_owned()))
 }
 
 fn of_disk(disk: &Config) -> Option<(&'static str, String)> {

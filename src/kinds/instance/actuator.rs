@@ -245,7 +245,7 @@ impl Actuator<MemberServices> for InstanceActuator {
         let Some(parts) = parts.filter(|parts| !parts.is_empty()) else {
             return have.shared_hwaddr.clone().or_else(|| ignored_keys(local, have));
         };
-        let message = format!("it runs as it was started: a restart is needed for {parts}");
+        let message = format!("a restart is needed for {parts}");
         Some(Notice { reason: ReasonCode::RestartNeeded.as_str(), message })
     }
 }

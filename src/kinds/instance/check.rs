@@ -164,14 +164,14 @@ pub fn edit(old: &InstanceSpec, new: &InstanceSpec) -> Vec<Problem> {
         fixed.push(("image", "its root was made from another image"));
     }
     if differs(&old.architecture, &new.architecture) {
-        fixed.push(("architecture", "its programs are made for another processor"));
+        fixed.push(("architecture", "its programs are built for another architecture"));
     }
     if old.instance_type() != new.instance_type() {
         fixed.push((TYPE, "a container and a virtual machine have different disks"));
     }
     let problem = |(field, why): (&str, &str)| {
         Problem::in_value(Code::ImpossibleChange, &[field], format!("`{field}` cannot be changed: {why}"))
-            .helping("make another instance, or delete this one and create it again")
+            .helping("create another instance, or delete this one and create it again")
     };
     fixed.into_iter().map(problem).collect()
 }

@@ -146,7 +146,7 @@ fn direct_nics(local: &Local<InstanceSpec>, all: &Expanded) -> Result<BTreeMap<S
 
 /// What is being done to an instance, for errors.
 pub fn doing(local: &Local<InstanceSpec>) -> String {
-    format!("make the instance `{}`", local.key.name)
+    format!("create the instance `{}`", local.key.name)
 }
 
 fn root_in(local: &Local<InstanceSpec>, all: &Expanded) -> Result<DesiredVolume, HostError> {
@@ -155,7 +155,7 @@ fn root_in(local: &Local<InstanceSpec>, all: &Expanded) -> Result<DesiredVolume,
         return Err(HostError::permanent(doing(local), ReasonCode::RootMissing, "No root device could be found")
             .hinting("add one to its profile: root: {type: disk, path: /, pool: POOL}"));
     };
-    let unreadable = |size: &str| invalid(local, "size", format!("`{size}` is no size"));
+    let unreadable = |size: &str| invalid(local, "size", format!("`{size}` is not a size"));
     let size = size.map(|size| read_size(size).ok_or_else(|| unreadable(size))).transpose()?;
     let id = VolumeId { pool: pool.to_owned(), kind: VolumeKind::Container, name: machine_name(&local.key) };
     Ok(DesiredVolume { id, uid: local.uid, size })
@@ -267,7 +267,7 @@ fn volume_id(local: &Local<InstanceSpec>, volume: VolumeName<'_>, required: bool
         let (VolumeName { pool, name }, member) = (volume, &local.member);
         let cause = format!("{member} has no volume `{name}` in the storage pool `{pool}`");
         return Err(HostError::permanent(doing(local), ReasonCode::VolumeMissing, cause).hinting(format!(
-            "make it: seedbed storage volume create {pool} {name} --target {member}{}",
+            "create it: seedbed storage volume create {pool} {name} --target {member}{}",
             local.key.project.option()
         )));
     }

@@ -40,7 +40,7 @@ impl EvacuationPolicy {
             "stop" | "force-stop" => Some(format!("its mode is {mode}")),
             _ => {
                 return Err(format!(
-                    "its cluster.evacuate is {mode}, but the memory of containers is not stored: set it to migrate or stop"
+                    "its cluster.evacuate is {mode}, but the memory of containers cannot be stored: set it to migrate or stop"
                 ));
             }
         };

@@ -56,7 +56,7 @@ pub(super) fn check_requirements(instance: &Key, config: &Config, has_cgroup_v1:
     }
     if config.value("image.requirements.cgroup") == Some("v1") && !has_cgroup_v1 {
         return Err(unmet("its image requires cgroup v1, and this member has only cgroup v2").hinting(format!(
-            "take a newer image; to try it anyway: lxc config unset {name} image.requirements.cgroup{project}"
+            "use a newer image; to try it anyway: lxc config unset {name} image.requirements.cgroup{project}"
         )));
     }
     Ok(())

@@ -235,7 +235,7 @@ fn usual_profiles() -> Vec<String> {
 fn states(_: &mut SchemaGenerator) -> Schema {
     let words: Vec<Option<&str>> = PowerState::ALL.iter().map(|state| Some(state.word())).chain([None]).collect();
     json_schema!({
-        "description": "Whether it is to run. What is left out is left alone: it is as somebody has started or stopped it.",
+        "description": "Whether the instance runs. If this is left out, its power state is not changed.",
         "type": ["string", "null"],
         "enum": words
     })
@@ -246,7 +246,7 @@ fn stop_requests(_: &mut SchemaGenerator) -> Schema {
         "description": "How it is stopped. The commands that stop an instance write it.",
         "type": ["object", "null"],
         "properties": {
-            "force": { "type": "boolean", "description": "Whether it is ended at once." },
+            "force": { "type": "boolean", "description": "Whether it is killed instead of shut down." },
             "timeout_s": { "type": "integer", "description": "How many seconds it may take." },
             "restart": { "type": "boolean", "description": "Whether it is started again afterwards." }
         },

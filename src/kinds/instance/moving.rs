@@ -22,7 +22,7 @@ use seedbed_model::Object;
 pub fn relocate(stored: &Object, spec: &mut InstanceSpec) -> Result<(), &'static str> {
     if !stored.is_moving() {
         if !stored.is_converged() {
-            return Err("it is not yet as it was asked to be there: it can move once it is");
+            return Err("its last change is not applied there yet: it can move afterwards");
         }
         if is_up(stored) {
             spec.state = spec.state.or(Some(PowerState::Running));

@@ -17,7 +17,7 @@ pub struct OciImage {
 
 impl OciImage {
     /// The problem of a malformed name. The name is never repeated: it may contain a password.
-    pub const SYNTAX: &str = "an image of a registry is oci://HOST/REPOSITORY:TAG, without a user and without blanks";
+    pub const SYNTAX: &str = "an image of a registry is oci://HOST/REPOSITORY:TAG, without a user and without spaces";
 
     /// Whether a name means an image of a registry.
     pub fn is_meant_by(name: &str) -> bool {

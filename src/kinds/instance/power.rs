@@ -100,7 +100,7 @@ pub fn why_stopped(instance: &Object) -> Option<String> {
         _ if is_up(instance) => return None,
         ("stopped", _) if is_declared => "Its manifest declares it stopped.",
         ("stopped", _) if instance.spec.0.contains_key("stop") => "It was stopped on request.",
-        ("stopped" | "", _) => "Nobody has started it.",
+        ("stopped" | "", _) => "It has not been started.",
         _ if placement.condition.message.is_empty() => return None,
         _ => return Some(format!("{member} cannot start it: {}", placement.condition.message)),
     };
@@ -235,7 +235,7 @@ mod tests {
         for (desired_power, power, ended, expected) in [
             (DesiredPower { state: running, ..WISH }, Power::Stopped, None, "start it"),
             (DesiredPower { state: running, last: Some(OFF), ..WISH }, Power::Stopped, Some(Ending::Halt), "start it"),
-            (DesiredPower { state: running, ..WISH }, Power::Frozen, None, "let it go on"),
+            (DesiredPower { state: running, ..WISH }, Power::Frozen, None, "resume it"),
             (DesiredPower { state: running, last: Some(UP), ..WISH }, Power::Running, None, ""),
             (DesiredPower { state: frozen, ..WISH }, Power::Running, None, "freeze it"),
             (DesiredPower { state: frozen, ..WISH }, Power::Stopped, None, "start it, freeze it"),
@@ -253,7 +253,7 @@ mod tests {
             |force, timeout_s| DesiredPower { stop: StopRequest { force, timeout_s, restart: false }, ..stopped };
         assert_eq!(words(stopped, Power::Running, None), "stop it within 30 s");
         assert_eq!(words(stop(false, Some(5)), Power::Frozen, None), "stop it within 5 s");
-        assert_eq!(words(stop(true, Some(5)), Power::Running, None), "end it at once");
+        assert_eq!(words(stop(true, Some(5)), Power::Running, None), "force it to stop");
         assert_eq!(words(stopped, Power::Stopped, Some(Ending::Reboot)), "");
     }
 

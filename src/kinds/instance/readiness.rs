@@ -108,7 +108,7 @@ pub async fn wait(host: &Host, name: &str, turn: &InstanceTurn, doing: &str) -> 
             Some(Unready::Stopped | Unready::JustStarted) => "it has ended right after its start".to_owned(),
         };
         let hint =
-            "later waves wait for it: correct the manifest, or declare it with `state: stopped` to go on without it";
+            "later waves wait for it: correct the manifest, or declare it with `state: stopped` to continue without it";
         return Err(HostError::permanent(doing, ReasonCode::NotReady, cause).hinting(hint));
     }
 }

@@ -146,9 +146,9 @@ mod tests {
         let all = spec(&[5, 7, 12], Some((5, 9)));
         assert_eq!(
             shown(&all, &root(&[], 0)),
-            "make the snapshot 5, make the snapshot 7, restore the snapshot 5, make the snapshot 12"
+            "create the snapshot 5, create the snapshot 7, restore the snapshot 5, create the snapshot 12"
         );
-        assert_eq!(shown(&all, &root(&["5", "7"], 7)), "restore the snapshot 5, make the snapshot 12");
+        assert_eq!(shown(&all, &root(&["5", "7"], 7)), "restore the snapshot 5, create the snapshot 12");
         assert_eq!(shown(&all, &root(&["12", "5", "7"], 9)), "", "a crash came before the last one was noted");
         assert_eq!(shown(&all, &root(&["12", "5", "7"], 12)), "");
     }

@@ -107,7 +107,7 @@ fn missing(instance: &Key, volume: &UsedVolume, here: Option<&MemberName>) -> Pr
     let target = here.map(|here| format!(" --target {here}")).unwrap_or_default();
     Problem::in_value(Code::UnknownReference, &["devices", device, "source"], format!("device `{device}`: {text}"))
         .helping(format!(
-            "make one there: seedbed storage volume create {pool} {name}{target}{}",
+            "create one there: seedbed storage volume create {pool} {name}{target}{}",
             instance.project.option()
         ))
 }

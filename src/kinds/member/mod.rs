@@ -143,7 +143,7 @@ impl Resource for Members {
             problems.push(Problem::in_value(Code::InvalidName, &["name"], text));
         }
         if let Some(fault) = value::address_fault(&spec.address).filter(|_| !spec.address.is_empty()) {
-            let text = format!("`{}` is no address of a member: {fault}", spec.address);
+            let text = format!("`{}` is not an address of a member: {fault}", spec.address);
             problems.push(Problem::in_value(Code::InvalidAddress, &["address"], text));
         }
         if let Some(word) = spec.config.value(SCHEDULER).filter(|word| Scheduling::of(word).is_none()) {

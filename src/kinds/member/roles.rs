@@ -26,7 +26,7 @@ pub fn is_automatic(role: &str) -> bool {
 /// Why a member with these roles cannot be given `role`.
 pub(super) fn fault(role: &str, all: &[String]) -> Option<String> {
     if is_automatic(role) {
-        return Some(format!("the role `{role}` is given by the cluster itself"));
+        return Some(format!("the role `{role}` is assigned by the cluster"));
     }
     if !MANUAL.contains(&role) {
         return Some(format!("there is no role `{role}`: choose from {}", MANUAL.join(", ")));

@@ -31,7 +31,7 @@ pub fn default(bridge: &str, settings: Settings<'_>, direction: &str) -> Result<
         return Err(Wrong {
             code: Code::UnsupportedInNetwork,
             key: key("action"),
-            message: "bridges keep state: use allow".to_owned(),
+            message: "bridges are stateful: use allow".to_owned(),
         });
     }
     Ok(AclEntry {

@@ -75,7 +75,7 @@ impl Actuator<MemberServices> for NetworkActuator {
         match (local.spec.kind, intent, have) {
             (_, _, Some(ObservedNetwork::Bridge(have))) => bridge_steps(local, intent, have),
             (NetworkType::Ovn, Intent::Present, _) => Err(HostError::permanent(
-                format!("make the network `{}`", local.key.name),
+                format!("create the network `{}`", local.key.name),
                 ReasonCode::Unsupported,
                 "networks of type ovn are not supported",
             )),

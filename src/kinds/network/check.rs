@@ -13,8 +13,8 @@ const BRIDGE: ConfigMap<'_> = ("bridge", &["network-bridge"]);
 
 /// Names that no interface can have.
 const RESERVED: [(&str, &str); 3] = [
-    ("all", "the kernel keeps it for the settings of all interfaces (net.ipv4.conf.all)"),
-    ("default", "the kernel keeps it for the settings of new interfaces (net.ipv4.conf.default)"),
+    ("all", "the kernel reserves it for the settings of all interfaces (net.ipv4.conf.all)"),
+    ("default", "the kernel reserves it for the settings of new interfaces (net.ipv4.conf.default)"),
     ("lo", "it is the loopback interface of every member"),
 ];
 
@@ -181,9 +181,9 @@ fn small(settings: Settings<'_>, address: Cidr) -> Option<Problem> {
         return None;
     }
     let note = match family {
-        Family::V4 if address.prefix > 30 => "the subnet has no room for DHCP: no addresses are given out",
+        Family::V4 if address.prefix > 30 => "the subnet has no room for DHCP: no addresses are assigned",
         Family::V6 if address.prefix != 64 && !settings.flag("ipv6.dhcp.stateful", false) => {
-            "only in a /64 can clients make their own addresses"
+            "clients can configure their own addresses only in a /64"
         }
         Family::V4 | Family::V6 => return None,
     };
@@ -191,7 +191,7 @@ fn small(settings: Settings<'_>, address: Cidr) -> Option<Problem> {
     let problem = Problem::in_value(Code::InvalidRanges, &["config", &key], note).as_warning();
     Some(match family {
         Family::V4 => problem.helping("set ipv4.dhcp: false if this is intended"),
-        Family::V6 => problem.helping("set ipv6.dhcp.stateful: true to give addresses out by DHCP"),
+        Family::V6 => problem.helping("set ipv6.dhcp.stateful: true to assign addresses by DHCP"),
     })
 }
 
@@ -215,7 +215,7 @@ fn parents(spec: &NetworkSpec, members: &BTreeMap<MemberName, Config>) -> Vec<Pr
                 Problem::in_value(
                     Code::InvalidInterface,
                     &path,
-                    format!("`{parent}` is no name of an interface: {fault}"),
+                    format!("`{parent}` is not a valid interface name: {fault}"),
                 )
             })),
         }

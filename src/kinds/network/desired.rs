@@ -21,7 +21,7 @@ const FAMILIES: [Family; 2] = [Family::V4, Family::V6];
 /// An unusable setting, which an older version or another program must have stored.
 pub fn desired(local: &Local<NetworkSpec>) -> Result<DesiredBridge, HostError> {
     let config = local.spec.config.overlaid(&local.config);
-    let doing = || format!("make the bridge `{}`", local.key.name);
+    let doing = || format!("create the bridge `{}`", local.key.name);
     if let Some(problem) = check::unsupported(&config).into_iter().next() {
         return Err(HostError::permanent(doing(), ReasonCode::Unsupported, problem.message)
             .hinting(format!("change `{}`", problem.path.last().map_or("config", String::as_str))));
@@ -31,7 +31,7 @@ pub fn desired(local: &Local<NetworkSpec>) -> Result<DesiredBridge, HostError> {
 
 /// The error of a member for an unusable setting.
 pub fn invalid(local: &Local<NetworkSpec>, wrong: Wrong) -> HostError {
-    HostError::permanent(format!("make the bridge `{}`", local.key.name), ReasonCode::InvalidConfig, wrong.message)
+    HostError::permanent(format!("create the bridge `{}`", local.key.name), ReasonCode::InvalidConfig, wrong.message)
         .hinting(format!("change `{}`", wrong.key))
 }
 

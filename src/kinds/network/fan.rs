@@ -61,7 +61,7 @@ fn subnets(config: &Config) -> Result<(Cidr, Option<Cidr>), Wrong> {
         let Some(text) = config.value(key).filter(|text| key == OVERLAY || *text != "auto") else { return Ok(None) };
         let subnet =
             text.parse::<Cidr>().ok().filter(|it| it.address.is_ipv4() && *it == it.subnet() && fits(it.prefix));
-        let message = format!("`{text}` is no IPv4 subnet of {sizes}");
+        let message = format!("`{text}` is not an IPv4 subnet of {sizes}");
         subnet.map(Some).ok_or_else(|| Wrong { code: Code::InvalidSubnet, key: key.to_owned(), message })
     };
     let overlay = read(OVERLAY, &|prefix| matches!(prefix, 8 | 16), "the size /8 or /16")?.unwrap_or(USUAL_OVERLAY);
@@ -115,7 +115,7 @@ pub struct FanPlace {
 impl FanPlace {
     /// Finds the member's address among its interfaces.
     pub fn find(local: &Local<NetworkSpec>, links: &[Link]) -> Result<Self, HostError> {
-        let (name, doing) = (&local.key.name, format!("make the bridge `{}`", local.key.name));
+        let (name, doing) = (&local.key.name, format!("create the bridge `{}`", local.key.name));
         let (overlay, underlay) = subnets(&local.spec.config)
             .map_err(|wrong| HostError::permanent(&doing, ReasonCode::InvalidConfig, wrong.message))?;
         let is_candidate = |link: &&Link| link.kind != "loopback" && link.name != *name;

@@ -50,7 +50,7 @@ fn taken_over(after: Cidr, members: &[MemberAddress<'_>]) -> Vec<String> {
     let lost = |MemberAddress { member, at }: &MemberAddress<'_>| match *at == after.address {
         true => format!("{at} is the address at which {member} is reached: {member} would be cut off"),
         false => format!(
-            "{at}, at which {member} is reached, is in {}: {member} would be looked for there and be cut off",
+            "{at}, at which {member} is reached, is in {}: {member} would be routed there and be cut off",
             after.subnet()
         ),
     };

@@ -101,7 +101,7 @@ fn types(_: &mut SchemaGenerator) -> Schema {
     let known = NetworkType::ALL.map(NetworkType::as_str);
     let names: Vec<Option<&str>> = known.into_iter().chain([""]).map(Some).chain([None]).collect();
     json_schema!({
-        "description": "How it is made: a bridge unless it is said otherwise.",
+        "description": "The type of the network. The default is bridge.",
         "type": ["string", "null"],
         "enum": names,
         "default": "bridge"
@@ -188,7 +188,7 @@ impl Resource for Network {
             format!("the type of a network cannot be changed from {} to {}", old.kind.as_str(), new.kind.as_str());
         vec![
             Problem::in_value(Code::ImmutableInNetwork, &["type"], message)
-                .helping("delete the network and create it anew"),
+                .helping("delete the network and create it again"),
         ]
     }
 

@@ -62,7 +62,7 @@ impl<'a> Settings<'a> {
             if cidr == cidr.subnet() {
                 Ok(cidr)
             } else {
-                Err(format!("`{text}` is no subnet: write {}", cidr.subnet()))
+                Err(format!("`{text}` is not a subnet: write {}", cidr.subnet()))
             }
         };
         self.list(&key).map(read).collect::<Result<_, _>>().map_err(|message| Wrong {
@@ -82,7 +82,7 @@ impl<'a> Settings<'a> {
         let Some(subnet) = self.address(family).ok().flatten() else { return Ok(ranges) };
         match ranges.iter().find(|(first, last)| !subnet.contains(*first) || !subnet.contains(*last)) {
             None => Ok(ranges),
-            Some((first, last)) => Err(wrong(format!("{first}-{last} does not lie in {}", subnet.subnet()))),
+            Some((first, last)) => Err(wrong(format!("{first}-{last} is not inside {}", subnet.subnet()))),
         }
     }
 
@@ -95,7 +95,7 @@ impl<'a> Settings<'a> {
         if is_span || text == "infinite" {
             return Ok(text.to_owned());
         }
-        let message = format!("`{text}` is no time: write a number with s, m, h, d or w after it, or infinite");
+        let message = format!("`{text}` is not a duration: write a number with s, m, h, d or w after it, or infinite");
         Err(Wrong { code: Code::InvalidRanges, key, message })
     }
 
@@ -147,7 +147,7 @@ impl<'a> Settings<'a> {
 
     /// The name servers that DHCP announces, when the host is none.
     pub fn nameservers(self) -> Result<Vec<IpAddr>, Wrong> {
-        let read = |text: &str| text.parse().map_err(|_| format!("`{text}` is no IP address"));
+        let read = |text: &str| text.parse().map_err(|_| format!("`{text}` is not an IP address"));
         let key = "dns.nameservers";
         self.list(key).map(read).collect::<Result<_, _>>().map_err(|message| Wrong {
             code: Code::InvalidSubnet,
@@ -187,7 +187,7 @@ impl<'a> Settings<'a> {
                 return Err(Wrong { code: Code::UnsupportedInNetwork, ..wrong(message) });
             }
             if let Some(fault) = interface_fault(name) {
-                return Err(wrong(format!("`{name}` is no name of an interface: {fault}")));
+                return Err(wrong(format!("`{name}` is not a valid interface name: {fault}")));
             }
             if names[..position].contains(name) {
                 return Err(wrong(format!("`{name}` is named twice")));
@@ -200,7 +200,7 @@ impl<'a> Settings<'a> {
     pub fn among(self, key: &str, words: &[&str]) -> Result<Option<&'a str>, Wrong> {
         match self.text(key) {
             Some(text) if !words.contains(&text) => {
-                let message = format!("`{text}` is none of {}", words.join(", "));
+                let message = format!("`{text}` is not one of {}", words.join(", "));
                 Err(Wrong { code: Code::InvalidDomainOrMac, key: key.to_owned(), message })
             }
             text => Ok(text),
@@ -260,14 +260,14 @@ fn read_cidr(text: &str, family: Family) -> Result<Cidr, String> {
         Family::V6 => "fd42:1:2:3::1/64",
     };
     let parsed = text.parse::<Cidr>().ok().filter(|cidr| cidr.family() == family);
-    parsed.ok_or_else(|| format!("`{text}` is no {family} address with a prefix, such as {example}"))
+    parsed.ok_or_else(|| format!("`{text}` is not an {family} address with a prefix, such as {example}"))
 }
 
 fn read_range(text: &str, family: Family) -> Result<AddressRange, String> {
     let parse = |text: &str| text.trim().parse().ok().filter(|address| Family::of(*address) == family);
     let range = text.split_once('-').and_then(|(first, last)| Some((parse(first)?, parse(last)?)));
     match range {
-        None => Err(format!("`{text}` is no range of {family} addresses: write FIRST-LAST")),
+        None => Err(format!("`{text}` is not a range of {family} addresses: write FIRST-LAST")),
         Some((first, last)) if number(first) > number(last) => Err(format!("`{text}` ends before it starts")),
         Some(range) => Ok(range),
     }
@@ -283,5 +283,5 @@ pub fn is_domain(name: &str) -> bool {
 }
 
 fn no_domain(key: &str, name: &str) -> Wrong {
-    Wrong { code: Code::InvalidDomainOrMac, key: key.to_owned(), message: format!("`{name}` is no domain name") }
+    Wrong { code: Code::InvalidDomainOrMac, key: key.to_owned(), message: format!("`{name}` is not a domain name") }
 }

@@ -58,7 +58,7 @@ pub fn steps(
 fn taken(desired: &DesiredBridge, what: &str) -> HostError {
     let name = &desired.name;
     HostError::permanent(
-        format!("make the bridge `{name}`"),
+        format!("create the bridge `{name}`"),
         ReasonCode::InterfaceTaken,
         format!("`{name}` exists already: {what}"),
     )

@@ -73,7 +73,7 @@ fn port_rule(port: &ForwardedPort, listen: IpAddr) -> Result<PortRule, (&'static
 
 fn target(text: &str, listen: IpAddr) -> Result<IpAddr, String> {
     let address = text.parse().ok().filter(|address: &IpAddr| address.is_ipv4() == listen.is_ipv4());
-    address.ok_or_else(|| format!("`{text}` is no {} address, as the listen address is", Family::of(listen)))
+    address.ok_or_else(|| format!("`{text}` is not an {} address, unlike the listen address", Family::of(listen)))
 }
 
 fn count(ranges: &[PortRange]) -> usize {

@@ -22,7 +22,7 @@ impl fmt::Display for ImageStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Pull(wanted) => write!(f, "pull {}", wanted.remote),
-            Self::Release => f.write_str("take its alias back"),
+            Self::Release => f.write_str("remove its alias"),
         }
     }
 }

@@ -51,7 +51,7 @@ impl Resource for DeclaredImage {
             problems.push(Problem::in_value(
                 Code::WrongValueType,
                 &["certificate"],
-                "this is no certificate in PEM".to_owned(),
+                "this is not a certificate in PEM".to_owned(),
             ));
         }
         problems

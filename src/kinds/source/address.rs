@@ -5,7 +5,7 @@ pub fn fault(address: &str) -> Option<&'static str> {
     const FORMS: &str = "write https://…, ssh://…, user@host:path or file:///…";
     // Other characters are not valid in an address, and git and ssh might interpret them.
     if !address.chars().all(|c| c.is_ascii_graphic()) {
-        return Some("it has blanks, control characters or letters beyond ASCII: write them as %20 and the like");
+        return Some("it has spaces, control characters or letters beyond ASCII: write them as %20 and the like");
     }
     let Some((scheme, rest)) = address.split_once("://") else {
         // The scp-like form `git@host:path`. Without a colon, git would take the text for a local path.
@@ -23,11 +23,11 @@ pub fn fault(address: &str) -> Option<&'static str> {
         "https" if authority.contains('@') => {
             Some("a token in it would be stored and shown; give it by reference with --token")
         }
-        "https" | "ssh" | "file" if authority.starts_with('-') => Some("its host is no host"),
+        "https" | "ssh" | "file" if authority.starts_with('-') => Some("its host name is invalid"),
         "https" | "ssh" if authority.is_empty() => Some("it names no host"),
         "file" if !authority.is_empty() => Some("a file has no host: write file:///path"),
         "file" if path.split('/').any(|step| step == "..") => Some("write the path without `..`"),
         "https" | "ssh" | "file" => None,
-        _ => Some("only https, ssh and file are spoken"),
+        _ => Some("only https, ssh and file are supported"),
     }
 }

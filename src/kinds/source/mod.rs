@@ -249,7 +249,7 @@ impl Resource for SourceKind {
         problems.extend(window_problems(&spec.windows));
         problems.extend(variable_problems(spec.variables.iter().flatten()));
         if !spec.interval.is_empty() && read_duration(&spec.interval).is_none() {
-            let text = format!("`{}` is no interval: write 30s, 5m or 1h", spec.interval);
+            let text = format!("`{}` is not an interval: write 30s, 5m or 1h", spec.interval);
             problems.push(Problem::in_value(Code::InvalidServerValue, &["interval"], text));
         }
         problems
@@ -271,7 +271,7 @@ impl Resource for SourceKind {
 
 fn window_problems(windows: &[String]) -> Vec<Problem> {
     let problem = |(index, window): (usize, &String)| {
-        let text = format!("`{window}` is no window: write 22:00-05:00 or mon-wed,sat 02:00-04:00, in UTC");
+        let text = format!("`{window}` is not a window: write 22:00-05:00 or mon-wed,sat 02:00-04:00, in UTC");
         Problem::in_value(Code::InvalidServerValue, &["windows", &index.to_string()], text)
     };
     windows.iter().enumerate().filter(|(_, window)| Window::read(window).is_none()).map(problem).collect()
@@ -282,7 +282,7 @@ fn layer_problems(layers: &[String]) -> Vec<Problem> {
         |layer: &str| !layer.is_empty() && !layer.starts_with('/') && !layer.split('/').any(|step| step == "..");
     let bad = layers.iter().enumerate().filter(|(_, layer)| !is_below(layer));
     let problem = |(index, layer): (usize, &String)| {
-        let text = format!("`{layer}` is no directory below the source");
+        let text = format!("`{layer}` is not a directory below the source");
         Problem::in_value(Code::InvalidServerValue, &["layers", &index.to_string()], text)
     };
     bad.map(problem).collect()
@@ -301,7 +301,7 @@ fn variable_problems<'a>(variables: impl Iterator<Item = (&'a String, &'a String
 fn secret_problems(spec: &SourceSpec) -> Vec<Problem> {
     let mut problems = Vec::new();
     if !spec.secrets_dir.is_empty() && !spec.secrets_dir.starts_with('/') {
-        let text = format!("`{}` is no absolute path: a daemon has no other", spec.secrets_dir);
+        let text = format!("`{}` is not an absolute path: the daemon cannot use relative paths", spec.secrets_dir);
         problems.push(Problem::in_value(Code::InvalidServerValue, &["secrets_dir"], text));
     }
     let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_';
@@ -309,7 +309,7 @@ fn secret_problems(spec: &SourceSpec) -> Vec<Problem> {
         |name: &str| !name.is_empty() && !name.starts_with(|c: char| c.is_ascii_digit()) && name.chars().all(is_part);
     let bad = spec.env.iter().enumerate().filter(|(_, name)| !is_name(name));
     problems.extend(bad.map(|(index, name)| {
-        let text = format!("`{name}` is no name of a variable of the environment");
+        let text = format!("`{name}` is not a valid name of an environment variable");
         Problem::in_value(Code::InvalidServerValue, &["env", &index.to_string()], text)
     }));
     problems
@@ -318,7 +318,7 @@ fn secret_problems(spec: &SourceSpec) -> Vec<Problem> {
 fn path_problems(spec: &SourceSpec, path: &str) -> Vec<Problem> {
     let mut problems = Vec::new();
     if !path.starts_with('/') {
-        let text = format!("`{path}` is no absolute path: a daemon has no other");
+        let text = format!("`{path}` is not an absolute path: the daemon cannot use relative paths");
         problems.push(Problem::in_value(Code::InvalidServerValue, &["path"], text));
     }
     let useless = [("ref", &spec.reference), ("verify", &spec.verify)].into_iter().filter(|(_, text)| !text.is_empty());
@@ -373,7 +373,10 @@ mod tests {
         let path = SourceSpec { path: "etc".to_owned(), verify: "x".to_owned(), ..SourceSpec::default() };
         assert_eq!(
             messages(path),
-            ["`etc` is no absolute path: a daemon has no other", "`verify` has no meaning without `git`"]
+            [
+                "`etc` is not an absolute path: the daemon cannot use relative paths",
+                "`verify` has no meaning without `git`"
+            ]
         );
     }
 
@@ -428,8 +431,8 @@ mod tests {
         assert_eq!(
             found,
             [
-                "`../other` is no directory below the source",
-                "`/etc` is no directory below the source",
+                "`../other` is not a directory below the source",
+                "`/etc` is not a directory below the source",
                 "the variable `DB_PASSWORD` would be stored and shown as it is written",
             ]
         );

@@ -148,7 +148,7 @@ impl SourceStatus {
         }
         let Some(reader) = members.iter().find(|member| member.as_str() == spec.member) else {
             let why =
-                format!("{}, which reads it, is no member any more: add the source with another `member`", spec.member);
+                format!("{}, which reads it, is no longer a member: add the source with another `member`", spec.member);
             return self.without_reader(&why, None);
         };
         match heard.get(reader).filter(|seen| !seen.reachable) {
@@ -207,7 +207,7 @@ mod tests {
         assert!(silent.message.starts_with("node3, which reads it, does not answer"), "{}", silent.message);
         assert_eq!(silent.since, Timestamp(10_000), "since it was heard last");
         let gone = ready().seen(&spec, &members[..1], &heard(true));
-        assert!(gone.state == SourceState::Stalled && gone.message.contains("no member any more"), "{}", gone.message);
+        assert!(gone.state == SourceState::Stalled && gone.message.contains("no longer a member"), "{}", gone.message);
         let git = SourceSpec { git: "file:///x".to_owned(), ..SourceSpec::default() };
         assert_eq!(ready().seen(&git, &members, &heard(false)), ready());
     }

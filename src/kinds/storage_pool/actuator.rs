@@ -109,7 +109,7 @@ pub(super) fn open_filter(local: &Local<StoragePoolSpec>) -> Option<&str> {
 
 fn present(desired: &DesiredPool, have: Option<&ObservedPool>) -> Result<Vec<PoolStep>, HostError> {
     let Some(have) = have else { return Ok(vec![PoolStep::Make, PoolStep::Furnish]) };
-    have.medium.refuse(format!("make storage pool `{}`", desired.name))?;
+    have.medium.refuse(format!("create storage pool `{}`", desired.name))?;
     match have.medium {
         PoolMedium::Unmade => Ok(vec![PoolStep::Make, PoolStep::Furnish]),
         PoolMedium::Leftover => {
@@ -157,20 +157,20 @@ fn absent(desired: &DesiredPool, have: Option<&ObservedPool>) -> Result<Vec<Pool
 
 fn earlier(desired: &DesiredPool, volume: &str) -> HostError {
     let cause = format!("an earlier storage pool of this name is still there and holds `{volume}`");
-    HostError::permanent(format!("make storage pool `{}`", desired.name), ReasonCode::SourceNotEmpty, cause)
+    HostError::permanent(format!("create storage pool `{}`", desired.name), ReasonCode::SourceNotEmpty, cause)
         .hinting("choose another name; or remove or move what is in it")
 }
 
 fn must_be_unchanged(desired: &DesiredPool, have: &ObservedPool) -> Result<(), HostError> {
     for (key, observed) in have.keys.iter().filter(|(key, _)| *key != "volatile.initial_source") {
         let Some(wanted) = desired.config.value(key).filter(|wanted| wanted != observed) else { continue };
-        let cause = format!("`{key}` cannot be changed from `{observed}` to `{wanted}` once the pool is made");
+        let cause = format!("`{key}` cannot be changed from `{observed}` to `{wanted}` after the pool is created");
         return Err(HostError::permanent(
             format!("change storage pool `{}`", desired.name),
             ReasonCode::CannotChange,
             cause,
         )
-        .hinting(format!("set {key} back to `{observed}`, or make another pool")));
+        .hinting(format!("set {key} back to `{observed}`, or create another pool")));
     }
     Ok(())
 }
@@ -188,7 +188,7 @@ fn grow(desired: &DesiredPool, have: &ObservedPool) -> Result<Option<PoolStep>, 
     let to: ByteSize = text.parse().map_err(|cause| failed(ReasonCode::InvalidSize, format!("{cause}")))?;
     if to.0 < from {
         let cause = format!("a storage pool can only grow: it has {} and {to} is requested", ByteSize(from));
-        return Err(failed(ReasonCode::CannotShrink, cause).hinting("set size back, or make another pool"));
+        return Err(failed(ReasonCode::CannotShrink, cause).hinting("set size back, or create another pool"));
     }
     Ok((to.0 > from).then_some(PoolStep::Grow { from, to: to.0 }))
 }

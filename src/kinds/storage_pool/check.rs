@@ -64,7 +64,11 @@ fn tool_name(config: &Config, key: &str, path: &[&str]) -> Option<Problem> {
     let allowed = |c: char| c.is_ascii_alphanumeric() || "_-.+:/".contains(c);
     let is_good = !name.starts_with('-') && name.chars().all(allowed);
     (!is_good).then(|| {
-        Problem::in_value(Code::InvalidSource, path, format!("`{name}` is no name for the tools of the driver"))
+        Problem::in_value(
+            Code::InvalidSource,
+            path,
+            format!("`{name}` is not a valid name for the tools of the driver"),
+        )
     })
 }
 
@@ -99,16 +103,15 @@ fn source(spec: &StoragePoolSpec, config: &Config, path: &[&str]) -> Option<Prob
         return tool_name(config, "source", path);
     }
     let is_dotted = source.starts_with('/') && source.split('/').any(|step| step == "..");
-    is_dotted
-        .then(|| Problem::in_value(Code::InvalidSource, path, format!("the source `{source}` leads upwards with `..`")))
+    is_dotted.then(|| Problem::in_value(Code::InvalidSource, path, format!("the source `{source}` contains `..`")))
 }
 
 fn filter_fault(spec: &StoragePoolSpec, config: &Config, filter: &str) -> Option<String> {
     if !SMALLEST.iter().any(|(driver, _)| *driver == spec.driver) {
-        return Some(format!("a {} storage pool cannot be made on a disk", spec.driver));
+        return Some(format!("a {} storage pool cannot be created on a disk", spec.driver));
     }
     if config.value("source.wipe").and_then(value::read_bool) == Some(true) {
-        return Some("`source.wipe` needs a disk that is named, and no filter".to_owned());
+        return Some("`source.wipe` needs a named disk, not a filter".to_owned());
     }
     filter.parse::<DiskFilter>().err()
 }
@@ -147,7 +150,7 @@ fn size(spec: &StoragePoolSpec, config: &Config, path: &[&str]) -> Option<Proble
     let size: ByteSize = text.parse().ok()?;
     if spec.driver == "dir" {
         let problem =
-            Problem::in_key(Code::InvalidSize, path, "a dir storage pool has no size of its own: `size` does nothing");
+            Problem::in_key(Code::InvalidSize, path, "a dir storage pool has no size of its own: `size` has no effect");
         return Some(problem.as_warning());
     }
     let (_, smallest) = SMALLEST.iter().find(|(driver, _)| *driver == spec.driver)?;
@@ -162,7 +165,7 @@ pub fn edit(old: &StoragePoolSpec, new: &StoragePoolSpec) -> Vec<Problem> {
     if old.driver != new.driver {
         let text = format!("the driver of a storage pool cannot be changed from {} to {}", old.driver, new.driver);
         let problem = Problem::in_value(Code::ImmutableInPool, &["driver"], text);
-        problems.push(problem.helping("make a pool with another name, and move the volumes there"));
+        problems.push(problem.helping("create a pool with another name, and move the volumes there"));
     }
     for key in SHAPE {
         if old.config.value(key) != new.config.value(key) {

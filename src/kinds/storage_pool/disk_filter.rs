@@ -73,7 +73,7 @@ impl FromStr for DiskFilter {
 impl Comparison {
     fn read(text: &str) -> Result<Self, String> {
         let found = OPERATORS.iter().find_map(|(sign, accepted)| Some((*sign, *accepted, text.split_once(*sign)?)));
-        let (sign, accepted, (field, value)) = found.ok_or_else(|| format!("`{}` is no comparison", text.trim()))?;
+        let (sign, accepted, (field, value)) = found.ok_or_else(|| format!("`{}` is not a comparison", text.trim()))?;
         let (field, value) = (field.trim(), value.trim().trim_matches(['"', '\'']));
         // A mistyped `&&` must not become part of a text, with which `!=` would match every disk.
         if value.is_empty() || value.contains(['=', '<', '>', '&', '|', '(', ')']) {
@@ -81,7 +81,9 @@ impl Comparison {
         }
         let operand = match value_of(&PhysicalDisk::default(), field) {
             None => return Err(format!("disks have no `{field}`, only {FIELDS}")),
-            Some(Operand::Size(_)) => Operand::Size(read_size(value).ok_or_else(|| format!("`{value}` is no size"))?),
+            Some(Operand::Size(_)) => {
+                Operand::Size(read_size(value).ok_or_else(|| format!("`{value}` is not a size"))?)
+            }
             Some(_) if !matches!(sign, "==" | "!=") => return Err(format!("`{field}` takes only == and !=")),
             Some(Operand::Flag(_)) => {
                 Operand::Flag(read_bool(value).ok_or_else(|| format!("`{field}` is true or false"))?)

@@ -28,7 +28,11 @@ pub async fn lacking(host: &Host, pool: &Local<Spec>, taken: &mut Vec<String>) -
     let drivers = host.storage.drivers().await?;
     if let Some(missing) = drivers.into_iter().find(|it| it.name == pool.driver).and_then(|it| it.missing) {
         let cause = format!("the driver {} needs {missing}", pool.driver);
-        lacks.push(HostError::permanent(format!("make storage pool `{}`", pool.name), ReasonCode::MissingTool, cause));
+        lacks.push(HostError::permanent(
+            format!("create storage pool `{}`", pool.name),
+            ReasonCode::MissingTool,
+            cause,
+        ));
     }
     if let Some(filter) = open_filter(&local)
         && !matches!(host.storage.observe(&pool).await, Ok(Some(_)))

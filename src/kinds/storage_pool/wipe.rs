@@ -13,7 +13,7 @@ pub fn forbid(pool: &mut Object) -> Option<String> {
         placement.config.remove(WIPE);
     }
     pool.applied.iter_mut().chain([&mut pool.spec]).for_each(|spec| remove_wipe(&mut spec.0));
-    let notice = (*pool != before).then(|| format!("{} loses {WIPE}: take it out of your manifests, too.", pool.key));
+    let notice = (*pool != before).then(|| format!("{} loses {WIPE}: remove it from your manifests, too.", pool.key));
     // Members that wait for their wave have an earlier configuration there.
     pool.management.waves = None;
     notice

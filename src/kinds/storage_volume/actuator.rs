@@ -51,7 +51,7 @@ impl fmt::Display for StepOn {
             Self::Local(_, step) => step.fmt(f),
             Self::Receive(_, transfer) => transfer.fmt(f),
             Self::Recover(_, from) => write!(f, "restore the backup {}", from.backup),
-            Self::Promote(..) => f.write_str("make it from its replica"),
+            Self::Promote(..) => f.write_str("create it from its replica"),
             Self::ShutDownUsers(volume) => write!(f, "shut down the users of `{volume}`"),
         }
     }
@@ -198,7 +198,7 @@ fn present(local: &Local<StorageVolumeSpec>, have: ObservedCustomVolume) -> Resu
     if local.known {
         let cause = format!("the volume `{}` was there, and is gone", wanted.id);
         return Err(HostError::permanent(doing(local), ReasonCode::VolumeLost, cause)
-            .hinting("bring it back; or delete it, and create it again"));
+            .hinting("restore it; or delete it, and create it again"));
     }
     match (&spec.origin, have.other) {
         (None, _) => Ok(vec![VolumeStep::Make(VolumeSource::Empty)]),
@@ -217,12 +217,13 @@ fn desired(local: &Local<StorageVolumeSpec>) -> Result<DesiredVolume, HostError>
         return Err(invalid(format!("`{}` names no volume of a storage pool", local.key.name)));
     };
     let size = local.spec.config.value("size");
-    let size = size.map(|size| read_size(size).ok_or_else(|| invalid(format!("`{size}` is no size")))).transpose()?;
+    let size =
+        size.map(|size| read_size(size).ok_or_else(|| invalid(format!("`{size}` is not a size")))).transpose()?;
     Ok(DesiredVolume { id: volume.id(&local.key.project), uid: local.uid, size: size.filter(|size| *size > 0) })
 }
 
 fn doing(local: &Local<StorageVolumeSpec>) -> String {
-    format!("make the volume `{}`", local.key.name)
+    format!("create the volume `{}`", local.key.name)
 }
 
 #[cfg(test)]

@@ -134,7 +134,7 @@ impl Resource for StorageVolume {
     fn check(&self, key: &Key, spec: &StorageVolumeSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
         let (name, fault) = match VolumeName::of(key) {
             Some(VolumeName { name, .. }) => (name, name_fault(&key.project, name)),
-            None => (key.name.as_str(), Some("it is no POOL/custom/NAME")),
+            None => (key.name.as_str(), Some("it is not POOL/custom/NAME")),
         };
         let problem = |fault| {
             Problem::in_value(Code::InvalidName, &["name"], format!("`{name}` cannot name a storage volume: {fault}"))

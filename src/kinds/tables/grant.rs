@@ -132,7 +132,7 @@ pub fn loosened(stored: &Config, planned: &Config) -> Vec<Problem> {
 pub fn dropped_safeguards(stored: &Config, planned: &Config) -> Vec<Problem> {
     let is_safeguard = |key: &&String| key.starts_with("backups.database.") || key.as_str() == "cluster.upgrade";
     let is_dropped = |key: &&String| stored.value(key).is_some() && planned.value(key).is_none();
-    let refuse = |key: &String| problem(&["config", key], &format!("unsetting `{key}`"), "takes a safeguard away");
+    let refuse = |key: &String| problem(&["config", key], &format!("unsetting `{key}`"), "removes a safeguard");
     stored.keys().filter(is_safeguard).filter(is_dropped).map(refuse).collect()
 }
 

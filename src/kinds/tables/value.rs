@@ -63,7 +63,7 @@ pub fn member_name_fault(name: &str) -> Option<&'static str> {
     let is_domain = name.contains('.');
     let fault = |label: &str| match hostname_fault(label) {
         Some("it is only digits") if is_domain => None,
-        Some("it is empty") if is_domain => Some("it starts or ends with a dot, or holds two in a row"),
+        Some("it is empty") if is_domain => Some("it starts or ends with a dot, or has two in a row"),
         other => other,
     };
     name.split('.').find_map(fault)
@@ -73,7 +73,7 @@ pub fn member_name_fault(name: &str) -> Option<&'static str> {
 pub fn address_fault(address: &str) -> Option<&'static str> {
     match split_address(address) {
         None => Some("write HOST:PORT, with an IPv6 address in brackets"),
-        Some((host, _)) if is_wildcard(host) => Some("a wildcard can be listened on, but not be reached"),
+        Some((host, _)) if is_wildcard(host) => Some("other members cannot connect to a wildcard address"),
         Some(_) => None,
     }
 }
@@ -92,7 +92,7 @@ pub fn path_name_fault(name: &str) -> Option<&'static str> {
         return Some("it is empty");
     }
     if name == "." || name == ".." {
-        return Some("dots alone are no name");
+        return Some("a name cannot consist only of dots");
     }
     if name.contains('/') {
         return Some("it contains a slash");

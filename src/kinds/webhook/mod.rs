@@ -93,7 +93,7 @@ impl FromStr for EventKind {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let words = Self::ALL.map(Self::word).join(", ");
         let found = Self::ALL.into_iter().find(|kind| kind.word() == text);
-        found.ok_or_else(|| format!("`{text}` is no event: there are {words}"))
+        found.ok_or_else(|| format!("`{text}` is not an event: choose from {words}"))
     }
 }
 
@@ -228,7 +228,7 @@ mod tests {
         assert!(some.wants(EventKind::Drift) && some.wants(EventKind::Test) && !some.wants(EventKind::Apply));
         assert!(EventKind::ALL.iter().all(|kind| spec("", "").wants(*kind)));
         let wrong = WebhookSpec { events: vec!["drfit".to_owned()], ..some };
-        assert_eq!(messages(&wrong), ["`drfit` is no event: there are apply, drift, heal, source, member"]);
+        assert_eq!(messages(&wrong), ["`drfit` is not an event: choose from apply, drift, heal, source, member"]);
     }
 
     #[test]

@@ -287,7 +287,7 @@ fn number(path: &Path) -> u64 {
 
 fn in_use(doing: &str, value: &str) -> HostError {
     HostError::transient(doing, ReasonCode::MemoryInUse, format!("its programs use more than {value} bytes"))
-        .hinting("end some of them, or restart it")
+        .hinting("stop some of them, or restart it")
 }
 
 #[cfg(test)]

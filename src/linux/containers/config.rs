@@ -135,7 +135,7 @@ fn options(lines: &mut Lines, options: &StartOptions) -> Result<(), HostError> {
             if !name.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter)) {
                 return Err(refused(
                     prefix,
-                    &format!("`{}` is no name of a limit or a parameter", name.escape_debug()),
+                    &format!("`{}` is not a valid name of a limit or a parameter", name.escape_debug()),
                 ));
             }
             lines.set(&format!("{prefix}.{name}"), value)?;
@@ -197,7 +197,8 @@ pub fn inner_path<'a>(name: &str, disk: &'a Disk) -> Result<&'a Path, HostError>
         is_plain && !inner.as_os_str().is_empty()
     });
     let Some(inner) = inner else {
-        let why = format!("`{}` is no absolute path of a file or directory in the container", disk.path.escape_debug());
+        let why =
+            format!("`{}` is not an absolute path of a file or directory in the container", disk.path.escape_debug());
         return Err(refused(&format!("{name}.path"), &why));
     };
     Ok(inner)

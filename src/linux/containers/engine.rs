@@ -67,7 +67,7 @@ pub fn must_be_for_containers(range: IdRange, doing: &str) -> Result<(), HostErr
     if all.inside(range.first).is_some_and(|offset| range.count <= all.count - offset) {
         return Ok(());
     }
-    let cause = format!("it asks for the numbers {range}, and those for containers are {all}");
+    let cause = format!("it requests the IDs {range}, and those for containers are {all}");
     Err(HostError::permanent(doing, ReasonCode::InvalidConfig, cause).hinting("change `security.idmap.base`"))
 }
 

@@ -162,7 +162,7 @@ impl Control {
             }
             sleep(STEP).await;
         }
-        Err(failed(ReasonCode::SignalFailed, "the program has not begun yet".to_owned()))
+        Err(failed(ReasonCode::SignalFailed, "the program has not started yet".to_owned()))
     }
 }
 

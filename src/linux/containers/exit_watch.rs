@@ -28,7 +28,7 @@ impl ExitWatch {
             match observed {
                 Ok(()) if was_watched => this.ended.notify_one(),
                 Ok(()) => {}
-                Err(error) => tracing::warn!(%error, pid = monitor.pid, "a container cannot be looked after"),
+                Err(error) => tracing::warn!(%error, pid = monitor.pid, "a container cannot be monitored"),
             }
         });
     }

@@ -313,12 +313,14 @@ fn failure(doing: String, cause: Errno) -> HostError {
     match cause {
         Errno::NOENT => lasting(ReasonCode::FileMissing, "there is no such file or directory"),
         Errno::NXIO => lasting(ReasonCode::NotAFile, SPECIAL),
-        Errno::ACCESS | Errno::PERM => lasting(ReasonCode::NotPermitted, "the root of the container may not do that"),
+        Errno::ACCESS | Errno::PERM => {
+            lasting(ReasonCode::NotPermitted, "permission denied for the container's root user")
+        }
         Errno::ISDIR => lasting(ReasonCode::NotAFile, "it is a directory"),
-        Errno::NOTDIR => lasting(ReasonCode::NotADirectory, "what is on the way is no directory"),
+        Errno::NOTDIR => lasting(ReasonCode::NotADirectory, "a part of the path is not a directory"),
         Errno::NOTEMPTY => lasting(ReasonCode::DirectoryNotEmpty, "the directory is not empty"),
         // lxd#11016: links that lead to each other.
-        Errno::LOOP => lasting(ReasonCode::LinkLoop, "its links lead nowhere"),
+        Errno::LOOP => lasting(ReasonCode::LinkLoop, "its symbolic links are broken"),
         Errno::INVAL => lasting(ReasonCode::InvalidPath, "no file can have this name or this owner"),
         cause => io_failure(doing, &std::io::Error::from(cause)),
     }

@@ -60,7 +60,7 @@ async fn connect_in(network: &File, address: SocketAddr) -> io::Result<TcpStream
 }
 
 async fn sockets_of(pid: i32) -> Result<[Handle; 2], HostError> {
-    let doing = format!("look at the interfaces of process {pid}");
+    let doing = format!("inspect the interfaces of process {pid}");
     let network = File::open(format!("/proc/{pid}/ns/net"));
     sockets_in(&network.map_err(|cause| HostError::transient(&doing, ReasonCode::NetlinkFailed, cause))?, &doing).await
 }

@@ -192,8 +192,8 @@ impl LinuxContainers {
         let collides =
             |(name, taken): &(&String, IdRange)| taken.collides(own) && !(is_shared && *taken == own && shares(name));
         if let Some((name, taken)) = others().find(collides) {
-            let cause = format!("the container `{name}` has the numbers {taken} for its users");
-            return Err(HostError::permanent(doing, ReasonCode::IdsInUse, cause).hinting("give it other numbers"));
+            let cause = format!("the container `{name}` has the user IDs {taken}");
+            return Err(HostError::permanent(doing, ReasonCode::IdsInUse, cause).hinting("give it another ID range"));
         }
         folder.set_desired(&DesiredContainer { ids: own, ..desired.clone() })?;
         ids.insert(desired.name.clone(), folder.ids());
@@ -229,7 +229,7 @@ impl LinuxContainers {
 }
 
 fn not_running(doing: String) -> HostError {
-    HostError::permanent(doing, ReasonCode::NotRunning, "it does not run").hinting("start it first")
+    HostError::permanent(doing, ReasonCode::NotRunning, "it is not running").hinting("start it first")
 }
 
 impl Containers for LinuxContainers {

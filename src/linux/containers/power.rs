@@ -42,7 +42,7 @@ pub async fn start(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<
     if let Some(running) = settle(folder).await? {
         return Ok(running);
     }
-    let ended = || "its first program has ended at once".to_owned();
+    let ended = || "its init process has exited immediately".to_owned();
     let cause = folder.complaint().unwrap_or_else(|| if output.is_good() { ended() } else { output.complaint() });
     Err(HostError::transient(doing, ReasonCode::StartFailed, cause).hinting("see the engine's log of the container"))
 }
@@ -76,9 +76,9 @@ pub async fn stop(running: Running, within: Duration, doing: &str) -> Result<(),
         Err(_) => Err(HostError::transient(
             doing,
             ReasonCode::StillRunning,
-            format!("it still runs after {} s", within.as_secs()),
+            format!("it is still running after {} s", within.as_secs()),
         )
-        .hinting("give it more time, or end it at once")),
+        .hinting("give it more time, or stop it with --force")),
     }
 }
 
@@ -86,7 +86,7 @@ pub async fn stop(running: Running, within: Duration, doing: &str) -> Result<(),
 pub async fn kill(running: Running, doing: &str) -> Result<(), HostError> {
     running.init.signal(Signal::KILL).map_err(|cause| HostError::transient(doing, ReasonCode::StopFailed, cause))?;
     if timeout(END_MAX, ended(running)).await.is_err() {
-        tracing::warn!(pid = running.monitor.pid, "the engine does not end after its container has; it is ended");
+        tracing::warn!(pid = running.monitor.pid, "the engine did not exit after its container; it is killed");
         running.monitor.stop("the engine of the container").await?;
         running.init.stop("the container").await?;
     }

@@ -111,8 +111,9 @@ impl LinuxContainers {
             && owners.is_some_and(|ids| ids != desired.ids)
             && let Some(other) = record::users_of(&self.state, id).next()
         {
-            let cause =
-                format!("the container `{other}` runs with the volume `{id}`, which can belong to one of them only");
+            let cause = format!(
+                "the container `{other}` is running with the volume `{id}`, which can belong to one of them only"
+            );
             return Err(HostError::permanent(doing, ReasonCode::VolumeInUse, cause)
                 .hinting("keep it in a pool whose file system can translate owners"));
         }
@@ -175,7 +176,7 @@ impl LinuxContainers {
             Err(cause) => {
                 let cause = format!("`{}`, which it is to see at `{}`: {cause}", path.display(), disk.path);
                 Err(HostError::permanent(doing, ReasonCode::SourceMissing, cause)
-                    .hinting("make it, or set `required` to false"))
+                    .hinting("create it, or set `required` to false"))
             }
         }
     }

@@ -111,7 +111,7 @@ impl Folder {
     pub fn of(state: &Path, name: &str) -> Result<Self, HostError> {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
         if name.is_empty() || name.len() > NAME_MAX || name.starts_with(['-', '.']) || !name.bytes().all(is_plain) {
-            let cause = format!("`{}` is no name of a container", name.escape_debug());
+            let cause = format!("`{}` is not a valid container name", name.escape_debug());
             return Err(HostError::permanent("work on a container", ReasonCode::InvalidName, cause)
                 .hinting("use letters, digits, `-`, `_` and `.`"));
         }

@@ -40,7 +40,7 @@ async fn a_container_starts_stops_starts_again_and_leaves_nothing() {
     let stopped = observed(&lab, &desired).await;
     assert_eq!((stopped.power, stopped.ended), (Power::Stopped, Some(Ending::Halt)));
     assert_eq!(lab.host.containers.state("c1").await.expect("asked"), ContainerState::default());
-    let refused = lab.host.containers.exec("c1", &ExecRequest::default()).await.err().expect("it does not run");
+    let refused = lab.host.containers.exec("c1", &ExecRequest::default()).await.err().expect("it is not running");
     assert_eq!(refused.reason, "NotRunning");
     for step in [ContainerStep::Start, ContainerStep::Start, ContainerStep::Kill, STOP, ContainerStep::Kill] {
         lab.act(&desired, step).await;

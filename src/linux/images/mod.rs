@@ -88,7 +88,7 @@ fn metadata(path: &Path) -> Result<ImageMetadata, HostError> {
     let mut file = File::open(path).doing("open", path)?;
     let form = archive::form(&mut file).doing("read", path)?;
     file.seek(SeekFrom::Start(0)).doing("read", path)?;
-    let form = form.ok_or_else(|| ArchiveError::refused("it is no archive of a known form"));
+    let form = form.ok_or_else(|| ArchiveError::refused("it is not an archive in a known format"));
     let read = form.and_then(|form| form.entries(file));
     let bytes_max = unpack::unpacked_max(path)?;
     let read = read.and_then(|entries| archive::read_metadata(&mut entries.up_to(bytes_max)));
@@ -97,7 +97,7 @@ fn metadata(path: &Path) -> Result<ImageMetadata, HostError> {
 
 /// The refusal of an image.
 fn bad_image(doing: &str, cause: &ArchiveError) -> HostError {
-    HostError::permanent(doing, ReasonCode::BadImage, cause).hinting("take another image, or ask whoever made this one")
+    HostError::permanent(doing, ReasonCode::BadImage, cause).hinting("use another image, or contact its publisher")
 }
 
 impl Images for LinuxImages {

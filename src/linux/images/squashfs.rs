@@ -48,7 +48,7 @@ fn check_size(listed: &str, bytes_max: u64) -> Result<(), HostError> {
     // A name with a line break takes several lines. They can only add to the sum, because every entry begins a line.
     let sizes = listed.lines().map(|line| file_size(line).unwrap_or(0).saturating_add(ENTRY_BYTES));
     if sizes.fold(0, u64::saturating_add) > bytes_max {
-        let why = "it is many times larger than its file: such archives are made to fill disks";
+        let why = "it is many times larger than its file: it is refused, because it could fill the disk";
         return Err(refusal(ArchiveError::refused(why)));
     }
     Ok(())

@@ -141,7 +141,7 @@ async fn an_image_that_is_not_what_was_expected_leaves_nothing() {
     let error = lab.take_in_expecting(&metadata, None, &expected).await.expect_err("refused");
     assert_eq!(error.reason, "WrongFingerprint");
     let error = lab.take_in(b"MZ no image", None).await.expect_err("refused");
-    assert_eq!((error.reason, error.doing.as_str()), ("BadImage", "take in the image"));
+    assert_eq!((error.reason, error.doing.as_str()), ("BadImage", "import the image"));
     drop(lab.images().receive().await.expect("begun"));
     assert!(names(&lab.dir.path().join("state/images")).is_empty());
 
@@ -246,7 +246,7 @@ async fn an_archive_that_fills_the_disk_is_stopped() {
     packed.write_all(header.as_bytes()).expect("packed");
     let bomb = packed.finish().expect("packed");
     let error = lab.unpack(&bomb, None).await.expect_err("refused");
-    assert!(error.cause.contains("made to fill disks"), "{error}");
+    assert!(error.cause.contains("could fill the disk"), "{error}");
 }
 
 #[tokio::test]
@@ -318,5 +318,5 @@ async fn a_squashfs_root_that_fills_the_disk_is_refused() {
     let make = "mkdir source; cd source; truncate -s 100M 0; for name in $(seq 10); do ln 0 $name; done";
     let packed = sh(lab.dir.path(), &format!("{make}; {SQUASH}"));
     let error = lab.unpack(&unified(&[]), Some(&packed)).await.expect_err("refused");
-    assert!(error.cause.contains("made to fill disks"), "{error}");
+    assert!(error.cause.contains("could fill the disk"), "{error}");
 }

@@ -83,7 +83,7 @@ impl TreeWriter {
         let name = match entry.path.file_name() {
             Some(name) => name.to_owned(),
             None if entry.kind == EntryKind::Directory => OsString::from("."),
-            None => return refuse("the root of its file system is no directory"),
+            None => return refuse("the root of its file system is not a directory"),
         };
         self.enter(entry.path.parent().unwrap_or(Path::new("")))?;
         let made = match &entry.kind {
@@ -102,7 +102,9 @@ impl TreeWriter {
     /// Writes the device 0:0, which leads nowhere. Containers that run containers themselves have many.
     pub fn whiteout(&mut self, entry: &ArchiveEntry, task: &TaskContext) -> Result<(), HostError> {
         self.spend(ENTRY_BYTES, task)?;
-        let Some(name) = entry.path.file_name() else { return refuse("the root of its file system is no directory") };
+        let Some(name) = entry.path.file_name() else {
+            return refuse("the root of its file system is not a directory");
+        };
         self.enter(entry.path.parent().unwrap_or(Path::new("")))?;
         let made = mknodat(self.here(), name, FileType::CharacterDevice, Mode::from_raw_mode(entry.mode), 0);
         made.or_else(|cause| failed(&entry.path, cause))?;
@@ -219,7 +221,7 @@ impl TreeWriter {
         let from = from.map(|parent| self.open_directory(parent)).transpose()?;
         let linked = linkat(from.as_ref().unwrap_or(&self.root), target, self.here(), name, AtFlags::empty());
         linked.or_else(|cause| match cause {
-            Errno::NOENT | Errno::PERM => refuse(format!("`{}` is another name of nothing", name_of(path))),
+            Errno::NOENT | Errno::PERM => refuse(format!("`{}` is a hard link without a target", name_of(path))),
             cause => failed(path, cause),
         })
     }
@@ -228,7 +230,9 @@ impl TreeWriter {
         task.did(0)?;
         match self.left.checked_sub(bytes) {
             Some(left) => self.left = left,
-            None => return refuse("it is many times larger than its file: such archives are made to fill disks"),
+            None => {
+                return refuse("it is many times larger than its file: it is refused, because it could fill the disk");
+            }
         }
         Ok(())
     }
@@ -286,7 +290,7 @@ fn failed<T>(path: &Path, cause: Errno) -> Result<T, HostError> {
     match cause {
         Errno::EXIST => refuse(format!("it has two entries called `{}`", name_of(path))),
         Errno::LOOP | Errno::XDEV | Errno::NOTDIR => {
-            refuse(format!("the path `{}` leads through something that is no directory", name_of(path)))
+            refuse(format!("the path `{}` leads through something that is not a directory", name_of(path)))
         }
         cause => Err(io_failure(format!("write `{}`", name_of(path)), &cause.into())),
     }

@@ -137,6 +137,6 @@ fn open(path: &Path) -> Result<Entries<Box<dyn Read>>, HostError> {
     let mut file = File::open(path).doing("open", path)?;
     let form = archive::form(&mut file).doing("read", path)?;
     file.seek(SeekFrom::Start(0)).doing("read", path)?;
-    let form = form.ok_or_else(|| ArchiveError::refused("it is no archive of a known form"));
+    let form = form.ok_or_else(|| ArchiveError::refused("it is not an archive in a known format"));
     form.and_then(|form| form.entries(file)).map_err(refusal)
 }

@@ -17,7 +17,7 @@ use seedbed_host::{
 };
 use seedbed_model::ReasonCode;
 
-const DOING: &str = "take in the image";
+const DOING: &str = "import the image";
 
 /// An image on its way in.
 pub struct Upload {
@@ -74,7 +74,7 @@ impl Upload {
             root: self.root.as_ref().map(Part::done),
         };
         if let Some(difference) = expected.differs_from(&files) {
-            let hint = "it was changed on its way, or is another image: fetch it again";
+            let hint = "it was changed in transit, or is another image: fetch it again";
             return Err(HostError::permanent(DOING, ReasonCode::WrongFingerprint, difference).hinting(hint));
         }
         let metadata = self.metadata.file.into_std().await;

@@ -58,7 +58,7 @@ impl Kernel {
 
     /// Makes a bridge. It gets its name and its mark in the same step.
     pub async fn make_bridge(&self, name: &str, mark: &str, mtu: u32, hwaddr: Mac) -> Result<(), HostError> {
-        let doing = format!("make the bridge `{name}`");
+        let doing = format!("create the bridge `{name}`");
         // The kernel accepts no mark for a new interface, so that the bridge is made under a temporary name first.
         let passing = temporary_name(mark, name);
         if let Some(left) = self.find(&passing).await? {
@@ -95,7 +95,7 @@ impl Kernel {
     pub async fn make_ifb(&self, name: &str) -> Result<(), HostError> {
         let message = LinkMessageBuilder::<LinkUnspec>::new_with_info_kind(InfoKind::Ifb).name(name).up().build();
         let done = self.handle().await?.link().add(message).execute().await;
-        ignoring(&format!("make the interface `{name}`"), done, &[Errno::EXIST])
+        ignoring(&format!("create the interface `{name}`"), done, &[Errno::EXIST])
     }
 
     /// Removes the interface of this name. It need not exist.
@@ -332,8 +332,12 @@ fn failed(doing: &str, error: &rtnetlink::Error) -> HostError {
             .hinting("run the daemon as root, with CAP_NET_ADMIN");
     }
     if is(error, &[Errno::LOOP]) {
-        return HostError::permanent(doing, ReasonCode::InterfaceUnfit, "the kernel attaches no bridge to another one")
-            .hinting("name another interface");
+        return HostError::permanent(
+            doing,
+            ReasonCode::InterfaceUnfit,
+            "the kernel cannot attach a bridge to another bridge",
+        )
+        .hinting("name another interface");
     }
     match error {
         rtnetlink::Error::NetlinkError(message) => {

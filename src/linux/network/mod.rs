@@ -226,7 +226,7 @@ impl LinuxNetwork {
                 ReasonCode::InterfaceMissing,
                 format!("there is no interface `{port}`"),
             )
-            .hinting("plug it in, or take it out of bridge.external_interfaces of this member"));
+            .hinting("plug it in, or remove it from bridge.external_interfaces of this member"));
         };
         let bridge =
             self.kernel.find(&desired.name).await?.filter(|link| link.alias.as_deref() == Some(&self.mark(desired)));

@@ -38,7 +38,7 @@ pub fn release(files: &Files, is_over: impl Fn(Mac, Ipv4Addr) -> bool) -> Result
     for (hwaddr, address) in text.lines().filter_map(ended) {
         let send = |socket: UdpSocket| socket.send_to(&message(hwaddr, address, server), (server, SERVER_PORT));
         if let Err(error) = UdpSocket::bind((server, 0)).and_then(send) {
-            tracing::warn!(%error, %address, "a lease stays until it runs out");
+            tracing::warn!(%error, %address, "a lease stays until it expires");
         }
     }
     Ok(())

@@ -56,7 +56,7 @@ async fn dry_run(arguments: &[String], raw: &str) -> std::io::Result<Output> {
 
 /// The error message of the server, with the line that it refers to.
 fn why(message: &str, raw: &str) -> String {
-    let message = message.lines().map(str::trim).rfind(|line| !line.is_empty()).unwrap_or("it does not say why");
+    let message = message.lines().map(str::trim).rfind(|line| !line.is_empty()).unwrap_or("no reason was given");
     let message = message.strip_prefix("dnsmasq: ").unwrap_or(message);
     let place = message.rsplit_once(" at line ").and_then(|(what, at)| {
         let number: usize = at.split_whitespace().next()?.parse().ok()?;
@@ -78,6 +78,6 @@ mod tests {
         assert_eq!(why(message, "domain=x\n nonsense\n"), "bad option `nonsense` (line 2)");
         assert_eq!(why("dnsmasq: bad dhcp-range", ""), "bad dhcp-range");
         assert_eq!(why("dnsmasq: bad option at line 7 of stdin", "one"), "bad option at line 7 of stdin");
-        assert_eq!(why("", ""), "it does not say why");
+        assert_eq!(why("", ""), "no reason was given");
     }
 }

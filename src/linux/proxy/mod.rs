@@ -60,7 +60,7 @@ pub fn serve() -> io::Result<()> {
         move_into_thread_name_spaces(container.as_fd(), all)?;
         listeners
     };
-    let no_user = |cause| io::Error::other(format!("`security.uid` and `security.gid` cannot be taken on: {cause}"));
+    let no_user = |cause| io::Error::other(format!("`security.uid` and `security.gid` cannot be set: {cause}"));
     run_as(order.proxy.run_as).map_err(no_user)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(relay(&order.proxy, listeners, container))
@@ -95,7 +95,9 @@ async fn relay(proxy: &Proxy, listeners: Vec<Listener>, container: OwnedFd) -> i
             (Listener::Tcp(from), to) => relays.spawn(streams::from_tcp(from, to, proxy.sends_header)),
             (Listener::Unix(from), to) => relays.spawn(streams::from_unix(from, to, proxy.sends_header)),
             (Listener::Udp(from), ProxySocket::Ip(to)) => relays.spawn(datagrams::relay(from, to)),
-            (Listener::Udp(_), ProxySocket::Unix(_)) => return Err(io::Error::other("udp leads to udp only")),
+            (Listener::Udp(_), ProxySocket::Unix(_)) => {
+                return Err(io::Error::other("udp can only be forwarded to udp"));
+            }
         };
     }
     writeln!(io::stdout(), "{READY}")?;

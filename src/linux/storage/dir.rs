@@ -161,7 +161,7 @@ fn must_be_usable(site: &PoolContext<'_>, path: &Path) -> Result<(), HostError> 
         return Err(site.permanent("make", ReasonCode::InvalidSource, cause));
     }
     if path.starts_with(site.state) {
-        let cause = format!("the source `{}` lies in the daemon's own state directory", path.display());
+        let cause = format!("the source `{}` is inside the daemon's own state directory", path.display());
         let hint = "leave `source` out to keep the pool there";
         return Err(site.permanent("make", ReasonCode::InvalidSource, cause).hinting(hint));
     }
@@ -173,7 +173,7 @@ fn must_be_usable(site: &PoolContext<'_>, path: &Path) -> Result<(), HostError> 
         }
         Err(cause) if cause.kind() == std::io::ErrorKind::NotFound => {
             let cause = format!("source path `{}` doesn't exist", path.display());
-            let hint = "make the directory, or mount the disk that it is on";
+            let hint = "create the directory, or mount the disk that it is on";
             Err(site.permanent("make", ReasonCode::MissingSource, cause).hinting(hint))
         }
         Err(cause) => Err(cause).doing("look at", path),

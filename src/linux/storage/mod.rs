@@ -275,7 +275,7 @@ fn inspect_record(site: &PoolContext<'_>) -> Result<Inspection, HostError> {
 fn conflicting(site: &PoolContext<'_>, record: &PoolRecord) -> ObservedPool {
     let what = format!("an earlier storage pool `{}` left its data in `{}`", site.name(), record.source);
     let record = site.state.join("pools").join(format!("{}.json", site.name()));
-    let hint = format!("when the data is not needed any more, remove it and `{}`", record.display());
+    let hint = format!("when the data is no longer needed, remove it and `{}`", record.display());
     ObservedPool { medium: PoolMedium::Foreign { what, hint }, ..ObservedPool::default() }
 }
 
@@ -295,7 +295,7 @@ fn unknown(desired: &DesiredPool) -> HostError {
     ];
     let doing = format!("work on storage pool `{}`", desired.name);
     let cause = if UNSUPPORTED.contains(&desired.driver.as_str()) {
-        format!("members of this cluster cannot make pools with the storage driver `{}`", desired.driver)
+        format!("members of this cluster cannot create pools with the storage driver `{}`", desired.driver)
     } else {
         format!("there is no storage driver `{}`", desired.driver)
     };

@@ -102,7 +102,7 @@ pub async fn take_group(site: &PoolContext<'_>, record: &PoolRecord, group: &Gro
     if let Some(thin) = record.keys.value("lvm.thinpool_name").filter(|thin| found.iter().any(|name| name == thin)) {
         let kind = site.run("lvs", ["--noheadings", "-o", "segtype", &format!("{name}/{thin}")]).await?;
         if kind.trim() != "thin-pool" {
-            let cause = format!("the logical volume `{name}/{thin}` is no thin pool");
+            let cause = format!("the logical volume `{name}/{thin}` is not a thin pool");
             return Err(site
                 .permanent("make", ReasonCode::InvalidSource, cause)
                 .hinting("choose another lvm.thinpool_name"));

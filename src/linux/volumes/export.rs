@@ -158,7 +158,7 @@ impl Export {
     fn must_be_unused(&self) -> Result<(), HostError> {
         let user = self.export.must_be_unused.then(|| self.users.user_of(&self.id)).flatten();
         let Some(name) = user else { return Ok(()) };
-        let cause = format!("`{name}` runs, and would write while its files are copied one by one");
+        let cause = format!("`{name}` is running, and would write while its files are copied one by one");
         Err(HostError::permanent(self.doing(), ReasonCode::SourceRuns, cause)
             .hinting("stop it, or take a snapshot of it instead"))
     }

@@ -48,7 +48,7 @@ async fn receive_datasets(
     import: &VolumeImport,
     stream: ByteStream,
 ) -> Result<(), HostError> {
-    let pool = site.driver.zfs().ok_or_else(|| bad_archive("it is a stream of ZFS, and the pool is no zfs pool"))?;
+    let pool = site.driver.zfs().ok_or_else(|| bad_archive("it is a stream of ZFS, and the pool is not a zfs pool"))?;
     if import.sections.iter().any(|section| section.snapshot.is_some()) {
         make_snapshots(site).await?;
     }

@@ -37,7 +37,7 @@ fn read(volume: &Path, file: &MetadataFile) -> io::Result<Vec<u8>> {
     if FileType::from_raw_mode(found.st_mode) != FileType::RegularFile
         || found.st_size.unsigned_abs() > MetadataFile::BYTES_MAX
     {
-        return Err(io::Error::other("it is no plain file of at most 1 MiB"));
+        return Err(io::Error::other("it is not a plain file of at most 1 MiB"));
     }
     let mut bytes = Vec::new();
     File::from(openat(&directory, file.name(), NO_LINK, Mode::empty())?).read_to_end(&mut bytes)?;

@@ -250,7 +250,7 @@ impl<'a> VolumeContext<'a> {
         match self.users.user_of(id) {
             None => Ok(()),
             Some(name) => {
-                let cause = format!("the container `{name}` runs with it");
+                let cause = format!("the container `{name}` is running with it");
                 Err(HostError::permanent(doing, ReasonCode::VolumeInUse, cause).hinting("stop the container first"))
             }
         }
@@ -263,7 +263,8 @@ fn is_for(mark: &Mark, desired: &DesiredVolume) -> bool {
 }
 
 fn foreign(id: &VolumeId, at: &Path, is_marked: bool) -> VolumeMedium {
-    let whose = if is_marked { "was made for an earlier object of this name" } else { "was not made by this daemon" };
+    let whose =
+        if is_marked { "was created for an earlier object of this name" } else { "was not created by this daemon" };
     VolumeMedium::Foreign {
         what: format!("the volume `{id}` {whose}"),
         hint: format!("once nobody needs what is in it, remove `{}`", at.display()),

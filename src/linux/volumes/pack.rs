@@ -80,7 +80,11 @@ impl<'a, W: Write> Packer<'a, W> {
             // A socket is nothing without the program that listens at it.
             FileType::Socket => return Ok(()),
             _ if is_usual_device(path) => return Ok(()),
-            _ => return Err(io::Error::other("it is a device, which no other machine takes: remove it")),
+            _ => {
+                return Err(io::Error::other(
+                    "it is a device, which cannot be transferred to another machine: remove it",
+                ));
+            }
         };
         self.archive.begin(&self.entry(path, kind, &found))
     }

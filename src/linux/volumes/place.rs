@@ -180,6 +180,6 @@ fn must_be_name(name: &str) -> Result<(), HostError> {
     if !name.is_empty() && name.len() <= NAME_MAX && !name.starts_with(['.', '-']) && name.bytes().all(is_plain) {
         return Ok(());
     }
-    let cause = format!("`{}` is no name of a volume", name.escape_debug());
+    let cause = format!("`{}` is not a valid volume name", name.escape_debug());
     Err(HostError::permanent("work on a volume", ReasonCode::InvalidName, cause))
 }

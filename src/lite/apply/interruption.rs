@@ -17,7 +17,7 @@ pub async fn interruptible<T>(commit: impl Future<Output = T>, lxd: &LxdTarget, 
     lxd.on_wait(move |line| screen.say(line));
     let signals = async {
         tokio::select! { _ = interrupt.recv() => {}, _ = terminate.recv() => {} }
-        screen.say("Interrupted: the current step is finished first. To end at once, interrupt again.");
+        screen.say("Interrupted: the current step is finished first. To exit immediately, interrupt again.");
         // The first branch is ready only after the commit, which then wins below.
         tokio::select! { () = lxd.interrupt() => {}, _ = interrupt.recv() => {}, _ = terminate.recv() => {} }
     };

@@ -12,7 +12,7 @@ pub fn refused(error: TargetError, sources: &[Source]) -> Failure {
     match kind {
         TargetErrorKind::Stale => Failure { hints: Vec::new(), ..failed }
             .untouched("Nothing was changed.")
-            .hint("look at the new plan: seedbed plan PATH, and apply again"),
+            .hint("review the new plan: seedbed plan PATH, and apply again"),
         TargetErrorKind::Refused(RefusalKind::Locked) => locked(failed),
         // The headline above findings says that nothing was changed.
         TargetErrorKind::Refused(_) if has_findings => failed,

@@ -103,7 +103,7 @@ impl RemotePlan {
             return Err(stale(Exit::Refused, "the plan was made for another server".to_owned()));
         }
         if DisplayTime::here().is_past(self.expires_at) {
-            return Err(stale(Exit::Stale, format!("the plan has expired at {}", rfc3339(self.expires_at))));
+            return Err(stale(Exit::Stale, format!("the plan expired at {}", rfc3339(self.expires_at))));
         }
         let PlanRequest { desired, merge, selection, sync_policy, .. } = self.request.clone();
         let plain = Invocation::new(desired, Vec::new(), std::slice::from_ref(&self.title), &How::default());

@@ -33,7 +33,7 @@ pub async fn run(args: &AdoptArgs, session: &Session) -> Result<Exit, Failure> {
     manage(&request, session).await?;
     for key in &args.keys {
         match args.release {
-            true => session.screen.say(&format!("{key} belongs to no source now")),
+            true => session.screen.say(&format!("{key} no longer belongs to a source")),
             false => session.screen.say(&format!("{key} belongs to the source {source} now")),
         }
     }

@@ -43,7 +43,7 @@ pub struct ApplyArgs {
     /// Restore the instances and volumes that have no files yet from their latest backups
     #[arg(long, conflicts_with_all = ["revision", "plan", "confirm", "rollback"])]
     from_backups: bool,
-    /// Why, in one line: shown by seedbed history
+    /// The reason, in one line, for seedbed history
     #[arg(long, value_parser = reason, value_name = "TEXT")]
     reason: Option<String>,
     /// How long to wait for the members; the cluster continues after that

@@ -35,7 +35,7 @@ pub struct ConfirmArgs {
     /// Roll it back now instead
     #[arg(long, group = "what")]
     revert: bool,
-    /// Do not show any more what could not be rolled back
+    /// Hide the report on objects that could not be rolled back
     #[arg(long, group = "what")]
     dismiss: bool,
 }
@@ -47,7 +47,7 @@ pub struct ConfirmArgs {
 pub fn limit(text: &str) -> Result<Duration, String> {
     let limit = duration::parse(text)?;
     let (least, most) = (Duration::from_millis(CONFIRM_MS_MIN), Duration::from_millis(CONFIRM_MS_MAX));
-    if (least..=most).contains(&limit) { Ok(limit) } else { Err("it is between 1s and 1h".to_owned()) }
+    if (least..=most).contains(&limit) { Ok(limit) } else { Err("it must be between 1s and 1h".to_owned()) }
 }
 
 /// Runs it.
@@ -59,7 +59,7 @@ pub async fn run(args: &ConfirmArgs, session: &Session) -> Result<Exit, Failure>
         status(session).await?;
     } else if args.dismiss {
         session.client.send(Method::DELETE, paths::CONFIRM, Bytes::new()).await.map_err(failure)?;
-        session.screen.say("Objects that could not be rolled back are not shown any more.");
+        session.screen.say("Objects that could not be rolled back are no longer shown.");
     } else if args.revert {
         let pending: PendingApply =
             session.client.post(&format!("{}/revert", paths::CONFIRM), &json!({})).await.map_err(failure)?;
@@ -250,7 +250,7 @@ mod tests {
         assert_eq!(limit("1s"), Ok(Duration::from_secs(1)));
         assert_eq!(limit("1h"), Ok(Duration::from_secs(3600)));
         for wrong in ["0s", "500ms", "2h"] {
-            assert_eq!(limit(wrong), Err("it is between 1s and 1h".to_owned()), "{wrong}");
+            assert_eq!(limit(wrong), Err("it must be between 1s and 1h".to_owned()), "{wrong}");
         }
     }
 }

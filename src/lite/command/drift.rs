@@ -27,7 +27,7 @@ pub struct DriftArgs {
     /// A file of expected drift, one entry a line: KEY FIELD [until=2026-12-31] REASON; `*` is any field
     #[arg(long, value_name = "FILE")]
     expect: Option<std::path::PathBuf>,
-    /// Take what was changed by hand in this object as declared, until a manifest declares it again
+    /// Accept the manual changes of this object, until a manifest declares it again
     #[arg(long, visible_alias = "accept", value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
     adopt: Option<Key>,
     /// Apply the last declaration of this object again
@@ -45,7 +45,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
             .await;
     }
     if let Some(key) = &args.put_back {
-        return resolve(paths::DRIFT_REVERT, key, "is put back as it was declared", session).await;
+        return resolve(paths::DRIFT_REVERT, key, "is restored to its declaration", session).await;
     }
     let expectations = match &args.expect {
         Some(file) => Expectations::read(file)?,

@@ -115,7 +115,7 @@ fn later_defaults(export: &ExportedManifest) -> Vec<(Key, String)> {
         let pool = export.desired.objects.get(&StoragePool::key(VolumeName::of(key)?.pool))?.spec.config();
         let (own, defaults) = (declared.spec.config(), pool.keys().filter_map(|name| name.strip_prefix("volume.")));
         let absent: Vec<&str> = defaults.filter(|name| !own.contains_key(*name)).collect();
-        let text = format!("where it is created anew, it may get these defaults of its pool: {}", absent.join(", "));
+        let text = format!("where it is created again, it may get these defaults of its pool: {}", absent.join(", "));
         (!absent.is_empty()).then(|| (key.clone(), text))
     };
     export.desired.objects.iter().filter_map(remark).collect()

@@ -27,7 +27,7 @@ enum HistoryVerb {
     List,
     /// Show the changes of one apply
     Show {
-        /// Its revision, as the list has it
+        /// The revision, as the list shows it
         revision: u64,
         /// Show the secret values and the environment of instances and profiles
         #[arg(long)]

@@ -27,10 +27,10 @@ pub struct HoldArgs {
     /// The object, as in network/lxdbr0
     #[arg(required = true)]
     key: Option<Key>,
-    /// How long the hold lasts; it ends by itself
+    /// How long the hold lasts
     #[arg(long = "for", value_parser = duration::parse, value_name = "TIME", required = true)]
     time: Option<Duration>,
-    /// The reason, which others are shown
+    /// The reason, which other users see
     #[arg(long, value_name = "TEXT", required = true)]
     reason: Option<String>,
 }
@@ -41,7 +41,7 @@ enum HoldVerb {
     /// List the holds, with their end and their reason
     #[command(visible_alias = "ls")]
     List,
-    /// End a hold before its time
+    /// End a hold early
     Release {
         /// The object
         key: Key,
@@ -58,7 +58,7 @@ pub async fn run(args: &HoldArgs, session: &Session) -> Result<Exit, Failure> {
         (Some(HoldVerb::Release { key }), ..) => {
             selected(Some(&key.to_string()), session).await?;
             set(key, None, session).await?;
-            session.screen.say(&format!("{key} is not held any more"));
+            session.screen.say(&format!("{key} is no longer held"));
         }
         (None, Some(key), Some(time), Some(reason)) => hold(key, time, reason, session).await?,
         (None, ..) => {

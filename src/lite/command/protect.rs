@@ -14,7 +14,7 @@ pub struct ProtectArgs {
     /// The objects, as in storage-pool/data or profile/PROJECT:NAME
     #[arg(required = true, value_name = "KEY")]
     keys: Vec<Key>,
-    /// Lift the protection
+    /// Remove the protection
     #[arg(long)]
     off: bool,
 }
@@ -30,7 +30,9 @@ pub async fn run(args: &ProtectArgs, session: &Session) -> Result<Exit, Failure>
         session.screen.say(&match args.off {
             true => format!("{key} can be deleted again"),
             false if session.lxd().is_some() => format!("{key} is protected: Seedbed does not prune it"),
-            false => format!("{key} is protected: nobody can delete it. To lift that: seedbed protect {key} --off"),
+            false => format!(
+                "{key} is protected: nobody can delete it. To remove the protection: seedbed protect {key} --off"
+            ),
         });
     }
     Ok(Exit::Done)

@@ -64,10 +64,10 @@ struct AddRemoteArgs {
     /// A file with the trust password, or `-` for standard input
     #[arg(long, value_name = "FILE", conflicts_with = "token")]
     password_file: Option<PathBuf>,
-    /// The fingerprint that the server's certificate must have; a token and --cluster-cert tell it too
+    /// The fingerprint that the server's certificate must have; a token and --cluster-cert also provide it
     #[arg(long, value_name = "SHA256")]
     fingerprint: Option<String>,
-    /// Pin no certificate: accept any that an authority of this machine has issued for the host, as with ACME
+    /// Pin no certificate: accept any that a certificate authority of this machine has issued for the host, as with ACME
     #[arg(long, conflicts_with = "fingerprint")]
     system_ca: bool,
 }
@@ -105,7 +105,7 @@ async fn release(remote: RemoteArgs, session: &Session) -> Result<(), Failure> {
     lxd.release().await.map_err(failure)?;
     session
         .screen
-        .say(&format!("{} has no records of Seedbed any more. Its objects are unchanged.", lxd.info.display_name()));
+        .say(&format!("{} no longer has records of Seedbed. Its objects are unchanged.", lxd.info.display_name()));
     Ok(())
 }
 
@@ -164,7 +164,7 @@ fn host_and_port(given: &str) -> Result<String, Failure> {
 async fn accepted_certificate(args: &AddRemoteArgs, address: &str) -> Result<String, Failure> {
     let of_token = args.token.as_ref().map(|token| {
         enrol::fingerprint_in(token)
-            .ok_or_else(|| Failure::usage("--token is no token: copy the whole last line of `config trust add`"))
+            .ok_or_else(|| Failure::usage("--token is not a token: copy the whole last line of `config trust add`"))
     });
     let expected = args.fingerprint.clone().or(of_token.transpose()?).map(|it| it.to_lowercase().replace(':', ""));
     if expected.as_ref().is_some_and(|digits| digits.len() < FINGERPRINT_DIGITS_MIN) {

@@ -253,7 +253,10 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
             show_drift(&drift, screen)?;
         }
         if !is_for_programs {
-            screen.say(&format!("{} · Ctrl-C ends this, not the cluster", summary(&view, view.rows.len(), &drift)));
+            screen.say(&format!(
+                "{} · Ctrl-C stops watching; the cluster continues",
+                summary(&view, view.rows.len(), &drift)
+            ));
         }
         loop {
             let limit = if view.is_in_progress() { PROGRESS_LIMIT } else { POLL_LIMIT };

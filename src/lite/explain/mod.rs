@@ -66,7 +66,7 @@ fn rule_json(rule: &Rule) -> serde_json::Value {
 }
 
 fn unknown(word: &str) -> Failure {
-    let failure = Failure::new(Exit::Failed, format!("`{word}` is no code and no configuration key"));
+    let failure = Failure::new(Exit::Failed, format!("`{word}` is neither a finding code nor a configuration key"));
     let entities: Vec<&str> = key_table::entities().collect();
     // The word names an entity, so only its keys can be meant.
     if let Some((entity, key)) = word.split_once('.').filter(|(entity, _)| entities.contains(entity)) {

@@ -83,7 +83,7 @@ impl<R: AsyncRead + Unpin> Entries<R> {
         }
         let text = String::from_utf8(self.description(&header).await?).map_err(io::Error::other)?;
         // The error would quote the text, which may have secrets.
-        let mut index: Value = serde_saphyr::from_str(&text).map_err(|_| io::Error::other("its index is no YAML"))?;
+        let mut index: Value = serde_saphyr::from_str(&text).map_err(|_| io::Error::other("its index is not YAML"))?;
         index.get_mut("config").map_or(Ok(()), to_first_version).map_err(io::Error::other)?;
         declare(&mut index, adaptation.declared)?;
         if let Some(count) = adaptation.id_count {

@@ -24,7 +24,7 @@ const LEFT_BEHIND: &str = "left-behind.txt";
 const SITE_HEADING: &str = "# seedbed migrate applies this before it copies anything.\n";
 const WORKLOADS_HEADING: &str = "# seedbed migrate copies these. An apply before that would create them empty.\n";
 const LEFT_BEHIND_HEADING: &str =
-    "# These cannot come along as they are. To bring one, move it into a manifest, correct it, and migrate again.\n";
+    "# These cannot be migrated as they are. To migrate one, move it into a manifest, correct it, and migrate again.\n";
 
 /// The directory, which no other run uses meanwhile.
 pub struct MigrationDirectory {

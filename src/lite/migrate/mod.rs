@@ -65,22 +65,22 @@ pub struct MigrateArgs {
     /// Where the manifests and the progress are written; a run with the same directory resumes
     #[arg(value_name = "DIR", default_value = "migration")]
     dir: PathBuf,
-    /// Only write the manifests, and show what would be copied and what cannot come along
+    /// Only write the manifests, and show what would be copied and what cannot be migrated
     #[arg(long)]
     dry_run: bool,
     /// Stop running containers on the source before they are copied; they stay stopped there unless the copy fails
     #[arg(long)]
     stop: bool,
-    /// Start here the containers that --stop has stopped
+    /// Start the copies of the containers that --stop has stopped
     #[arg(long, requires = "stop")]
     start: bool,
-    /// Copy what is not stopped while it runs: files that change meanwhile may be inconsistent
+    /// Copy running containers without stopping them: files that change meanwhile may be inconsistent
     #[arg(long)]
     live: bool,
-    /// Put what a member of the source has on this member, in the first run; may be given several times
+    /// Copy the objects of the source's member OLD to the member NEW, in the first run; may be given several times
     #[arg(long, value_name = "OLD=NEW", value_parser = variable)]
     member: Vec<(String, String)>,
-    /// How long a container may take to stop, and the members to make pools and networks
+    /// How long a container may take to stop, and the members to create pools and networks
     #[arg(long, value_parser = duration::parse, default_value = "120s", value_name = "TIME")]
     timeout: Duration,
     /// Do not ask, even at a terminal

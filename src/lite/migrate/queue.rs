@@ -16,8 +16,7 @@ use seedbed_model::{Finding, Key};
 use seedbed_terminal::failure::Failure;
 
 /// Why an object of this cluster is not taken for the copy.
-pub const NO_COPY: &str =
-    "this cluster has one of that name, which is no copy; rename or delete it, or take this one out of the manifests";
+pub const NO_COPY: &str = "this cluster has one of that name, which is not a copy; rename or delete it, or remove this one from the manifests";
 
 /// What may be done about containers that run on the source.
 #[derive(Clone, Copy)]
@@ -121,7 +120,7 @@ impl<'a> CopyQueue<'a> {
         let why = if self.origin.answer(container)["ephemeral"] == true {
             "a stop would delete it, because it is ephemeral; --live copies without a stop"
         } else if self.container(container).is_none() {
-            "it stays behind: stop it yourself, or add --live"
+            "it is not copied: stop it yourself, or add --live"
         } else if self.policy.stop.is_none() {
             "add --stop to stop it, or --live to copy without a stop"
         } else if self.holds.contains_key(container) {

@@ -96,7 +96,7 @@ fn refuse_dependents(draft: &mut MigrationDraft, origin: &SourceServer) {
             return;
         }
         for (key, needed) in lacking {
-            draft.refuse(&key, format!("it needs {needed}, which cannot come along"));
+            draft.refuse(&key, format!("it needs {needed}, which cannot be migrated"));
         }
     }
 }

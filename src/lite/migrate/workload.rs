@@ -62,7 +62,7 @@ pub fn all(
             None if progress.done.contains(key) => {}
             None => {
                 let text = format!("{key} is in the manifests, and the source has no such object, or several");
-                return Err(Failure::new(Exit::Failed, text).hint("take it out of the manifests"));
+                return Err(Failure::new(Exit::Failed, text).hint("remove it from the manifests"));
             }
         }
     }

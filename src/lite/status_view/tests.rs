@@ -164,7 +164,7 @@ fn a_stopped_rollout_says_who_failed_and_how_to_continue() {
     network/br7 on node1: there is no interface `ext9` (NoInterface)
     network/br7, network/br8 stopped after 1 failure on node1; node2, node3 keep what they have.
       It continues once node1 can do it: apply a fixed manifest, or fix the host.
-      To continue in spite of it: seedbed apply --resume PATH · to roll back: seedbed history
+      To continue anyway: seedbed apply --resume PATH · to roll back: seedbed history
     2 objects: 0 converged, 2 wait · 3 members · revision 12
     ");
 }
@@ -233,7 +233,7 @@ fn stalled_sources_and_held_objects_are_notices_and_records_are_no_rows() {
 
     source site: Stalled for 38 s (since 22:12:42): set 99b4918badd7 has 1 error
       For details: seedbed source show site
-    source lost: Stalled for 38 s (since 22:12:42): node9, which reads it, is no member any more: add the source with another `member` (last: set c1a6ae168183 is in force)
+    source lost: Stalled for 38 s (since 22:12:42): node9, which reads it, is no longer a member: add the source with another `member` (last: set c1a6ae168183 is in force)
       For details: seedbed source show lost
     profile/web is held until 22:14:20: a disk is swapped
       To end it: seedbed hold release profile/web
@@ -348,9 +348,9 @@ fn outdated_data_is_shown_as_outdated() {
     assert_eq!((&json["members"][0]["reachable"], &json["members"][2]["reachable"]), (&Value::Null, &true.into()));
     let header = crate::session::header(view.outdated.as_ref().expect("it is old"), &display_time);
     insta::assert_snapshot!(header, @r"
-    ! node3 has heard no leader, for 67 s: what follows is as of 22:12:13.
+    ! node3 has not heard from a leader, for 67 s: what follows is as of 22:12:13.
       Nothing can be changed now: 2 of the voters must be up and reach each other: node1, node2, node3.
-      If the others are lost for good: seedbed cluster recover-from-quorum-loss
+      If the others are permanently lost: seedbed cluster recover-from-quorum-loss
     ");
 }
 

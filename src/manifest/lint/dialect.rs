@@ -203,7 +203,7 @@ impl DialectUse {
         let finding = code.error(message).at(self.place.clone());
         match self.gap.instead {
             "" => finding,
-            instead => finding.helping(format!("in its place: {instead}")),
+            instead => finding.helping(format!("use instead: {instead}")),
         }
     }
 
@@ -225,12 +225,14 @@ fn mixed_products(uses: &[DialectUse]) -> Option<Finding> {
     let odd = uses.iter().find(|used| used.gap.is_in(taken))?;
     let clashes = |used: &&&DialectUse| Product::ALL.into_iter().all(|one| used.gap.is_in(one) || odd.gap.is_in(one));
     let against = uses.iter().find(clashes).or_else(|| uses.iter().find(|used| !used.gap.is_in(taken)))?;
-    let message = format!("`{}` and `{}` do not go together in LXD or Incus", against.name, odd.name);
+    let message = format!("`{}` and `{}` cannot be combined in LXD or Incus", against.name, odd.name);
     let finding = Code::TwoProducts
         .warning(message)
         .at(odd.place.clone())
         .noting(format!("known to {}", odd.is_known_to()))
         .with(against.place.clone(), format!("known to {}", against.is_known_to()))
-        .helping(format!("Seedbed takes both; the file was taken for one of {}", taken.spoken()));
-    Some(finding.helping("--dialect lxd-5.0, lxd or incus shows all that one of them refuses, seedbed nothing"))
+        .helping(format!("Seedbed accepts both; the file was read as one for {}", taken.spoken()));
+    Some(finding.helping(
+        "--dialect lxd-5.0, lxd or incus shows all that one of them refuses; --dialect seedbed accepts the file",
+    ))
 }

@@ -25,23 +25,23 @@ const UNWRAP: &str = "the manifest is the text below `preseed:`: copy only that,
 
 /// The first match wins, so special formats come first.
 const FORMATS: [ForeignFormat; 17] = [
-    foreign(&["apiVersion", "kind"], "an object of Kubernetes", LEAVE_OUT),
-    foreign(&["apiVersion", "name", "version"], "a chart of Helm", LEAVE_OUT),
-    foreign(&["lxd/preseed"], "a file of cloud-init", IN_CLOUD_INIT),
-    foreign(&["incus/preseed"], "a file of cloud-init", IN_CLOUD_INIT),
-    foreign(&["lxd/init"], "a file of cloud-init", CLOUD_INIT_ANSWERS),
-    foreign(&["lxd/bridge"], "a file of cloud-init", CLOUD_INIT_ANSWERS),
-    foreign(&["lxd"], "a file of cloud-init", LEAVE_OUT),
-    foreign(&["incus"], "a file of cloud-init", LEAVE_OUT),
+    foreign(&["apiVersion", "kind"], "a Kubernetes object", LEAVE_OUT),
+    foreign(&["apiVersion", "name", "version"], "a Helm chart", LEAVE_OUT),
+    foreign(&["lxd/preseed"], "a cloud-init file", IN_CLOUD_INIT),
+    foreign(&["incus/preseed"], "a cloud-init file", IN_CLOUD_INIT),
+    foreign(&["lxd/init"], "a cloud-init file", CLOUD_INIT_ANSWERS),
+    foreign(&["lxd/bridge"], "a cloud-init file", CLOUD_INIT_ANSWERS),
+    foreign(&["lxd"], "a cloud-init file", LEAVE_OUT),
+    foreign(&["incus"], "a cloud-init file", LEAVE_OUT),
     foreign(&["preseed"], "a file that wraps a manifest", UNWRAP),
-    foreign(&["runcmd"], "a file of cloud-init", LEAVE_OUT),
-    foreign(&["write_files"], "a file of cloud-init", LEAVE_OUT),
-    foreign(&["services"], "a file of Docker Compose", LEAVE_OUT),
-    foreign(&["on", "jobs"], "a workflow of GitHub", LEAVE_OUT),
-    foreign(&["network/version"], "a file of netplan", LEAVE_OUT),
+    foreign(&["runcmd"], "a cloud-init file", LEAVE_OUT),
+    foreign(&["write_files"], "a cloud-init file", LEAVE_OUT),
+    foreign(&["services"], "a Docker Compose file", LEAVE_OUT),
+    foreign(&["on", "jobs"], "a GitHub workflow", LEAVE_OUT),
+    foreign(&["network/version"], "a netplan file", LEAVE_OUT),
     foreign(&["$schema"], "a JSON Schema", LEAVE_OUT),
-    foreign(&["findings", "format_version"], "a report of seedbed", LEAVE_OUT),
-    foreign(&["changes", "format_version"], "a saved plan of seedbed", "show or apply it: seedbed apply FILE"),
+    foreign(&["findings", "format_version"], "a seedbed report", LEAVE_OUT),
+    foreign(&["changes", "format_version"], "a saved seedbed plan", "show or apply it: seedbed apply FILE"),
 ];
 
 const fn foreign(keys: &'static [&'static str], name: &'static str, help: &'static str) -> ForeignFormat {
@@ -109,17 +109,17 @@ fn section_of(root: &YamlNode<'_>) -> Option<&'static str> {
 fn encoded_file(document: &Document<'_>) -> Option<Finding> {
     let root = &document.root;
     if root.text().is_some_and(|text| text.starts_with("version https://git-lfs")) {
-        let finding = Code::ForeignFile.error("this is a pointer of Git LFS, not the actual file");
+        let finding = Code::ForeignFile.error("this is a Git LFS pointer, not the actual file");
         return Some(finding.at(document.place(root.span, String::new())).helping("fetch the file: git lfs pull"));
     }
     let encrypted = root.entry("sops").filter(|entry| !entry.value.entries().is_empty())?;
     let finding = Code::ForeignFile.error("this file is encrypted with SOPS: its values are not readable");
     let finding = finding.at(document.place(encrypted.key_span, pointer(&["sops"])));
-    Some(finding.helping(format!("decrypt it first, for instance: sops decrypt FILE | {} validate -", program::name())))
+    Some(finding.helping(format!("decrypt it first, for example: sops decrypt FILE | {} validate -", program::name())))
 }
 
 fn playbook(document: &Document<'_>, items: &[YamlNode<'_>]) -> Option<Finding> {
     let entry = items.iter().find_map(|item| item.entry("hosts").or_else(|| item.entry("import_playbook")))?;
-    let finding = Code::ForeignFile.error("this is a playbook of Ansible, not a manifest");
+    let finding = Code::ForeignFile.error("this is an Ansible playbook, not a manifest");
     Some(finding.at(document.place(entry.key_span, String::new())).helping(LEAVE_OUT))
 }

@@ -27,7 +27,8 @@ pub fn is_placeholder(secret: &str) -> bool {
 
 /// The finding for a key.
 pub fn finding(key: &str) -> Finding {
-    let help = "`lxd init --dump` prints `true` for what it hides, and templates leave marks: write the secret itself";
+    let help =
+        "`lxd init --dump` prints `true` for hidden values, and templates leave placeholders: write the secret itself";
     Code::PlaceholderSecret.warning(format!("the value of `{key}` looks like a placeholder")).helping(help)
 }
 

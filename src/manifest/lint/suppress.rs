@@ -99,7 +99,7 @@ fn unknown(code: &str) -> Finding {
         return finding
             .helping(format!("write `# seedbed: allow CODE REASON`; {} explain lists all codes", program::name()));
     }
-    let finding = Code::UnknownSuppression.error(format!("`{code}` is no rule"));
+    let finding = Code::UnknownSuppression.error(format!("`{code}` is not a rule"));
     let upper = code.to_uppercase();
     // Codes are short and similar, so only a single wrong character gives a clear suggestion.
     let near = |rule: &&Rule| strsim::damerau_levenshtein(rule.code, &upper) == 1;
@@ -184,7 +184,7 @@ impl Suppressions {
 impl Directive {
     fn unused_directive(self) -> Finding {
         let Self { rule, place, line, .. } = self;
-        let message = format!("nothing on line {line} is against {}: this allowance is not needed", rule.code);
+        let message = format!("nothing on line {line} violates {}: this comment is not needed", rule.code);
         Code::UnusedSuppression.warning(message).at(place).helping("remove it, or move it to the line of the finding")
     }
 }

@@ -49,7 +49,7 @@ impl Findings {
     pub fn into_vec(self) -> Vec<Finding> {
         let Self { mut kept, dropped, worst } = self;
         if kept.len() >= FINDINGS_MAX {
-            let message = format!("there is more than the {FINDINGS_MAX} findings that are shown");
+            let message = format!("there are more findings than the {FINDINGS_MAX} that are shown");
             // The dropped findings may contain errors, which must still fail the input.
             let graver = worst.max(kept.iter().map(|finding| finding.severity).max());
             let finding =

@@ -176,10 +176,10 @@ impl SchemaError<'_, '_> {
         let is_top = self.path.is_empty();
         let note = |text: &str| Some(Hint::Note(text.to_owned()));
         if is_top && key == "pools" {
-            return note("LXD 2.14 called it so; it is `storage_pools` since 2017");
+            return note("that is its name in LXD 2.14; it has been `storage_pools` since 2017");
         }
         if let Some(bare) = key.strip_prefix('-').filter(|bare| known.contains(bare) || *bare == "name") {
-            return Some(Hint::Note(format!("a blank is missing between the dash and `{bare}`")));
+            return Some(Hint::Note(format!("a space is missing between the dash and `{bare}`")));
         }
         if known.contains(&"config") && (key.contains('.') || self.is_config_key(key)) {
             return note("configuration keys belong inside `config:`");
@@ -247,7 +247,7 @@ impl SchemaError<'_, '_> {
         let text = self.node().and_then(YamlNode::text).unwrap_or_default();
         let shown =
             if key_table::is_secret_key(step) || text.is_empty() { "this".to_owned() } else { format!("`{text}`") };
-        let finding = Code::InvalidWord.error(format!("{shown} is no {step}")).at(self.place());
+        let finding = Code::InvalidWord.error(format!("{shown} is not a valid {step}")).at(self.place());
         let finding = match key_table::nearest(text, options.iter().copied()) {
             Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
             None => finding,

@@ -164,13 +164,14 @@ impl ClusterNode<'_> {
         match pem::normalise(text) {
             Ok(Pasted::Good(pem)) => Some(pem),
             Ok(Pasted::Folded(pem)) => {
-                let message = "the newlines of the certificate have become blanks: LXD and Incus cannot read it";
+                let message = "the newlines of the certificate have become spaces: LXD and Incus cannot read it";
                 let finding = Code::OneLineCertificate.warning(message).at(place());
                 findings.push(finding.helping("double every newline, or use a block: `cluster_certificate: |`"));
                 Some(pem)
             }
             Err(reason) => {
-                let finding = Code::InvalidCertificate.error(format!("this is no certificate: {reason}")).at(place());
+                let finding =
+                    Code::InvalidCertificate.error(format!("this is not a certificate: {reason}")).at(place());
                 findings.push(finding.helping("paste the whole cluster.crt of a member that is in the cluster"));
                 None
             }

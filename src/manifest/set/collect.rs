@@ -137,7 +137,7 @@ impl<'d> Reader<'_, 'd> {
         let (fingerprint, pem) = match certificates::read(text(PEM_FIELD)) {
             Ok(read) => read,
             Err(reason) => {
-                let finding = Code::InvalidCertificate.error(format!("this is no certificate: {reason}"));
+                let finding = Code::InvalidCertificate.error(format!("this is not a certificate: {reason}"));
                 set.findings.push(finding.at(place(PEM_FIELD)).helping("paste the whole client.crt of the client"));
                 return;
             }

@@ -137,7 +137,7 @@ impl ClusterRules<'_, '_> {
         let faults = fields.into_iter().filter_map(|(field, address)| {
             let address = address.as_ref()?;
             let fault = value::address_fault(address)?;
-            let finding = Code::InvalidAddress.error(format!("`{address}` is no address of a member: {fault}"));
+            let finding = Code::InvalidAddress.error(format!("`{address}` is not an address of a member: {fault}"));
             Some(finding.at(self.section.place(&[field])))
         });
         let mut findings: Vec<Finding> = faults.collect();
@@ -235,7 +235,7 @@ impl ClusterRules<'_, '_> {
         let path = ["config".to_owned(), "core.https_address".to_owned()];
         let message = format!("`{host}` is a name, which only the machine itself can resolve");
         let finding = Finding { severity: Severity::Note, ..Code::NameAsAddress.error(message) };
-        let help = "it must lead to an address of this machine, for every member alike; an IP address leaves no doubt";
+        let help = "it must lead to an address of this machine, on every member; an IP address is unambiguous";
         Some(finding.at(server.place(&path, Spot::Value)).helping(help))
     }
 
@@ -260,7 +260,7 @@ impl ClusterRules<'_, '_> {
             return findings;
         }
         if !has_certificate {
-            let message = "a join needs the certificate of the cluster, or a join token that brings it along";
+            let message = "a join needs the certificate of the cluster, or a join token that identifies it";
             let finding = Code::MissingCredentials.error(message).at(self.section.key_place(&["cluster_address"]));
             findings.push(finding.helping("add `cluster_certificate` or `cluster_token`"));
         }
@@ -285,7 +285,7 @@ impl ClusterRules<'_, '_> {
         let path = ["config".to_owned(), TRUST_PASSWORD.to_owned()];
         let message = "`cluster_password` and `core.trust_password` differ: no member of the list could join";
         let finding = Code::TwoPasswords.error(message).at(self.section.key_place(&["cluster_password"]));
-        let finding = finding.with(server.place(&path, Spot::Key), "what the cluster asks for");
+        let finding = finding.with(server.place(&path, Spot::Key), "the password of the cluster");
         Some(finding.helping("leave `core.trust_password` out: the first member uses `cluster_password` for it"))
     }
 

@@ -91,7 +91,8 @@ pub fn false_spaces(source: &Source) -> Vec<Finding> {
     });
     // A pasted text has many such lines; only the first one is reported.
     let Some((span, character)) = found.into_iter().next() else { return Vec::new() };
-    let message = format!("this line is indented with {}, which is no blank to YAML", invisible::name(character));
+    let message =
+        format!("this line is indented with {}, which YAML does not treat as a space", invisible::name(character));
     let finding = Code::InvisibleCharacter.error(message).at(place(&source.path, span, String::new()));
     vec![finding.helping(
         "type the spaces again, here and in the lines below: text from web pages and chats has such characters",
@@ -156,8 +157,8 @@ impl ParseFailure<'_> {
             '\u{feff}' => {
                 ("is allowed only at the start of a file", "remove it: it was probably left by joining files")
             }
-            '\0' => ("is in no YAML", "the file is none, or was not written to its end"),
-            _ => ("is in no YAML, not in quotes either", "remove it, or write it as \"\\xNN\" in double quotes"),
+            '\0' => ("is not allowed in YAML", "the file is not text, or was not written completely"),
+            _ => ("is not allowed in YAML, even in quotes", "remove it, or write it as \"\\xNN\" in double quotes"),
         };
         let span = line.span_at(at, character.len_utf8());
         let message = format!("the character {} {what}", invisible::name(character));
@@ -193,7 +194,7 @@ impl ParseFailure<'_> {
         let tab = line.start + line.indentation().find('\t')?;
         let span = line.span_at(tab - line.start, 1);
         let finding = self.finding(Code::TabIndentation, "this line is indented with a tab, which YAML forbids", span);
-        Some(finding.helping("use blanks: two for each level"))
+        Some(finding.helping("use spaces: two for each level"))
     }
 
     fn template(&self) -> Option<Finding> {
@@ -205,7 +206,7 @@ impl ParseFailure<'_> {
     // `name:a`, or `networks` without a colon, is a scalar, so the following lines do not parse.
     fn fence(&self) -> Option<Finding> {
         let line = self.line().filter(|line| line.text.trim_start().starts_with("```"))?;
-        let finding = self.finding(Code::InvalidYaml, "this line is a code fence of Markdown", line.span());
+        let finding = self.finding(Code::InvalidYaml, "this line is a Markdown code fence", line.span());
         Some(finding.helping("remove the lines with ``` before and after the manifest"))
     }
 
@@ -216,7 +217,10 @@ impl ParseFailure<'_> {
         lines.find_map(|line| {
             let (key, value) = line.text.split_once(':')?;
             let character = value.chars().next().filter(|first| is_false_space(*first))?;
-            let message = format!("the colon is followed by {}, which is no blank to YAML", invisible::name(character));
+            let message = format!(
+                "the colon is followed by {}, which YAML does not treat as a space",
+                invisible::name(character)
+            );
             let finding =
                 self.finding(Code::InvisibleCharacter, message, line.span_at(key.len() + 1, character.len_utf8()));
             Some(finding.helping("delete it, and type a space"))
@@ -238,7 +242,7 @@ impl ParseFailure<'_> {
                 ("a colon is missing at the end of this line", "write `key: value`, or `key:` before a list")
             }
             Some((key, value)) if is_name(key) && !value.starts_with([' ', '/']) && !value.is_empty() => {
-                ("a blank is missing behind the colon", "write `key: value`")
+                ("a space is missing after the colon", "write `key: value`")
             }
             _ => return None,
         };
@@ -247,7 +251,7 @@ impl ParseFailure<'_> {
 
     fn unknown_anchor(&self) -> Option<Finding> {
         let ErrorKind::UnknownAnchor = self.kind else { return None };
-        let finding = self.finding(Code::InvalidAlias, "this names an anchor that is not there", self.at);
+        let finding = self.finding(Code::InvalidAlias, "this alias names an anchor that does not exist", self.at);
         Some(finding.helping("text that starts with `*` must be quoted; an alias needs its `&NAME` further up"))
     }
 

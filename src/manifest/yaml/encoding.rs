@@ -31,7 +31,7 @@ pub fn decode(path: &str, bytes: Vec<u8>) -> Result<String, Box<Finding>> {
         Encoding::Utf32 { is_big_endian } => from_utf32(&bytes[mark..], is_big_endian),
     };
     decoded.ok_or_else(|| {
-        let message = format!("this file begins as {} and is not written so to its end", encoding.name());
+        let message = format!("this file begins as {} and does not stay in that encoding", encoding.name());
         Box::new(Code::UnreadableFile.error(message).at(Place::of_file(path)).helping("save the file as UTF-8"))
     })
 }
@@ -172,6 +172,6 @@ mod tests {
         );
         assert!(message(b"a: \x93b\x94".to_vec()).contains("(`“` in WINDOWS-1252?) (a.yaml:1:4)"));
         let torn = [wide(false, true), vec![0]].concat();
-        assert!(message(torn).contains("begins as UTF-16LE and is not written so to its end"));
+        assert!(message(torn).contains("begins as UTF-16LE and does not stay in that encoding"));
     }
 }

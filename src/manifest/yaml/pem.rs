@@ -45,7 +45,7 @@ pub fn normalise(text: &str) -> Result<Pasted, &'static str> {
         if body.contains("...") {
             return Err("its middle was replaced by `...`");
         }
-        let der = STANDARD.decode(body).map_err(|_| "the text between the marks is no base64")?;
+        let der = STANDARD.decode(body).map_err(|_| "the text between the marks is not base64")?;
         if parse_x509_certificate(&der).is_err() {
             return Err("the base64 does not contain a certificate");
         }
@@ -88,7 +88,7 @@ mod tests {
             (format!("{plain}-----BEGIN PRIVATE KEY-----"), "it contains a private key, which belongs in no manifest"),
             (plain[..100].to_owned(), "it has no line `-----END CERTIFICATE-----`"),
             (format!("{BEGIN}\nMIIB\n...\n{END}"), "its middle was replaced by `...`"),
-            (format!("{BEGIN}\n<cert>\n{END}"), "the text between the marks is no base64"),
+            (format!("{BEGIN}\n<cert>\n{END}"), "the text between the marks is not base64"),
             (format!("{BEGIN}\nUExBQ0VIT0xERVI=\n{END}"), "the base64 does not contain a certificate"),
         ] {
             assert_eq!(normalise(&text), Err(reason));

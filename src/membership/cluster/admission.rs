@@ -30,7 +30,7 @@ pub fn check_level(server: &ServerCore, request: &JoinRequest) -> Result<(), Api
     if Level(request.schema) < common {
         let (ours, theirs) = (&Release::running().version, request.schema);
         return Err(ApiError::bad_request(format!(
-            "The joining server version doesn't match (expected {ours} with DB schema {common}): it speaks level \
+            "The joining server version doesn't match (expected {ours} with DB schema {common}): it supports level \
              {theirs}, which the cluster has left. Upgrade it, then let it join"
         )));
     }

@@ -157,7 +157,7 @@ pub async fn add_pending_member(
     };
     commit_once(server, joiner, (vec![records::absent(&key)], vec![Change::Put(put)])).await?;
     let found = server.replica.store().get(&key).map_err(store_failed)?;
-    found.ok_or_else(|| ApiError::conflict("the join was undone in between; try again"))
+    found.ok_or_else(|| ApiError::conflict("the join was undone in the meantime; try again"))
 }
 
 pub fn offer_of(replica: &Replica, id: MemberId) -> Result<JoinOffer, ApiError> {

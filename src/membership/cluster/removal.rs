@@ -56,7 +56,7 @@ pub async fn remove(
     refuse_last(&server.replica)?;
     if *name == server.replica.node().name {
         return Err(ApiError::bad_request(format!(
-            "{name} leads the cluster: stop it first, or hand over the lead, then remove it from another member"
+            "{name} leads the cluster: stop it first, or transfer the leadership, then remove it from another member"
         )));
     }
     let is_reachable = server.replica.liveness().is_reachable(name);
@@ -97,7 +97,7 @@ pub async fn remove(
 /// A member that is not OFFLINE yet may only be restarting, so force is not advised.
 fn unreachable_member(replica: &Replica, name: &MemberName) -> ApiError {
     ApiError::unavailable(match replica.offline_members().contains(name) {
-        true => format!("member {name} is offline: `seedbed cluster remove {name} --force` goes on without it"),
+        true => format!("member {name} is offline: `seedbed cluster remove {name} --force` removes it anyway"),
         false => format!("member {name} does not answer: try again when it is back"),
     })
 }
@@ -228,7 +228,7 @@ pub async fn hand_over(replica: &Replica) -> Result<(), ApiError> {
     let handed = leadership.wait_for(|now| !now.is_me && now.leader.is_some());
     match tokio::time::timeout(HAND_OVER_LIMIT, handed).await {
         Ok(Ok(_)) => Ok(()),
-        Ok(Err(_)) | Err(_) => Err(ApiError::unavailable("the lead could not be handed over in time; try again")),
+        Ok(Err(_)) | Err(_) => Err(ApiError::unavailable("the leadership could not be handed over in time; try again")),
     }
 }
 

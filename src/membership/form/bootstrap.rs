@@ -144,8 +144,8 @@ async fn commit(
             take_name(membership, node, &part.name).await;
             Ok(revision)
         }
-        Reply::Refused { .. } => Err(ApiError::conflict("changed by somebody else in between; try again")),
-        Reply::Nothing => Err(ApiError::failed("the log took no command")),
+        Reply::Refused { .. } => Err(ApiError::conflict("changed by another client in the meantime; try again")),
+        Reply::Nothing => Err(ApiError::failed("the log did not accept the command")),
     }
 }
 

@@ -99,7 +99,7 @@ pub fn waits_for(prepared: &Prepared) -> String {
     format!(
         "this member was joining a cluster when it was interrupted, and does not know the outcome yet: it \
          waits for an answer of {}, and continues by itself as soon as one of them is reached and has a leader. Only when \
-         that cluster is gone for good: stop this daemon, remove `database.joining` from its state directory, start it again",
+         that cluster is permanently gone: stop this daemon, remove `database.joining` from its state directory, start it again",
         members.join(" or ")
     )
 }
@@ -161,7 +161,7 @@ async fn move_in(membership: &Arc<Membership>, prepared: &Prepared) -> Result<()
         }
     };
     if timeout(CONTACT_TIMEOUT, present).await.is_err() {
-        tracing::warn!("no leader was heard yet since the join");
+        tracing::warn!("there has been no contact with a leader since the join");
     }
     Ok(())
 }
@@ -214,7 +214,7 @@ pub async fn resume(membership: &Arc<Membership>) {
         Ok(Some(prepared)) => prepared,
         Ok(None) => return,
         Err(error) => {
-            tracing::error!(error = %failed(error).message, "cannot go on with a join that was interrupted");
+            tracing::error!(error = %failed(error).message, "cannot resume an interrupted join");
             return;
         }
     };
@@ -222,8 +222,8 @@ pub async fn resume(membership: &Arc<Membership>) {
     let Some(end) = end(server, &prepared, Instant::now()).await else { return };
     match conclude(membership, &prepared, end).await {
         Ok(()) => {
-            tracing::info!(?end, member = %server.replica.node().name, "the interrupted join has come to its end")
+            tracing::info!(?end, member = %server.replica.node().name, "the interrupted join has finished")
         }
-        Err(error) => tracing::error!(error = %error.message, "the interrupted join goes on at the next start"),
+        Err(error) => tracing::error!(error = %error.message, "the interrupted join continues at the next start"),
     }
 }

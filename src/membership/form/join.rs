@@ -170,7 +170,7 @@ async fn enter(
     if let Err(error) = follow(membership, &prepared, placements).await {
         let client = contact.client.with_timeout(UNDO_LIMIT);
         if let Err(undone) = client.post::<JoinEnd>(internal::JOIN_UNDO, &undo).await {
-            tracing::warn!(error = %undone, "the cluster could not be told that the join failed; it forgets by itself");
+            tracing::warn!(error = %undone, "the cluster could not be told that the join failed; it removes the record automatically");
         }
         in_doubt::move_out(membership).await?;
         return Err(error);
@@ -190,7 +190,7 @@ async fn enter(
                 (JoinEnd::Undone, Ok(_)) => Err(ApiError::conflict("this member was removed again at once")),
             }
         }
-        Ok(None) => Err(ApiError::unavailable("the daemon is shutting down; the join goes on at its next start")),
+        Ok(None) => Err(ApiError::unavailable("the daemon is shutting down; the join continues at its next start")),
         Err(_) => {
             let text = in_doubt::waits_for(&prepared);
             server.undecided.send_replace(Some(text.clone()));

@@ -64,7 +64,9 @@ async fn connect(
     let joiner = fingerprint(certificate).map_err(not_reached)?;
     let challenge: JoinChallenge = client.get(internal::JOIN_CHALLENGE).await.map_err(not_reached)?;
     if !challenge.enabled {
-        return Err(ApiError::unavailable(format!("the member at {address} is in no cluster yet: bootstrap it first")));
+        return Err(ApiError::unavailable(format!(
+            "the member at {address} is not in a cluster yet: bootstrap it first"
+        )));
     }
     let (keys, proof) = match &endpoints.credential {
         Credential::Token(secret) => (None, JoinProof::Token(secret.clone())),

@@ -40,7 +40,7 @@ pub async fn leave(membership: &Arc<Membership>, why: LeaveReason, by: &str) -> 
         refuse_if_needed(server)?;
     }
     let name = server.replica.node().name.clone();
-    let text = format!("{name} is leaving its cluster, and stands alone in a moment: ask again then");
+    let text = format!("{name} is leaving its cluster, and will be standalone in a moment: try again then");
     server.undecided.send_replace(Some(text));
     let left = stand_alone(membership, why).await;
     server.undecided.send_replace(None);

@@ -191,7 +191,7 @@ fn find(
         several => {
             let names: Vec<&str> = several.iter().map(|declared| declared.name.as_str()).collect();
             Err(ApiError::bad_request(format!(
-                "the addresses of {} all belong to this machine: say with cluster.server_name which one is meant",
+                "the addresses of {} all belong to this machine: choose one with cluster.server_name",
                 names.join(", ")
             )))
         }

@@ -11,7 +11,7 @@ const FILE: &str = "removed.txt";
 /// Leaves the notice.
 pub fn write(dir: &StateDir, name: &MemberName) -> Result<(), ApiError> {
     let text = format!(
-        "{name} was removed from its cluster, and stands alone now. Its containers were stopped.\n\
+        "{name} was removed from its cluster, and is standalone now. Its containers were stopped.\n\
          Its data is kept in {}: database.removed*, images.removed*, backups.removed*, and the volumes in storage-pools.\n\
          To join again: `seedbed cluster add {name}` on a member, then `seedbed cluster join TOKEN` here. Old volumes \
          are then kept as NAME.removed-N.\n\

@@ -17,7 +17,7 @@ use seedbed_kinds::tables::value::is_loopback;
 /// A leader calls several times a second, and a member without one every second.
 const LISTEN_FOR: Duration = Duration::from_millis(1200);
 const HELLO_LIMIT: Duration = Duration::from_millis(300);
-const OVERRIDE: &str = "To form a cluster all the same: seedbed init --preseed --new-cluster FILE";
+const OVERRIDE: &str = "To form a cluster anyway: seedbed init --preseed --new-cluster FILE";
 
 /// Refuses to form a cluster on a machine that was removed by force, or at an address at which another cluster misses
 /// a member.
@@ -34,7 +34,7 @@ pub async fn refuse(membership: &Membership, part: &MemberFormation) -> Result<(
     let Some(caller) = caller else { return Ok(()) };
     let MemberFormation { name, address, .. } = part;
     Err(ApiError::conflict(format!(
-        "a cluster has a member at {address} already, for {caller} keeps calling it: no second one is formed. If this \
+        "a cluster has a member at {address} already, because {caller} keeps connecting to it: no second one is formed. If this \
          machine has lost its state: `seedbed cluster replace {name}` on {caller}, then `seedbed cluster join TOKEN` \
          here. {OVERRIDE}"
     )))

@@ -108,10 +108,10 @@ fn outcome(evacuation: Option<&Evacuation>, name: &MemberName, action: MemberAct
     let Some(evacuation) = evacuation else { return Some(Ok(Map::new())) };
     if let Some(cause) = evacuation.failure() {
         let way_out = match action {
-            MemberAction::Evacuate => format!("go back: seedbed cluster restore {name}"),
+            MemberAction::Evacuate => format!("undo it: seedbed cluster restore {name}"),
             MemberAction::Restore => format!("leave what has moved: seedbed cluster restore {name} --action skip"),
         };
-        return Some(Err(ApiError::failed(format!("{cause}; mend that and ask again, or {way_out}"))));
+        return Some(Err(ApiError::failed(format!("{cause}; fix that and try again, or {way_out}"))));
     }
     (evacuation.phase == EvacuationPhase::Evacuated).then(|| {
         let moved = evacuation.displaced.iter().filter(|it| it.stays.is_none()).map(|it| it.key.to_string());

@@ -26,10 +26,10 @@ fn path() -> PathBuf {
 pub async fn check(common: Level) -> Result<(), String> {
     let shown = path().display().to_string();
     let Release { version, level, .. } =
-        release().await.map_err(|cause| format!("`{shown}` does not run ({cause}): install it again"))?;
+        release().await.map_err(|cause| format!("`{shown}` cannot be run ({cause}): install it again"))?;
     if level < common {
         return Err(format!(
-            "`{shown}` is {version} and speaks only level {level}, but level {common} is finalized: install a newer version"
+            "`{shown}` is {version} and supports only level {level}, but level {common} is finalized: install a newer version"
         ));
     }
     Ok(())

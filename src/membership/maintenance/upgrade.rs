@@ -68,7 +68,7 @@ pub async fn begin(server: &ServerCore, by: &str, post: &UpgradePost) -> Result<
         let is_alone = now.state.members().len() == 1;
         let force = post.force || is_alone;
         if let Some(risk) = pending.iter().find_map(|id| now.quorum_risk(*id)).filter(|_| !force) {
-            return Err(ApiError::conflict(format!("{risk}: to restart it all the same, add --force")));
+            return Err(ApiError::conflict(format!("{risk}: to restart it anyway, add --force")));
         }
         let (total, evacuates) = (pending.len(), !post.no_evacuate && !is_alone);
         if evacuates {

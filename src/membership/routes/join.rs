@@ -167,7 +167,7 @@ pub async fn undo(
     let JoinUndo { id, server_name } = parse(&body)?;
     // A member that is still joining already presents the cluster's certificate, but it does not know the outcome.
     if !server.replica.is_clustered()? {
-        return Err(ApiError::unavailable("this member is in no cluster: ask another one"));
+        return Err(ApiError::unavailable("this member is not in a cluster: use another one"));
     }
     let joiner = match &caller {
         Caller::Stranger { certificate: Some(used) } => used.fingerprint.clone(),

@@ -79,7 +79,7 @@ async fn receive(body: Body, path: &std::path::Path) -> Result<(), ApiError> {
     let mut file = tokio::fs::File::create(path).await.map_err(failed)?;
     let mut chunks = body.into_data_stream();
     while let Some(chunk) = chunks.next().await {
-        let chunk = chunk.map_err(|cause| ApiError::bad_request(format!("the snapshot broke off: {cause}")))?;
+        let chunk = chunk.map_err(|cause| ApiError::bad_request(format!("the snapshot was cut off: {cause}")))?;
         file.write_all(&chunk).await.map_err(failed)?;
     }
     file.sync_all().await.map_err(failed)

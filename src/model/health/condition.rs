@@ -39,9 +39,9 @@ impl MemberCondition {
     pub fn address_claimed(caller: IpAddr) -> Self {
         Self {
             reason: MemberConditionReason::AddressClaimed,
-            message: format!("another cluster has a member at its address, for {caller} keeps calling it"),
+            message: format!("another cluster has a member at its address, because {caller} keeps connecting to it"),
             remedy: format!(
-                "Anybody can fake such calls: check with seedbed cluster list on {caller}. If this machine has lost its \
+                "Such connections can be faked: check with seedbed cluster list on {caller}. If this machine has lost its \
                  disk and belongs there: set its database aside, seedbed cluster replace there, and join \
                  (docs/operating/joining.md). Otherwise remove it there"
             ),

@@ -86,7 +86,9 @@ impl HealthSample {
                 available_bytes >> 20,
                 total_bytes >> 20
             ),
-            remedy: format!("Make room for the state directory of {member}: its daemon ends when it cannot write"),
+            remedy: format!(
+                "Free some space for the state directory of {member}: its daemon ends when it cannot write"
+            ),
         })
     }
 

@@ -29,11 +29,11 @@ pub fn read(text: &str) -> Result<Vec<VariableLine>, (usize, &'static str)> {
 
 /// The variable at the start of a text, and the text behind it.
 fn variable(text: &str) -> Result<((String, String), &str), &'static str> {
-    let (name, _) = split_line(text).0.split_once('=').ok_or("it is no NAME=VALUE")?;
+    let (name, _) = split_line(text).0.split_once('=').ok_or("it is not NAME=VALUE")?;
     let written = &text[name.len() + 1..];
     let name = name.strip_prefix("export").filter(|it| it.starts_with([' ', '\t'])).unwrap_or(name).trim();
     if name.is_empty() || name.contains(char::is_whitespace) {
-        return Err("it is no NAME=VALUE");
+        return Err("it is not NAME=VALUE");
     }
     let start = written.trim_start_matches([' ', '\t']);
     let (value, rest) = match start.chars().next() {
@@ -55,7 +55,7 @@ fn quoted(text: &str, quote: char) -> Result<(String, &str), &'static str> {
             _ if letter == quote => {
                 let (behind, rest) = split_line(letters.as_str());
                 let is_end = behind.trim().is_empty() || behind.trim_start().starts_with('#');
-                return if is_end { Ok((value, rest)) } else { Err("there is text behind its closing quote") };
+                return if is_end { Ok((value, rest)) } else { Err("there is text after its closing quote") };
             }
             '\\' if quote == '"' => match letters.next() {
                 Some('n') => value.push('\n'),
@@ -103,8 +103,8 @@ mod tests {
 
     #[test]
     fn a_fault_has_its_line() {
-        assert_eq!(read("A=1\n\nsekret\nB=2"), Err((3, "it is no NAME=VALUE")));
+        assert_eq!(read("A=1\n\nsekret\nB=2"), Err((3, "it is not NAME=VALUE")));
         assert_eq!(read("A=1\nB=\"open\nC=3"), Err((2, "its quote is not closed")));
-        assert_eq!(read("A='a' b"), Err((1, "there is text behind its closing quote")));
+        assert_eq!(read("A='a' b"), Err((1, "there is text after its closing quote")));
     }
 }

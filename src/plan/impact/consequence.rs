@@ -120,7 +120,7 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &ClusterState)
         return Vec::new();
     }
     if stored.is_lost() && !stored.is_moving() && has_data(stored) && !change.members.is_empty() {
-        let text = "is made anew, without its files and snapshots: they were lost with its member";
+        let text = "is recreated, without its files and snapshots: they were lost with its member";
         return vec![new(ConsequenceKind::RootReplaced, text.to_owned())];
     }
     let mut found = Vec::from_iter(change.earlier_key().map(|old| {

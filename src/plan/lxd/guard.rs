@@ -45,7 +45,7 @@ pub fn require_reachable(request: &ApiRequest<'_>, members: &[MemberName]) -> Re
     let names: Vec<&str> = silent.iter().map(|silent| silent.member.as_str()).collect();
     let since = first.silent_ms.map_or_else(String::new, |ms| format!(" (silent for {} s)", ms / 1000));
     Err(Refusal::new(503, format!("peer node {address} is down")).hinting(format!(
-        "nothing was changed; bring {}{since} back and try again. Only if it is OFFLINE and lost for good: \
+        "nothing was changed; bring {}{since} back and try again. Only if it is OFFLINE and permanently lost: \
          seedbed cluster remove {} --force",
         names.join(", "),
         first.member
@@ -80,7 +80,7 @@ pub fn at_its_member<'a>(request: &ApiRequest<'a>) -> Result<(&'static dyn Kind,
     }
     if stored.is_lost() {
         let text = format!("{} is lost: its member has left the cluster with it", request.key);
-        return Err(Refusal::new(409, text).hinting("delete it, or place it anew in a manifest"));
+        return Err(Refusal::new(409, text).hinting("delete it, or place it again in a manifest"));
     }
     require_its_member(request, stored)?;
     Ok((kind, stored))

@@ -35,7 +35,7 @@ impl<'a> Messages<'a> {
 
     pub fn protected(&self) -> Refusal {
         Refusal::new(403, format!("The {} {} is protected", self.spoken, self.key.name))
-            .hinting(format!("to lift that: seedbed protect {} --off", self.key))
+            .hinting(format!("to remove the protection: seedbed protect {} --off", self.key))
     }
 
     pub fn already_exists(&self) -> Refusal {

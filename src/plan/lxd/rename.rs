@@ -95,8 +95,8 @@ pub fn renamable_instance<'a>(request: &ApiRequest<'a>) -> Result<&'a Object, Re
     }
     check_renamable(stored, &Messages::of(kind, request.key))?;
     if !stored.has_arrived() || stored.is_moving() {
-        let text = format!("{} is not yet as it was asked to be", request.key);
-        return Err(Refusal::new(409, text).hinting("try again once its member has done that"));
+        let text = format!("{} has a change that is not applied yet", request.key);
+        return Err(Refusal::new(409, text).hinting("try again when its member has applied it"));
     }
     Ok(stored)
 }

@@ -105,6 +105,6 @@ pub fn end_move(request: &ApiRequest<'_>, (copy, uid): (&Object, Revision)) -> R
 }
 
 fn must_be_settled(volume: &Object) -> Result<(), Refusal> {
-    let text = || format!("{} is not yet as it was asked to be", volume.key);
+    let text = || format!("{} has a change that is not applied yet", volume.key);
     volume.has_arrived().then_some(()).ok_or_else(|| Refusal::new(409, text()).hinting("seedbed status says why"))
 }

@@ -25,7 +25,7 @@ pub fn evacuate(now: &Situation, member: &Object, mode: &str, force: bool) -> Re
         return Err(Refusal::new(400, "Cluster member is already evacuated"));
     }
     if let Some(risk) = now.quorum_risk(id_of(member)).filter(|_| !force) {
-        let text = format!("{risk}: to do it all the same: seedbed cluster evacuate {name} --force");
+        let text = format!("{risk}: to do it anyway: seedbed cluster evacuate {name} --force");
         return Err(Refusal::new(409, text));
     }
     let evacuation = Evacuation { member: id_of(member), ..requested(now, before, EvacuationPhase::Evacuating, mode) };
@@ -43,7 +43,7 @@ pub fn evacuate(now: &Situation, member: &Object, mode: &str, force: bool) -> Re
 /// When the member is not evacuated, or does not answer although instances are to move to it.
 pub fn restore(now: &Situation, member: &Object, mode: &str) -> Result<Evacuation, Refusal> {
     if !["", Evacuation::SKIP].contains(&mode) {
-        return Err(Refusal::new(400, format!("`{mode}` is no mode of a restore: choose skip, or none")));
+        return Err(Refusal::new(400, format!("`{mode}` is not a restore mode: choose skip, or none")));
     }
     let name = if mode == Evacuation::SKIP { MemberName(member.key.name.clone()) } else { answering(now, member)? };
     let before = Evacuation::of(&now.state, &name);

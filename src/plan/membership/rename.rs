@@ -38,12 +38,14 @@ fn check(from: &MemberName, to: &MemberName, state: &ClusterState) -> Result<(),
         return Err(format!("{to} is kept for a replacement: to give that up, run `seedbed cluster remove {to}`"));
     }
     if state.get(&PendingConfirmation::key()).is_some() {
-        return Err("an apply may still be taken back: run `seedbed confirm` first".to_owned());
+        return Err("an apply may still be rolled back: run `seedbed confirm` first".to_owned());
     }
     for object in state.objects.values() {
         let key = &object.key;
         if object.placements.contains_key(to) {
-            return Err(format!("{key} was lost with an earlier member named {to}: delete it, or place it anew first"));
+            return Err(format!(
+                "{key} was lost with an earlier member named {to}: delete it, or place it again first"
+            ));
         }
         if let Some(it) = Replication::of(object).filter(|it| [&it.active, &it.standby].contains(&from)) {
             return Err(format!("{} is replicated with {from}: unset its `{MEMBERS}` first", it.instance));

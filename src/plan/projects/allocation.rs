@@ -86,7 +86,7 @@ pub fn exceeded(before: Option<&ProjectContent>, after: &ProjectContent) -> Vec<
             let [limit, amount] = [limit, *amount]
                 .map(|number| if is_size { seedbed_model::ByteSize(number).to_string() } else { number.to_string() });
             found.push(format!(
-                "limits.{resource} of the project {} is {limit}, and {amount} would be taken: free some, or raise the limit",
+                "limits.{resource} of the project {} is {limit}, and {amount} would be used: free some, or raise the limit",
                 after.name
             ));
         }

@@ -47,7 +47,7 @@ impl PriorState {
         kept.retain(|key| self.is_created_since(key) && state.get(key).is_some_and(has_data));
         kept.iter().for_each(|key| self.drop(key));
         let text =
-            |key: &Key| format!("{key} was deleted manually and made again, and is left unchanged with its data");
+            |key: &Key| format!("{key} was deleted manually and created again, and is left unchanged with its data");
         kept.iter().map(|key| Finding { severity: Severity::Note, ..Code::HandEdits.warning(text(key)) }).collect()
     }
 }

@@ -72,7 +72,7 @@ impl Plan {
                 _ if change.is_rebuild() => {
                     "would rebuild it from the earlier image, without the files of its present root"
                 }
-                Action::Delete if may_hold_data => "cannot bring it back",
+                Action::Delete if may_hold_data => "cannot restore it",
                 Action::Create if may_hold_data => "keeps it, because it may contain data by then",
                 _ => return None,
             };
@@ -87,10 +87,7 @@ impl Plan {
 fn new_files(change: &PlannedChange) -> Option<Finding> {
     let added = change.fields.iter().filter(|field| field.before.is_none() && field.after.is_some());
     let paths: Vec<&str> = added.filter_map(|field| files::path_of_text(&field.path)).collect();
-    let text = format!(
-        "{}: a rollback cannot bring back what it may have at {} now",
-        change.key,
-        printable(&paths.join(", "))
-    );
+    let text =
+        format!("{}: a rollback cannot restore what it may have at {} now", change.key, printable(&paths.join(", ")));
     (!paths.is_empty()).then(|| Code::NoRollback.warning(text).helping("declare the present text in an earlier apply"))
 }

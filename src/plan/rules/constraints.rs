@@ -16,9 +16,9 @@ pub fn refuse(
     let lost = kinds::lost_companion(key, old, new);
     let lost = lost.filter(|lost| state.get(lost).is_some_and(|object| object.management.protect));
     let protected = |lost: Key| {
-        let text = format!("{lost} would go, and is protected");
+        let text = format!("{lost} would be deleted, and is protected");
         Problem::in_value(Code::ImpossibleChange, &["config"], text)
-            .helping(format!("to lift that: seedbed protect {lost} --off"))
+            .helping(format!("to remove the protection: seedbed protect {lost} --off"))
     };
     let mut problems: Vec<Problem> = lost.map(protected).into_iter().collect();
     let Some(name) = kinds::project_of(key) else { return problems };

@@ -139,11 +139,11 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
         return Some(format!("it is held ({}); to end that: seedbed hold release {}", hold.description, object.key));
     }
     if object.management.protect {
-        return Some(format!("it is protected; to lift that: seedbed protect {} --off", object.key));
+        return Some(format!("it is protected; to remove the protection: seedbed protect {} --off", object.key));
     }
     let companion = kinds::companion(&object.key).and_then(|companion| input.state.get(&companion));
     if let Some(companion) = companion.filter(|companion| companion.management.protect) {
-        return Some(format!("{} is protected; to lift that: seedbed protect {0} --off", companion.key));
+        return Some(format!("{} is protected; to remove the protection: seedbed protect {0} --off", companion.key));
     }
     let may_hold_data = object.may_hold_data();
     let keeps_data = kinds::of(&object.key).filter(|kind| kind.handling().prune == Prune::UntilMade && may_hold_data);

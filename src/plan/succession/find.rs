@@ -100,8 +100,8 @@ fn choose<'a>(
         return Err(Box::new(Code::ImpossibleRename.error(text).helping(help)));
     }
     if let Some(name) = named(key, declared).filter(|name| !name.is_empty() && namesakes.is_empty()) {
-        let note =
-            Code::ImpossibleRename.warning(format!("{key} is created anew: nothing has its earlier name `{name}`"));
+        let note = Code::ImpossibleRename
+            .warning(format!("{key} is created as a new object: nothing has its earlier name `{name}`"));
         return Err(Box::new(Finding { severity: Severity::Note, ..note }));
     }
     if !is_named {
@@ -161,7 +161,7 @@ fn obstacle(old: &Object, (new, declared): (&Key, &Declared), input: &PlanInput<
     let is_held = input.context.source().is_some() && input.held.contains_key(&old.key);
     let why = match silent {
         Some(member) => format!("{member} does not answer"),
-        None if !is_made => "its member has not made it as it was last applied".to_owned(),
+        None if !is_made => "its member has not finished its last change".to_owned(),
         None if is_held || held::note(old, &Declared::default(), input.state).is_some() => "it is held".to_owned(),
         None => return None,
     };

@@ -70,7 +70,7 @@ fn statuses(reports: &[PlacementReport]) -> Vec<String> {
 }
 
 fn refused() -> HostError {
-    HostError::passing("make storage pool `data`", "DiskFull", "no space left on device")
+    HostError::passing("create storage pool `data`", "DiskFull", "no space left on device")
 }
 
 #[tokio::test]
@@ -107,7 +107,7 @@ async fn a_failure_is_explained_and_tried_again_when_it_is_due() {
     let (mut bench, object) = (Bench::new(), pool());
     bench.machine.fail("storage.make", "data", 2, refused());
     let reports = bench.change(&object).await;
-    let message = "cannot make storage pool `data`: no space left on device; the next attempt follows within 1 s";
+    let message = "cannot create storage pool `data`: no space left on device; the next attempt follows within 1 s";
     assert_eq!(statuses(&reports), [format!("Some(Errored) reconciling DiskFull: {message}")]);
     let object = stored(object, &reports);
     bench.machine.clock.advance_ms(249);
@@ -132,10 +132,10 @@ async fn a_new_generation_is_tried_at_once() {
 #[tokio::test]
 async fn a_lasting_failure_is_stalled_and_tried_seldom() {
     let (mut bench, object) = (Bench::new(), pool());
-    let missing = HostError::lasting("make storage pool `data`", "MissingTool", "`mkfs.btrfs` is not installed");
+    let missing = HostError::lasting("create storage pool `data`", "MissingTool", "`mkfs.btrfs` is not installed");
     bench.machine.fail("storage.make", "data", 1, missing.hinting("install btrfs-progs"));
     let reports = bench.change(&object).await;
-    let message = "cannot make storage pool `data`: `mkfs.btrfs` is not installed; install btrfs-progs; \
+    let message = "cannot create storage pool `data`: `mkfs.btrfs` is not installed; install btrfs-progs; \
                    the next attempt follows within 5 s";
     assert_eq!(statuses(&reports), [format!("Some(Errored) stalled MissingTool: {message}")]);
     assert_eq!(bench.controller.next_due(), Some(Timestamp(5_000)));

@@ -175,7 +175,7 @@ async fn a_loss_on_the_host_is_repaired_at_once_and_not_at_the_next_resync() {
 #[tokio::test]
 async fn a_failure_heals_by_itself() {
     let alone = Alone::new().await;
-    let full = HostError::passing("make storage pool `data`", "DiskFull", "no space left on device");
+    let full = HostError::passing("create storage pool `data`", "DiskFull", "no space left on device");
     alone.machine.fail("storage.make", "data", 1, full);
     alone.put_pool().await;
     alone.until(|pool| pool.is_some_and(|pool| pool.phase == Phase::Errored)).await;

@@ -276,7 +276,7 @@ impl Inventory {
         }
         for key in self.outdated.keys().filter_map(|key| key.parse().ok()) {
             let Some(instance) = state.objects.get_mut(&key) else { continue };
-            let message = "it runs as it was started: an apply has changed keys that need a restart";
+            let message = "an apply has changed keys that need a restart";
             set_condition(instance, ConditionState::Ready, ReasonCode::RestartNeeded, message);
         }
         for (held, spec) in self.holds.iter().filter_map(|(held, spec)| Some((held.parse().ok()?, spec))) {

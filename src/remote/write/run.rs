@@ -309,8 +309,8 @@ impl<'a> ApplyRun<'a> {
         for (_, DeviceEdit { key, call }) in prepared.iter().rev() {
             let remark = match undo(&self.setting.link.client, call).await {
                 Ok(false) => continue,
-                Ok(true) => format!("{key} has got back the devices that it had before"),
-                Err(_) => format!("{key} could not get back the devices that it had before: check them"),
+                Ok(true) => format!("{key} has its earlier devices again"),
+                Err(_) => format!("{key} could not be given its earlier devices again: check them"),
             };
             self.progress.remarks.push(remark);
         }

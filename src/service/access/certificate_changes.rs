@@ -122,7 +122,8 @@ fn renewal(server: &ServerCore, old: &Object, spec: CertificateSpec, pem: &str) 
     if spec.usage == CertificateUsage::Server {
         return Err(ApiError::bad_request("the certificate of a server is not replaced through the trust store"));
     }
-    let certificate = parsed(&der_of(pem).ok_or_else(|| ApiError::bad_request("the new certificate is no PEM"))?)?;
+    let certificate =
+        parsed(&der_of(pem).ok_or_else(|| ApiError::bad_request("the new certificate is not in PEM format"))?)?;
     must_be_usable(server, &certificate)?;
     let key = Key::new(KIND, &certificate.fingerprint);
     if server.replica.store().get(&key).map_err(store_failed)?.is_some() {

@@ -60,7 +60,7 @@ pub fn requested_certificate(request: &CertificateAdd, caller: &Caller) -> Resul
     }
     let der = STANDARD
         .decode(request.certificate.trim())
-        .map_err(|cause| ApiError::bad_request(format!("the certificate is no base64: {cause}")))?;
+        .map_err(|cause| ApiError::bad_request(format!("the certificate is not base64: {cause}")))?;
     parsed(&der)
 }
 
@@ -68,7 +68,7 @@ pub(super) fn parsed(der: &[u8]) -> Result<PeerCertificate, ApiError> {
     let (rest, _) = x509_parser::parse_x509_certificate(der)
         .map_err(|cause| ApiError::bad_request(format!("the certificate cannot be read: {cause}")))?;
     if !rest.is_empty() {
-        return Err(ApiError::bad_request("there is something behind the certificate: give it alone"));
+        return Err(ApiError::bad_request("there is more text after the certificate: send only the certificate"));
     }
     Ok(PeerCertificate::of(der))
 }

@@ -86,7 +86,7 @@ impl Passwords {
     pub async fn hash(&self, password: &Secret) -> Result<String, ApiError> {
         let mut salt = vec![0; SALT_BYTES];
         getrandom::fill(&mut salt)
-            .map_err(|cause| ApiError::failed(format!("the system gives no random numbers: {cause}")))?;
+            .map_err(|cause| ApiError::failed(format!("the system cannot provide random numbers: {cause}")))?;
         let parameters = Params::default();
         let derived = self.derivation.derive(password, parameters.clone(), salt.clone(), Requester::Trusted).await?;
         let keys = Keys::of(&derived);

@@ -14,7 +14,7 @@ const BYTES: usize = 32;
 pub fn random() -> Result<String, ApiError> {
     let mut bytes = [0; BYTES];
     getrandom::fill(&mut bytes)
-        .map_err(|cause| ApiError::failed(format!("the system gives no random numbers: {cause}")))?;
+        .map_err(|cause| ApiError::failed(format!("the system cannot provide random numbers: {cause}")))?;
     Ok(HEXLOWER.encode(&bytes))
 }
 

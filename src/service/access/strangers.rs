@@ -56,7 +56,7 @@ impl Default for Strangers {
             image_secrets: ImageSecrets::default(),
             requests: RateLimit::new(REQUESTS_OF_ADDRESS, REQUESTS_OF_ALL),
             guesses: RateLimit::new(GUESSES_OF_ADDRESS, GUESSES_OF_ALL),
-            wrong: EventSummary::new("strangers gave a wrong trust password or token"),
+            wrong: EventSummary::new("untrusted clients sent a wrong trust password or token"),
             proven: Mutex::default(),
         }
     }

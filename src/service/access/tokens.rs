@@ -53,7 +53,7 @@ pub fn changes_for(replica: &Replica, spec: &TokenSpec) -> Result<Changes, ApiEr
         }
     }
     if good >= TOKENS_MAX {
-        let text = format!("{TOKENS_MAX} join tokens are unused: take some back (seedbed cluster revoke-token)");
+        let text = format!("{TOKENS_MAX} join tokens are unused: revoke some (seedbed cluster revoke-token)");
         return Err(ApiError::conflict(text));
     }
     changes.push(records::record(key.clone(), records::validated(&key, records::spec_of(spec)?)?));

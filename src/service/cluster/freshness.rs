@@ -80,7 +80,7 @@ impl Replica {
         let silent_ms = self.liveness().silent_ms(member).unwrap_or_default();
         let remedy = match offline_after_ms(self).is_ok_and(|limit_ms| silent_ms >= limit_ms) {
             true => format!(
-                "Start its daemon. If it is lost for good: seedbed cluster replace {member}, or seedbed cluster remove \
+                "Start its daemon. If it is permanently lost: seedbed cluster replace {member}, or seedbed cluster remove \
                  {member} --force"
             ),
             false => "Try again in a moment, or check its daemon".to_owned(),

@@ -97,7 +97,7 @@ pub async fn commit<D: Decide>(
             }
         }
     }
-    Err(ApiError::conflict("other writes to the same objects came first every time; try again"))
+    Err(ApiError::conflict("every attempt conflicted with another write to the same objects; try again"))
 }
 
 /// Commits the changes that `decide` gives, in the name of `by`. `None` when there was nothing to change.

@@ -45,7 +45,7 @@ pub async fn submit(server: &ServerCore, mut write: Write) -> Result<Submitted, 
     match server.replica.store().submit(command).await.map_err(store_failed)? {
         Reply::Applied { revision } => Ok(Submitted::Applied(revision)),
         Reply::Refused { faults } => Ok(Submitted::Refused(faults)),
-        Reply::Nothing => Err(ApiError::failed("the log took no command")),
+        Reply::Nothing => Err(ApiError::failed("the log did not accept the command")),
     }
 }
 
@@ -76,7 +76,10 @@ pub async fn commit_once(server: &ServerCore, by: &str, changes: Changes) -> Res
         Submitted::Applied(revision) => Ok(revision),
         Submitted::Refused(faults) => {
             let changed: Vec<String> = faults.iter().map(|fault| fault.expected.key.to_string()).collect();
-            Err(ApiError::conflict(format!("changed by another write in between: {}; try again", changed.join(", "))))
+            Err(ApiError::conflict(format!(
+                "changed by another write in the meantime: {}; try again",
+                changed.join(", ")
+            )))
         }
     }
 }

@@ -80,7 +80,7 @@ fn text_of(server: &ServerCore, key: &Key, rejected: &RejectedSetting, members: 
     let (names, advice) = (names.join(", "), hint.as_ref().map(|hint| format!("; {hint}")).unwrap_or_default());
     match program {
         Some(program) => {
-            format!("{setting} was not taken: {program} on {names}: {why}{advice}. Nothing was changed{rest}")
+            format!("{setting} was rejected: {program} on {names}: {why}{advice}. Nothing was changed{rest}")
         }
         None => format!("{key} on {names}: {why} ({setting}){advice}. Nothing was changed{rest}"),
     }

@@ -40,7 +40,7 @@ pub async fn check(server: &ServerCore, objects: &[Object]) -> Result<(), ApiErr
     if obstacles.is_empty() {
         return Ok(());
     }
-    Err(ApiError::conflict(format!("not all of it can be removed, so all of it stays: {}", obstacles.join("; "))))
+    Err(ApiError::conflict(format!("a part of it cannot be removed, so nothing is removed: {}", obstacles.join("; "))))
 }
 
 /// The same for the objects that a plan deletes. `state` has these objects.
@@ -85,5 +85,5 @@ pub async fn check_here(server: &ServerCore, objects: &[Object]) -> Vec<String> 
 
 /// The hint for a removal that continues after the response.
 pub fn undelete_hint(key: &Key) -> String {
-    format!("it goes on by itself; to keep it: seedbed undelete {key}")
+    format!("it continues automatically; to keep it: seedbed undelete {key}")
 }

@@ -225,7 +225,7 @@ fn with_revert_hint(error: ApiError, before: &Object, spec: &Spec, target: Optio
     }
     let target = target.map(|target| format!(" --target {target}")).unwrap_or_default();
     let text = format!(
-        "{}. It is stored all the same, and tried again; to go back: seedbed {} set {} {}{target}",
+        "{}. It is stored nevertheless, and is retried; to undo it: seedbed {} set {} {}{target}",
         error.message,
         words.noun,
         kind.arguments(&before.key),

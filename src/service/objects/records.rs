@@ -24,7 +24,10 @@ pub fn not_protected(object: &Object) -> Result<(), ApiError> {
     if !object.management.protect {
         return Ok(());
     }
-    Err(ApiError::new(403, format!("{0} is protected: to lift that: seedbed protect {0} --off", object.key)))
+    Err(ApiError::new(
+        403,
+        format!("{0} is protected; to remove the protection: seedbed protect {0} --off", object.key),
+    ))
 }
 
 /// The change that stores a record.

@@ -114,7 +114,9 @@ impl OperationHandle {
                     work.await
                 }
             };
-            handle.end(ended.unwrap_or_else(|cause| Err(ApiError::failed(format!("the work broke off: {cause}")))));
+            handle.end(
+                ended.unwrap_or_else(|cause| Err(ApiError::failed(format!("the operation was aborted: {cause}")))),
+            );
         });
     }
 
@@ -238,6 +240,6 @@ mod tests {
             Ok(Map::from_iter([("x".to_owned(), json!(nothing[&1]))]))
         });
         let ended = ended(&operations, &broken.id).await;
-        assert!(ended.status_code == OperationStatus::Failure && ended.err.contains("broke off"), "{ended:?}");
+        assert!(ended.status_code == OperationStatus::Failure && ended.err.contains("was aborted"), "{ended:?}");
     }
 }

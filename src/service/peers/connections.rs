@@ -182,7 +182,7 @@ impl From<ForwardError> for ApiError {
             ForwardError::Failed(error) => unreachable(error),
             ForwardError::Unsent(error) => error,
             ForwardError::Lost => Self::unavailable(
-                "the leader has changed or gone offline during this request: whether it was done is unknown; look, and \
+                "the leader has changed or gone offline during this request: whether it was done is unknown; check that, and \
                  try again",
             ),
         }

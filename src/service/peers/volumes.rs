@@ -48,7 +48,7 @@ impl VolumePeers for MemberVolumes {
                     ReasonCode::SourceGone,
                     "no other member of the cluster has them any more",
                 )
-                .hinting("delete what was to get them"),
+                .hinting("delete the object that was to receive them"),
                 false => missing(&refusals.join("; ")),
             })
         })

@@ -151,7 +151,7 @@ impl Decide for PlanCommit<'_> {
         let (plan, state) = blocking::plan(self.plan).await?;
         self.planned = Some(Instant::now());
         if self.options.expect.is_some_and(|expect| expect != plan.digest) {
-            return Err(ApiError::new(412, "the cluster has changed since the plan was made: look at the plan again"));
+            return Err(ApiError::new(412, "the cluster has changed since the plan was made: review the plan again"));
         }
         // Only the round of a source has this origin. A person who applies in its name hands the objects over.
         if let Some(origin) = request_origin::now().filter(|origin| !origin.source.is_empty()) {

@@ -22,7 +22,7 @@ use seedbed_plan::{Confirm, Plan, expect_no_pending};
 pub fn limit(confirm_ms: Option<u64>) -> Result<Option<Duration>, ApiError> {
     match confirm_ms {
         Some(ms) if !(CONFIRM_MS_MIN..=CONFIRM_MS_MAX).contains(&ms) => {
-            Err(ApiError::bad_request("the time to confirm an apply is between 1s and 1h"))
+            Err(ApiError::bad_request("the time to confirm an apply must be between 1s and 1h"))
         }
         ms => Ok(ms.map(Duration::from_millis)),
     }
@@ -71,9 +71,9 @@ pub async fn require_pending(replica: &Replica) -> Result<(Object, PendingConfir
     }
     Err(ApiError::not_found(match taken_back(replica)? {
         Some(revision) => {
-            format!("nothing waits to be confirmed: the last apply was taken back, at revision {revision}")
+            format!("no apply is waiting for confirmation: the last apply was rolled back, at revision {revision}")
         }
-        None => "nothing waits to be confirmed".to_owned(),
+        None => "no apply is waiting for confirmation".to_owned(),
     }))
 }
 
@@ -129,7 +129,7 @@ pub async fn confirm_pending(server: &ServerCore, caller: &Caller) -> Result<Pen
     let from = request_origin::now().map(|origin| origin.address).unwrap_or_default();
     if !from.is_empty() && from == pending.from {
         let text =
-            "this is the connection that the apply came over: it lives on whatever was applied; confirm over a new one";
+            "the apply came over this connection, which stays open whatever it has changed; confirm over a new one";
         return Err(ApiError::conflict(text));
     }
     let pending_apply = pending_apply(&server.replica, &pending)?;
@@ -158,7 +158,7 @@ pub async fn revert_pending(server: &ServerCore, caller: &Caller) -> Result<Pend
 pub async fn dismiss_report(server: &ServerCore, caller: &Caller) -> Result<(), ApiError> {
     commit_changes(server, &caller.audit(), || {
         let found = server.replica.store().get(&IncompleteRollback::key()).map_err(store_failed)?;
-        let record = found.ok_or_else(|| ApiError::not_found("nothing was left of an apply that was taken back"))?;
+        let record = found.ok_or_else(|| ApiError::not_found("nothing was left of an apply that was rolled back"))?;
         Ok((vec![records::unchanged(&record)], vec![Change::Forget { key: IncompleteRollback::key() }]))
     })
     .await?;

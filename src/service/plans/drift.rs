@@ -299,7 +299,8 @@ pub fn add_pending(state: &ClusterState, scope: &DriftScope<'_>, report: &mut Dr
             let is_behind = placement.observed < object.generation;
             let has_failed = placement.phase != PlacementPhase::Created && !drifted.contains_key(&object.key);
             if is_behind || has_failed {
-                let why = if is_behind { "the member is at work" } else { placement.condition.message.as_str() };
+                let why =
+                    if is_behind { "the member is still reconciling it" } else { placement.condition.message.as_str() };
                 let item = PendingItem { key: object.key.clone(), member: Some(member.clone()), why: why.to_owned() };
                 pending.push(item);
             }

@@ -42,7 +42,7 @@ pub async fn hand_over_on_trial(
     else {
         return requests::apply(server, request, by, times).await;
     };
-    let unread = |cause| ApiError::unavailable(format!("the leader's answer broke off: {cause}"));
+    let unread = |cause| ApiError::unavailable(format!("the leader's response was cut off: {cause}"));
     let answer = response.into_body().collect().await.map_err(unread)?.to_bytes();
     let envelope: Envelope<Value> = serde_json::from_slice(&answer)
         .map_err(|cause| ApiError::failed(format!("the leader's answer cannot be read: {cause}")))?;

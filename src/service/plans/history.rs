@@ -86,7 +86,7 @@ pub fn before(replica: &Replica, record: &Object) -> Result<PriorObjects, ApiErr
 }
 
 pub fn not_remembered(revision: Revision) -> ApiError {
-    ApiError::not_found(format!("revision {revision} is not one of the applies that are remembered: seedbed history"))
+    ApiError::not_found(format!("revision {revision} is not in the history: seedbed history"))
 }
 
 pub fn to_api(record: &Object, applied: &ApplyRecord) -> Value {

@@ -42,7 +42,7 @@ pub fn selected(replica: &Replica, desired: Desired, selection: &Selection, mode
     }
     let state = replica.store().part(&|known| of_selection(&desired, selection, mode, known)).map_err(store_failed)?;
     select(&desired, selection, mode, &state).map_err(|findings| {
-        ApiError::bad_request("these objects cannot be picked out: nothing was changed").with_findings(findings)
+        ApiError::bad_request("these objects cannot be selected: nothing was changed").with_findings(findings)
     })
 }
 

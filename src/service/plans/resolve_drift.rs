@@ -67,7 +67,7 @@ fn planned(replica: &Replica, request: &DriftResolution) -> Result<(Object, Plan
     let state = state.map_err(store_failed)?;
     let has_moved = state.get(key).map(Object::version) != Some(object.version());
     if has_moved || request.generation.is_some_and(|seen| seen != object.generation) {
-        return Err(ApiError::new(412, format!("{key} has been changed since: look at its drift again")));
+        return Err(ApiError::new(412, format!("{key} has been changed since: review its drift again")));
     }
     let liveness = replica.liveness();
     let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };

@@ -36,7 +36,7 @@ pub fn make_room(replica: &Replica, name: &str, now: Timestamp) -> Result<Change
         if saved.expires_at <= now {
             changes.push(Change::Forget { key: record.key.clone() });
         } else if record.key.name == name {
-            let text = format!("there is a saved plan {name} already: name this one otherwise, or delete that one");
+            let text = format!("there is a saved plan {name} already: choose another name, or delete that plan");
             return Err(ApiError::conflict(text));
         } else {
             good += 1;
@@ -126,7 +126,7 @@ fn check_usable(replica: &Replica, record: &Object, saved: &SavedPlan) -> Result
         return Err(ApiError::conflict(text));
     }
     if saved.expires_at <= replica.now() {
-        let text = format!("the saved plan {name} has expired at {}: make a new one", rfc3339(saved.expires_at));
+        let text = format!("the saved plan {name} expired at {}: make a new one", rfc3339(saved.expires_at));
         return Err(ApiError::conflict(text));
     }
     let unreadable =
@@ -168,7 +168,7 @@ fn change_since_plan(fault: &FailedPrecondition) -> Finding {
         (Some(_), None) => format!("{key} existed when the plan was made and is gone"),
         (Some(then), Some(now)) if then == now => format!("others have begun to use {key} since the plan was made"),
         (Some(then), Some(now)) if then.uid != now.uid => {
-            format!("{key} was deleted since the plan was made, and made anew")
+            format!("{key} was deleted since the plan was made, and created again")
         }
         (Some(Version { generation: then, .. }), Some(Version { generation: now, .. })) => {
             format!("{key} was at generation {then} when the plan was made and is at {now}")
@@ -178,7 +178,7 @@ fn change_since_plan(fault: &FailedPrecondition) -> Finding {
 }
 
 fn stale(findings: Vec<Finding>) -> ApiError {
-    ApiError::new(412, "the cluster has moved since the plan was made: nothing was changed").with_findings(findings)
+    ApiError::new(412, "the cluster has changed since the plan was made: nothing was changed").with_findings(findings)
 }
 
 /// The configuration of this member in the plan, so that its ports are opened before their addresses are stored.

@@ -41,7 +41,7 @@ pub fn read_command(bytes: &[u8], newest: Level) -> Result<Command, String> {
     let (level, json) = bytes.split_first().ok_or("a command is empty")?;
     let level = Level(u64::from(*level));
     if !(Level::OLDEST..=newest).contains(&level) {
-        return Err(format!("a command has level {level}, but this seedbed speaks only {newest}: upgrade it"));
+        return Err(format!("a command has level {level}, but this seedbed supports only {newest}: upgrade it"));
     }
     serde_json::from_slice(json).map_err(|error| format!("a command: {error}"))
 }

@@ -80,7 +80,7 @@ pub async fn set_voters(store: &Inner, voters: BTreeSet<MemberId>) -> Result<(),
     let doing = format!("make {} the voters", list(&ids));
     // A leader without a vote would go on leading without counting itself.
     if !ids.contains(&store.me.id.0) {
-        let detail = "the leader is not among them: hand over the lead first".to_owned();
+        let detail = "the leader is not among them: transfer the leadership first".to_owned();
         return Err(StoreError::Membership { doing, detail });
     }
     change(store, &doing, ChangeMembers::ReplaceAllVoters(ids), OldVoters::Demote).await
@@ -90,7 +90,7 @@ pub async fn set_voters(store: &Inner, voters: BTreeSet<MemberId>) -> Result<(),
 pub async fn remove(store: &Inner, id: MemberId) -> Result<(), StoreError> {
     let doing = format!("remove member {id}");
     if id == store.me.id {
-        let detail = "it is the leader: hand over the lead first".to_owned();
+        let detail = "it is the leader: transfer the leadership first".to_owned();
         return Err(StoreError::Membership { doing, detail });
     }
     // Whether it votes is not known before.
@@ -227,7 +227,7 @@ fn lowers_level(change: &Change, common: Level) -> Option<String> {
     let lowest = nodes.values().map(|node| node.level).min()?;
     (lowest < common).then(|| {
         format!(
-            "it speaks level {lowest}, but the cluster has switched to level {common}: install a newer version there"
+            "it supports level {lowest}, but the cluster has switched to level {common}: install a newer version there"
         )
     })
 }

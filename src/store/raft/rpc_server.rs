@@ -134,7 +134,7 @@ fn stop_diverged(store: &Inner, own: LogId, vote: Vote, instead: &str) -> Result
     let leader = vote.leader_id.node_id;
     store.failure.stop_because(format!(
         "this member has applied entry {} of term {}, and the leader, member {leader}, has {instead}: \
-         the others go on without something that was acknowledged, as after a member was put back to an old copy of its \
+         the others continue without something that was acknowledged, as after a member was restored from an old copy of its \
          disk. `seedbed cluster resync` on this member shows what differs, and heals it",
         own.index, own.leader_id.term
     ));

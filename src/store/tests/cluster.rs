@@ -180,7 +180,7 @@ async fn voters_move_and_members_leave() {
     cluster.store(1).remove(MemberId(4)).await.expect("a voter leaves");
     assert_eq!(cluster.store(1).peers().len(), 2);
     let refused = cluster.store(1).remove(MemberId(1)).await.expect_err("the leader stays").to_string();
-    assert!(refused.contains("hand over the lead first"), "{refused}");
+    assert!(refused.contains("transfer the leadership first"), "{refused}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

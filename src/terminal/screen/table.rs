@@ -47,7 +47,7 @@ impl Table {
     pub fn column(&self, name: &str) -> Result<usize, String> {
         let (names, wanted) = (self.column_names(), column_name(name));
         let found = names.iter().position(|known| *known == wanted);
-        found.ok_or_else(|| format!("this list has no column `{name}`, but {}", names.join(", ")))
+        found.ok_or_else(|| format!("this list has no column `{name}`; it has {}", names.join(", ")))
     }
 
     /// The table with these rows, in this order.

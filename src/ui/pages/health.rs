@@ -86,12 +86,12 @@ pub fn sentence(view: &StatusView, concerns: usize, restart: Option<&RestartStat
         _ if view.outdated.is_some() => (Tone::Unknown, "The state of the cluster is unknown.".to_owned()),
         [one] => (Tone::Bad, format!("{one} does not answer.")),
         [_, ..] => (Tone::Bad, format!("{} members do not answer.", silent.len())),
-        [] if concerns == 1 => (Tone::Warning, "One thing needs a person.".to_owned()),
-        [] if concerns > 1 => (Tone::Warning, format!("{concerns} things need a person.")),
+        [] if concerns == 1 => (Tone::Warning, "One problem needs attention.".to_owned()),
+        [] if concerns > 1 => (Tone::Warning, format!("{concerns} problems need attention.")),
         [] if matches!(restart, Some(RestartStatus::Running(_))) => {
             (Tone::Busy, "A rolling restart is under way.".to_owned())
         }
-        [] if open > 0 => (Tone::Busy, format!("The members are at work on {}.", plural(open, "object"))),
+        [] if open > 0 => (Tone::Busy, format!("The members are reconciling {}.", plural(open, "object"))),
         [] => (Tone::Good, "Everything has converged.".to_owned()),
     }
 }

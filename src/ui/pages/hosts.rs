@@ -24,7 +24,7 @@ pub async fn drift(visit: &Visit, key: &Key) -> Result<DriftReport, String> {
         return Err("that is for administrators".to_owned());
     }
     if visit.outdated.is_some() {
-        return Err("the cluster cannot be asked now".to_owned());
+        return Err("the cluster cannot be queried now".to_owned());
     }
     let desired = Desired { objects: [(key.clone(), Declared::default())].into() };
     let request = DriftRequest { desired: Some(desired), source: None };

@@ -41,7 +41,7 @@ impl InstancePart {
         html! {
             section {
                 h2 { "Power and console" }
-                @if let Some(why) = &self.why_stopped { p class="card note" { "It does not run. " (clipped(why)) } }
+                @if let Some(why) = &self.why_stopped { p class="card note" { "It is not running. " (clipped(why)) } }
                 div class="actions" { (action(visit, verb, &seen, &button(label))) }
                 @if !self.console.is_empty() { pre class="card" { (self.console.join("\n")) } }
             }

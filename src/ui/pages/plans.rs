@@ -86,7 +86,7 @@ pub async fn back(visit: &Visit, revision: u64) -> Result<Page, ApiError> {
     let (title, number) = (format!("Back to revision {revision}"), revision.to_string());
     let seen = [("revision", number.as_str()), ("digest", plan.digest.as_str())];
     let body = html! {
-        (heading(&title, "This is what going back would change. Nothing has been changed yet."))
+        (heading(&title, "This is what the rollback would change. Nothing has been changed yet."))
         (listing(visit, &lines))
         @if !plan.is_empty() { div class="actions" { (action(visit, "back", &seen, &controls("Go back"))) } }
     };

@@ -36,7 +36,7 @@ pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
         (table("Members", &["Member", "Runs", "Speaks level", "Status", "Upgrade"], &rows))
         (members.pager(&visit.fields, "oldest first"))
         @if visit.has_session { p class="muted" { "Your session ends when " (visit.here) " restarts." } }
-        @if let Some(advice) = &advice { p { "Going back is open until the level is raised (" (advice) ")." } }
+        @if let Some(advice) = &advice { p { "A downgrade is possible until the level is raised (" (advice) ")." } }
     };
     let data = json!({"level": status.level, "manual": status.manual, "restart": status.restart, "members": members});
     Ok(Page::new("Upgrade", data, body))
@@ -44,7 +44,7 @@ pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
 
 fn restart(status: Option<&RestartStatus>) -> Markup {
     const BEGIN: &str = "To restart member by member: seedbed cluster upgrade --all";
-    const CANCEL: &str = "To give it up: seedbed cluster upgrade --cancel";
+    const CANCEL: &str = "To cancel it: seedbed cluster upgrade --cancel";
     let (tone, text, advice) = match status {
         Some(RestartStatus::Running(progress)) => ("busy", format!("Rolling restart: {progress}"), CANCEL),
         Some(RestartStatus::Failed(error)) => ("bad", format!("The last rolling restart has failed: {error}"), CANCEL),

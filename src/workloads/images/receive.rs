@@ -71,7 +71,7 @@ async fn in_time<T>(reading: impl Future<Output = io::Result<T>>) -> Result<T, A
 }
 
 fn broken(cause: &io::Error) -> ApiError {
-    ApiError::bad_request(format!("the image did not arrive as a whole: {cause}"))
+    ApiError::bad_request(format!("the image did not arrive completely: {cause}"))
 }
 
 #[cfg(test)]

@@ -94,7 +94,7 @@ impl Remote {
         let parse = |text: Vec<u8>| async move {
             // The cause would quote the document, which may be one that only this member can reach.
             let parsed = blocking::plan(|| simplestreams::parse(&text).map(read)).await;
-            parsed.map_err(|cause| format!("{path} is no document of simplestreams (line {})", cause.line()))
+            parsed.map_err(|cause| format!("{path} is not a simplestreams document (line {})", cause.line()))
         };
         self.downloader.document(&self.url(path), parse).await.map_err(|error| self.not_downloaded(error))
     }

@@ -96,8 +96,9 @@ pub(super) fn time_of(text: &str) -> Result<Option<Timestamp>, ApiError> {
     if text.is_empty() || text.starts_with(NO_TIME) {
         return Ok(None);
     }
-    let unreadable =
-        |cause: jiff::Error| ApiError::bad_request(format!("`{text}` is no time, as in 2030-01-31T00:00:00Z: {cause}"));
+    let unreadable = |cause: jiff::Error| {
+        ApiError::bad_request(format!("`{text}` is not a timestamp such as 2030-01-31T00:00:00Z: {cause}"))
+    };
     let moment: jiff::Timestamp = text.parse().map_err(unreadable)?;
     Ok(Some(Timestamp(moment.as_millisecond())))
 }

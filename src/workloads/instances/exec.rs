@@ -272,7 +272,7 @@ async fn obey(message: &[u8], program: &dyn ExecutionControl) {
         Err(error) => return tracing::debug!(%error, "a control message cannot be read"),
     };
     if let Err(error) = done {
-        tracing::debug!(%error, "a control message was not obeyed");
+        tracing::debug!(%error, "a control message could not be carried out");
     }
 }
 

@@ -59,7 +59,7 @@ pub async fn find(server: &ServerCore, caller: &Caller, path: &ObjectPath) -> Re
         }
         Some(member) => Ok(InstanceLocation::There(member)),
         None => Err(ApiError::conflict(format!(
-            "{} was lost with its member: delete it, or place it anew with a manifest",
+            "{} was lost with its member: delete it, or place it again with a manifest",
             object.key
         ))),
     }

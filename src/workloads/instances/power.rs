@@ -41,7 +41,7 @@ impl PowerAction {
     /// 400 when there is no such action.
     pub fn read(put: &InstanceStatePut) -> Result<Self, ApiError> {
         if put.stateful {
-            return Err(ApiError::bad_request("the memory of containers is not stored: leave --stateful out"));
+            return Err(ApiError::bad_request("the memory of containers cannot be stored: omit --stateful"));
         }
         // A negative time is the usual one, and no time at all is force.
         let timeout_s = u32::try_from(put.timeout).ok().filter(|_| !put.force);

@@ -31,7 +31,7 @@ pub fn snapshot_to_restore(body: &[u8]) -> Result<Option<(String, bool)>, ApiErr
     let Restore { restore, stateful, disk_only } = parse(body)?;
     let snapshot = restore.filter(|snapshot| !snapshot.is_empty());
     if snapshot.is_some() && stateful {
-        return Err(ApiError::bad_request("the memory of containers is not stored: leave --stateful out"));
+        return Err(ApiError::bad_request("the memory of containers cannot be stored: omit --stateful"));
     }
     Ok(snapshot.map(|name| (name, disk_only)))
 }

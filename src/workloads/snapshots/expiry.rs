@@ -44,7 +44,7 @@ async fn remove_expired(server: &ServerCore, objects: &[Object], me: &MemberName
             let change = SnapshotChange::Remove { name };
             if let Err(error) = revise(server, &Caller::Member(me.clone()), &path, &change).await {
                 let (object, error) = (&object.key, error.message);
-                tracing::warn!(%object, %error, "a snapshot whose time is over cannot be deleted yet");
+                tracing::warn!(%object, %error, "an expired snapshot cannot be deleted yet");
             }
         }
     }

@@ -52,7 +52,7 @@ async fn begin_with_expiry(
     expiry_keys: &[&str],
 ) -> Result<NewSnapshot, ApiError> {
     if post.stateful {
-        return Err(ApiError::bad_request("the memory of containers is not stored: leave --stateful out"));
+        return Err(ApiError::bad_request("the memory of containers cannot be stored: omit --stateful"));
     }
     let object = path.object(&server.replica.store())?;
     let has_profiles = object.key.kind.as_str() == Instance::KIND;
@@ -144,7 +144,7 @@ pub async fn restore(
 ) -> Result<(Key, Vec<String>), ApiError> {
     let name = match snapshot.split_once('/') {
         Some((instance, name)) if instance == path.name => name,
-        Some(_) => return Err(ApiError::bad_request(format!("{snapshot} is no snapshot of {}", path.name))),
+        Some(_) => return Err(ApiError::bad_request(format!("{snapshot} is not a snapshot of {}", path.name))),
         None => snapshot,
     };
     let restore = if is_disk_only { lxd::restore_root } else { lxd::restore_snapshot };
@@ -166,7 +166,7 @@ pub fn moment(text: &str) -> Result<Option<Timestamp>, ApiError> {
     if text.is_empty() {
         return Ok(None);
     }
-    let unreadable = |cause| ApiError::bad_request(format!("expires_at: {text:?} is no time: {cause}"));
+    let unreadable = |cause| ApiError::bad_request(format!("expires_at: {text:?} is not a timestamp: {cause}"));
     let at = text.parse::<jiff::Timestamp>().map_err(unreadable)?;
     Ok(Some(Timestamp(at.as_millisecond())).filter(|at| at.0 > 0))
 }

@@ -104,7 +104,7 @@ impl Import {
         // What only takes long goes on.
         let left = match error.status == 500 && change::delete(server, caller, &self.path).await.is_ok() {
             true => backups::remove(workloads, &self.file).await.map(|()| "nothing was imported")?,
-            false => "its member goes on; to give up, delete it",
+            false => "its member continues; to give up, delete it",
         };
         Err(ApiError { message: format!("{}; {left}", error.message), ..error })
     }

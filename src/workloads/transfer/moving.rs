@@ -83,7 +83,7 @@ impl Move {
             async { Self::begin(server, caller, &self.path, (from, false), None).await?.wait(server, handle).await };
         let left = match is_refused && back.await.is_ok() {
             true => format!("it stays on {from}"),
-            false => "its members go on by themselves: see seedbed status".to_owned(),
+            false => "its members continue automatically: see seedbed status".to_owned(),
         };
         Err(ApiError { message: format!("{}; {left}", error.message), ..error })
     }

@@ -58,6 +58,6 @@ pub fn as_copy(replica: &Replica, source: &StorageVolumeSource) -> Result<Storag
 pub fn other_server() -> ApiError {
     ApiError::new(
         501,
-        "volumes travel within one cluster only, in the mode pull: export it, and import it at the other server",
+        "volumes are transferred only within one cluster, in the mode pull: export it, and import it at the other server",
     )
 }

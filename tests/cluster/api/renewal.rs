@@ -21,7 +21,7 @@ fn a_client_renews_its_own_certificate() {
         for (path, body, reason) in [
             (&bank.certificate(), &renewal, "Certificate not found"),
             (&own, &json!({"certificate": pem("bank/client.crt")}), "already in trust store"),
-            (&own, &json!({"certificate": "nonsense"}), "no PEM"),
+            (&own, &json!({"certificate": "nonsense"}), "not in PEM format"),
             (&own, &json!({"certificate": new.cert.pem(), "restricted": false}), "may only be renewed"),
             (&own, &renewal, "Success"),
         ] {

@@ -18,7 +18,7 @@ fn files_are_pushed_and_pulled_with_no_more_rights_than_the_root_of_the_containe
             &format!("push {notes} c1/mnt/open"),
             &format!("push {notes} c1/mnt/new"),
         ] {
-            refused(lab, &format!("file {line}"), "may not do that");
+            refused(lab, &format!("file {line}"), "permission denied");
         }
         refused(lab, "file pull c1/proc/version -", "neither a file");
         assert_eq!(run(lab, "file pull c1/mnt/open -"), "all");

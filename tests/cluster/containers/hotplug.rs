@@ -108,7 +108,7 @@ fn interfaces_and_their_limits_come_and_go_while_a_container_runs() {
         assert_eq!(sh(lab, "c1", "cd /sys/class/net/lan0; cat mtu address"), "1400\n02:00:00:00:00:07");
         let address = lease(lab, "c1", "lan0");
         serve(node.pid(), "10.77.0.1:80");
-        refused(lab, "config device set c1 lan limits.ingress=fast", "`fast` is no rate");
+        refused(lab, "config device set c1 lan limits.ingress=fast", "`fast` is not a rate");
         for keys in ["limits.ingress=8Mbit", "limits.ingress= limits.egress=8Mbit"] {
             device(&format!("set c1 lan {keys}"));
             // A busy machine only makes it slower.

@@ -24,7 +24,7 @@ fn a_schedule_makes_snapshots_with_the_names_and_the_expiry_that_the_keys_say() 
         wait_for("the snapshots", TIMEOUT, || snapshot("c2", "n0-auto").and(snapshot("c3", "n0-auto")).is_some());
         let of_volume = "/1.0/storage-pools/data/volumes/custom/home/snapshots/snap0";
         wait_for("that of the volume", TIMEOUT, || lab.nodes[0].get(of_volume).is_some());
-        assert_eq!(snapshot("c1", "n0-auto"), None, "it does not run");
+        assert_eq!(snapshot("c1", "n0-auto"), None, "it is not running");
         run(lab, "snapshot c1");
         run(lab, "snapshot c1 --no-expiry");
         let expires = |instance, name| snapshot(instance, name).expect("there")["expires_at"] != "0001-01-01T00:00:00Z";

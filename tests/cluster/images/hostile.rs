@@ -17,7 +17,7 @@ fn cve_2026_33542_files_have_their_own_digests_and_together_the_fingerprint() {
             ("lxd.tar.xz", "sha256", json!(digest(b"other")), "the metadata should have"),
             ("squashfs", "sha256", json!(digest(b"other")), "the root file system should have"),
             ("squashfs", "size", json!(u64::MAX), "it is larger than"),
-            ("squashfs", "size", json!(1 << 30), "breaks off"),
+            ("squashfs", "size", json!(1 << 30), "was cut off"),
         ] {
             let mut products = honest.clone();
             products["base"]["versions"]["20260101"]["items"][item][field] = lie;
@@ -63,7 +63,11 @@ fn cve_2026_23954_neither_the_path_nor_the_name_of_a_template_leads_to_the_machi
         let victim = site.lab.write("victim", "of the machine");
         site.script(&METADATA.replace("/etc/motd", &format!("{}{victim}", "/..".repeat(12))), "dots");
         site.server.list(site.lab, "dots", "20260101");
-        site.fails(0, "seedbed launch images:dots c1 --stopped && seedbed start c1", "no plain path in the container");
+        site.fails(
+            0,
+            "seedbed launch images:dots c1 --stopped && seedbed start c1",
+            "not a plain path in the container",
+        );
         for method in ["GET", "POST", "DELETE"] {
             let path = "/1.0/instances/c1/metadata/templates?path=../metadata.yaml";
             assert_eq!(site.lab.nodes[0].request(method, path, None).0, 400, "{method}");
@@ -86,7 +90,7 @@ fn cve_2026_66897_a_template_does_not_leave_through_a_directory_that_is_missing(
         let victim = site.lab.write("victim", "of the machine");
         site.script(&METADATA.replace("/etc/motd", &format!("/missing{}{victim}", "/..".repeat(12))), "dots");
         site.server.list(site.lab, "dots", "20260101");
-        site.fails(0, "seedbed launch images:dots c1", "no plain path in the container");
+        site.fails(0, "seedbed launch images:dots c1", "not a plain path in the container");
         assert_eq!(fs::read_to_string(victim).expect("still there"), "of the machine");
     });
 }

@@ -41,7 +41,7 @@ fn a_move_names_what_stays_behind_needs_its_target_and_does_not_hide_a_loss() {
         lab.until("seedbed status | grep 'node3 has been silent'");
         submit(lab, (1, "apply"), &site("node3", "node3"), &["it stays on node2: node3 does not answer"]);
         lab.until("seedbed cluster remove node3 --force --yes");
-        submit(lab, (2, "plan"), &site("node2", "node1"), &["1 made anew without data", "! is made anew"]);
+        submit(lab, (2, "plan"), &site("node2", "node1"), &["1 recreated without data", "! is recreated"]);
     });
 }
 

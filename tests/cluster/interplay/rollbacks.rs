@@ -98,6 +98,6 @@ fn an_instance_of_the_revision_stays_although_it_was_deleted_and_made_again() {
         lab.sh(0, "seedbed delete a", &[]);
         apply(lab, "instances: [{name: a}]\nprofiles: [{name: new}]", &[]);
         let script = format!("seedbed snapshot a marker; {back}; seedbed info a");
-        lab.sh(0, &script, &["1 to delete", "instance/a was deleted manually and made again", "marker"]);
+        lab.sh(0, &script, &["1 to delete", "instance/a was deleted manually and created again", "marker"]);
     });
 }

@@ -93,7 +93,7 @@ fn by_token(lab: &Lab) {
     let saved = lab.dir.path().join("node3.yaml").display().to_string();
     let terminal = joining(node, "other").talk(&[
         ("or a join token", &token[..40]),
-        ("no whole join token", token.as_str()),
+        ("the join token is incomplete", token.as_str()),
         ("made for node3", ""),
         ("source of the storage pool data", ""),
         ("File to save", saved.as_str()),

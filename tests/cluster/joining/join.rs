@@ -80,12 +80,7 @@ fn a_rule_finds_the_disks_of_present_and_later_members() {
             1,
             "no empty disk matches",
         );
-        says(
-            two,
-            &format!("cluster join {token} --set storage-pool/fast:source.wipe=true"),
-            1,
-            "needs a disk that is named",
-        );
+        says(two, &format!("cluster join {token} --set storage-pool/fast:source.wipe=true"), 1, "needs a named disk");
         page.run_rest(lab);
         run(one, &format!("plan {file}"));
         run(one, &format!("apply {}", lab.write("second.yaml", &rule.replace("fast", "second"))));

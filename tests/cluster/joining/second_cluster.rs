@@ -37,7 +37,7 @@ fn the_first_of_a_list_hears_members_that_the_list_does_not_name() {
         lab.nodes[1].kill9();
         replace_disk(&mut lab.nodes[0]);
         let init = format!("init --preseed {}", lab.list(&["node1", "node2"]));
-        says(&lab.nodes[0], &init, 5, "10.93.0.3 keeps calling it: no second one is formed");
+        says(&lab.nodes[0], &init, 5, "10.93.0.3 keeps connecting to it: no second one is formed");
     });
 }
 

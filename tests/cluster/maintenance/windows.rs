@@ -35,7 +35,7 @@ fn a_change_is_checked_at_once_and_applied_when_the_window_opens() {
             refused(one, &format!("source sync {name}"), 5, "waits for the window at");
             assert_eq!(one.get(&format!("/1.0/profiles/{name}")), None);
         }
-        refused(one, "source set site --window tonight", 1, "is no window");
+        refused(one, "source set site --window tonight", 1, "is not a window");
 
         let (soon, opening_ms) = window_in(3);
         for name in ["site", "repo"] {

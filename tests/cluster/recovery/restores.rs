@@ -91,8 +91,8 @@ fn new_machines_with_other_addresses_take_the_places_of_all_members() {
         says(&lab.nodes[3], &format!("{restore} --as node1 --address 10.93.0.4"), 5, "there would be two clusters");
         lab.nodes[..3].iter_mut().for_each(|node| node.kill9());
         let [.., first, second] = lab.nodes.as_slice() else { panic!("five machines") };
-        says(first, restore, 1, "say with --as");
-        says(first, &format!("{restore} --as node1"), 1, "no address of this machine");
+        says(first, restore, 1, "use --as to name");
+        says(first, &format!("{restore} --as node1"), 1, "not an address of this machine");
         let mut page = Page::section("docs/operating/backup.md", "Restoring onto new machines");
         page.run(first, "seedbed restore");
         wait_for("a write", TIMEOUT, || first.run(&["config", "set", "cluster.offline_threshold=11"]).status.success());

@@ -53,7 +53,7 @@ fn what_a5b9871b_accepted_works_until_the_documented_strict_options_are_set() {
         let history = "seedbed history show $(seedbed history -f csv | grep source:site | cut -d, -f1)";
         lab.sh(2, drift, &["\"UTC\"", "\"CET\""]);
         lab.sh(0, history, &["CET"]);
-        lab.sh(0, "seedbed storage create p dir size=10GiB", &["warning", "does nothing"]);
+        lab.sh(0, "seedbed storage create p dir size=10GiB", &["warning", "has no effect"]);
         lab.sh(0, "seedbed config set storage.images_volume=p/a", &["warning", "no effect"]);
         lab.sh(0, "seedbed storage set p size=11GiB", &["warning"]);
 

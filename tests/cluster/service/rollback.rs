@@ -17,7 +17,7 @@ fn an_apply_that_fails_its_first_wave_is_rolled_back() {
         assert!(pull(lab, "web-1/ports/80").contains("200"));
         submit(lab, (0, "apply --rollback"), &site(204), &[]);
         let new_file = site(204).replace("files: {", "files: {/own: {content: a}, ");
-        submit(lab, (2, "plan --rollback"), &new_file, &["cannot bring back what it may have at /own now"]);
+        submit(lab, (2, "plan --rollback"), &new_file, &["cannot restore what it may have at /own now"]);
         submit(
             lab,
             (2, "plan --rollback"),

@@ -22,7 +22,7 @@ fn lists_are_filtered_sorted_and_cut_in_every_format_and_fit_a_narrow_terminal()
         let node = &lab.nodes[0];
         node.run_ok(&["apply", &lab.write("profiles.yaml", PROFILES)]);
         assert!(typed(node, "seedbed profile delete web2 --filter x").ends_with("exit 64\n"));
-        assert!(typed(node, "seedbed get profile web2 --sort name").contains("this is none\nexit 64"));
+        assert!(typed(node, "seedbed get profile web2 --sort name").contains("does not print one\nexit 64"));
         for (options, names) in [
             ("--sort name", "db1 default web2 web10"),
             ("--sort -description,name --filter name!=default", "web2 web10 db1"),

@@ -108,7 +108,7 @@ fn cve_2026_48749_and_48752_no_link_of_a_backup_leads_to_the_machine() {
             ("rmdir container/rootfs; ln -s $OUT container/rootfs", "leads out of itself"),
             ("ln -s $OUT container/templates", "neither a file nor a directory"),
             ("ln -s /etc/shadow container/metadata.yaml", "neither a file nor a directory"),
-            ("ln -sf /etc/shadow index.yaml", "is no file"),
+            ("ln -sf /etc/shadow index.yaml", "is not a file"),
             ("cd container/rootfs; ln -s $OUT a; mkdir a_too; touch a_too/file", "two entries"),
             ("touch a; ln a container/rootfs/a", "a hard link leads out"),
         ] {

@@ -77,7 +77,7 @@ fn an_instance_is_stopped_and_started(lab: &Lab, browser: &mut Browser) {
     browser.click("Stop");
     assert_eq!(status(), "Stopped");
     browser.click("web-1");
-    browser.sees("It does not run. It was stopped on request.");
+    browser.sees("It is not running. It was stopped on request.");
     browser.audit();
     browser.click("Start");
     browser.sees("The instance is running.");

@@ -76,7 +76,7 @@ def empty_starts_are_announced(before, after, promise):
     had_files = {it.key for it in before.hosts.stores}
     for store in after.hosts.stores:
         was_lost = store.key in before.stored and store.key not in had_files | promise.deleted
-        if was_lost and not store.witnesses and not promise.mentions(store.key, "empty|anew|lost|without its"):
+        if was_lost and not store.witnesses and not promise.mentions(store.key, "empty|recreated|lost|without its"):
             yield broken(f"{store.key} was lost and begins empty, and nothing announced that")
 
 

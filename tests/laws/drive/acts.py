@@ -59,7 +59,7 @@ def round_trip(world, key, stored, _client):
     for path in paths:
         world.lab.must(f"mkdir -p aside/{path} && cp -r {path}/witness-* aside/{path}/ && rm {path}/witness-*")
     restored = world.lab.do(f"seedbed backup restore {name} --overwrite")
-    if "is protected" in restored.text or "runs with" in restored.text:
+    if "is protected" in restored.text or "is running with" in restored.text:
         for path in paths:
             world.lab.must(f"cp aside/{path}/* {path}/")
     else:

@@ -108,7 +108,10 @@ fn addresses_change_hands_and_interfaces_their_names_in_one_apply() {
         let broken = manifest(&[("blue", "eth0", 10)])
             .replace("devices: {eth0", "devices: {d: {type: disk, source: /none, path: /d}, eth0");
         server.write("site.yaml", &broken);
-        assert_has(&server.seedbed(1, "apply site.yaml --source site"), &["instance/blue has got back"]);
+        assert_has(
+            &server.seedbed(1, "apply site.yaml --source site"),
+            &["instance/blue has its earlier devices again"],
+        );
         server
             .sh("lxc exec blue -- ip link show eth0; lxc config device get blue uplink ipv4.address | grep 10.9.0.10");
 

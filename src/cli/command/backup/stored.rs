@@ -41,7 +41,7 @@ pub enum StoredVerb {
     },
     /// Restore an instance with its volumes, or a volume, from a backup target
     Restore(BackupRestoreArgs),
-    /// Give up a restore that fails, or that an object waits for
+    /// Cancel a restore that fails, or that an object waits for
     Cancel {
         #[command(flatten)]
         object: BackupObject,
@@ -145,7 +145,7 @@ async fn work(session: &Session, (method, path): (Method, &str), body: &Value, d
         ended = follow_operation(session, &answer, doing) => ended,
         _ = tokio::signal::ctrl_c() => {
             let cancelled = session.client.delete::<Value>(&answer.operation().unwrap_or_default()).await;
-            let text = if cancelled.is_ok() { "it is cancelled" } else { "it goes on in the cluster; see: seedbed status" };
+            let text = if cancelled.is_ok() { "it is cancelled" } else { "it continues in the cluster; see: seedbed status" };
             return Err(Failure::new(Exit::Failed, format!("{doing}: {text}")));
         }
     };

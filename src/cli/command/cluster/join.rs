@@ -40,7 +40,7 @@ pub struct JoinArgs {
     /// Only list what prevents the join
     #[arg(long)]
     dry_run: bool,
-    /// How long to wait until this member has made its objects
+    /// How long to wait until this member has created its objects
     #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
     timeout: Duration,
 }
@@ -100,7 +100,7 @@ async fn section(args: &JoinArgs, server: &Environment, session: &Session) -> Re
         text => text.to_owned(),
     };
     let token = JoinToken::decode(&text).ok_or_else(|| {
-        Failure::usage("this is no whole join token").hint("copy it in one piece from `seedbed cluster add NAME`")
+        Failure::usage("the join token is incomplete").hint("copy the whole token from `seedbed cluster add NAME`")
     })?;
     let made_for = &token.server_name;
     let name = args.name.as_ref().unwrap_or(if is_pattern(made_for) { &server.server_name } else { made_for });

@@ -37,7 +37,7 @@ pub enum JoiningVerb {
     Join(JoinArgs),
     /// Remove a dead member, and print a token with which another machine takes its place
     ///
-    /// That machine gets its name, settings and member-specific keys. Its instances and volumes are made anew there,
+    /// That machine gets its name, settings and member-specific keys. Its instances and volumes are recreated there,
     /// without their data.
     Replace {
         /// The dead member
@@ -46,7 +46,7 @@ pub enum JoiningVerb {
         #[arg(long)]
         yes: bool,
     },
-    /// Give a member another name; its instances keep running
+    /// Rename a member; its instances keep running
     Rename {
         /// The member
         member: String,
@@ -103,7 +103,7 @@ async fn replace(member: &str, yes: bool, session: &Session) -> Result<Exit, Fai
         if has_only_copy(&member.into(), object) {
             let loss = match object.is_moving() {
                 true => "its move is not finished, and its files are lost",
-                false => "a replacement makes it anew, without its data",
+                false => "a replacement recreates it, without its data",
             };
             session.screen.say(&format!("{} is on {member}: {loss}.", object.key));
         }
@@ -113,7 +113,7 @@ async fn replace(member: &str, yes: bool, session: &Session) -> Result<Exit, Fai
             .screen
             .say(&format!("The last writes of {} before its failover are lost with {member}.", kept.instance));
     }
-    session.screen.say(&format!("{member} must be switched off: its containers run on without their daemon."));
+    session.screen.say(&format!("{member} must be switched off: its containers keep running without their daemon."));
     consent::ask(yes, session)?;
     invite(&JoinTokenPost { server_name: member.into(), replace: true, ..JoinTokenPost::default() }, session).await?;
     session.screen.say(&format!(

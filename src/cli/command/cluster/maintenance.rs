@@ -19,7 +19,7 @@ use seedbed_terminal::failure::Failure;
 pub enum MaintenanceVerb {
     /// Move the instances of a member away, or stop them, and give it no new ones
     ///
-    /// The key cluster.evacuate of each instance decides. The cluster goes on when this command is interrupted; to
+    /// The key cluster.evacuate of each instance decides. The cluster continues when this command is interrupted; to
     /// cancel: seedbed cluster restore MEMBER.
     Evacuate {
         /// The member
@@ -31,7 +31,7 @@ pub enum MaintenanceVerb {
         #[arg(long)]
         force: bool,
     },
-    /// Bring the instances of an evacuated member back; cancels an evacuation that is under way
+    /// Return the instances of an evacuated member; cancels an evacuation that is under way
     #[command(visible_alias = "uncordon")]
     Restore {
         /// The member
@@ -40,7 +40,7 @@ pub enum MaintenanceVerb {
         #[arg(long, value_parser = [Evacuation::SKIP])]
         action: Option<String>,
     },
-    /// Show who runs what, or restart members one by one with the program that is installed there
+    /// Show each member's version, or restart members one by one with the program that is installed there
     Upgrade(UpgradeArgs),
 }
 

@@ -64,9 +64,9 @@ pub struct MemberKeyArgs {
 /// The commands of `seedbed cluster role`.
 #[derive(Subcommand, Debug)]
 pub enum RoleVerb {
-    /// Give a member roles
+    /// Add roles to a member
     Add(RoleArgs),
-    /// Take roles from a member
+    /// Remove roles from a member
     #[command(visible_alias = "rm")]
     Remove(RoleArgs),
 }

@@ -36,7 +36,7 @@ pub enum RecoveryVerb {
     },
     /// List the voters and the last entry on the disk of this member; needs no daemon
     ListDatabase,
-    /// Make this stopped member the only voter, when most voters are lost for good
+    /// Make this stopped member the only voter, when most voters are permanently lost
     ///
     /// Run it on one member only: the one with the latest entry in list-database. The others follow when they are back.
     RecoverFromQuorumLoss {
@@ -44,7 +44,7 @@ pub enum RecoveryVerb {
         #[arg(long)]
         yes: bool,
     },
-    /// Give this stopped member a copy of the cluster's database, when its log does not fit
+    /// Replace the database of this stopped member with the cluster's, when their logs conflict
     ///
     /// It stays a member, with its instances and volumes. Its own database is kept as a backup.
     Resync {

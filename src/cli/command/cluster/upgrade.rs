@@ -30,7 +30,7 @@ pub struct UpgradeArgs {
     /// Restart all members, the leader last
     #[arg(long)]
     all: bool,
-    /// Leave instances where they are: containers run on while their daemon restarts
+    /// Leave instances where they are: containers keep running while their daemon restarts
     #[arg(long, requires = "restart")]
     no_evacuate: bool,
     /// Evacuate all instances in this way, whatever their keys say
@@ -39,7 +39,7 @@ pub struct UpgradeArgs {
     /// Even if the cluster has no quorum while a member restarts
     #[arg(long, requires = "restart")]
     force: bool,
-    /// How long to watch; the cluster goes on afterwards
+    /// How long to watch; the cluster continues afterwards
     #[arg(long, value_parser = duration::parse, value_name = "TIME", requires = "restart")]
     timeout: Option<Duration>,
     /// Restart no further member, and restore the one that was evacuated
@@ -110,7 +110,7 @@ async fn follow(
             }
             Some(RestartStatus::Failed(error)) => {
                 return Err(Failure::new(Exit::Failed, error.as_str())
-                    .hint("mend that and ask again, or give up: seedbed cluster upgrade --cancel"));
+                    .hint("fix that and try again, or cancel: seedbed cluster upgrade --cancel"));
             }
             Some(RestartStatus::Cancelled) => {
                 return Err(Failure::new(Exit::Failed, "the rolling restart was cancelled"));
@@ -118,8 +118,8 @@ async fn follow(
             Some(RestartStatus::Done) | None => return Ok(status),
         }
         if limit.is_some_and(|limit| begun.elapsed() >= limit) {
-            return Err(Failure::new(Exit::Timeout, "the rolling restart is not over yet")
-                .hint("it goes on; to see how far it is: seedbed cluster upgrade"));
+            return Err(Failure::new(Exit::Timeout, "the rolling restart has not finished yet")
+                .hint("it continues; to see its progress: seedbed cluster upgrade"));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
         match session.client.get::<UpgradeStatus>(paths::UPGRADE).await {
@@ -127,7 +127,7 @@ async fn follow(
             Ok(_) | Err(_) if answered.elapsed() < RESTART_LIMIT => {}
             Ok(_) => {
                 return Err(Failure::new(Exit::NotConverged, "this member has no leader")
-                    .hint("the rolling restart goes on when it has; see seedbed cluster list"));
+                    .hint("the rolling restart continues when it has one; see seedbed cluster list"));
             }
             Err(error) => return Err(failure(error)),
         }
@@ -153,7 +153,7 @@ fn show(status: &UpgradeStatus, session: &Session) -> Result<(), Failure> {
         Some(RestartStatus::Cancelled | RestartStatus::Done) | None => {}
     }
     if let Some(advice) = downgrade_hint(status).filter(|_| newest.level > status.level) {
-        session.screen.say(&format!("Going back is open until the level is raised ({advice})."));
+        session.screen.say(&format!("A downgrade is possible until the level is raised ({advice})."));
     }
     Ok(())
 }

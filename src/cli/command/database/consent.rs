@@ -34,7 +34,7 @@ pub fn refused(error: ApiError) -> Failure {
 /// Those of the output.
 pub fn show(report: &RecoveryReport, session: &Session) -> Result<(), Failure> {
     let RecoveryReport { member, revision, .. } = report;
-    let headline = format!("The cluster goes on from revision {revision}. {member} votes alone until others follow.");
+    let headline = format!("The cluster continues from revision {revision}. {member} votes alone until others follow.");
     show_under(&headline, report, session)
 }
 
@@ -61,7 +61,7 @@ pub fn show_under(headline: &str, report: &RecoveryReport, session: &Session) ->
 pub fn ask(yes: bool, session: &Session) -> Result<(), Failure> {
     let mut answer = String::new();
     if !yes && std::io::stdin().is_terminal() {
-        session.screen.print_talk("Do you want to go on? (yes/no): ");
+        session.screen.print_talk("Do you want to continue? (yes/no): ");
         std::io::stdin().read_line(&mut answer).map_err(|cause| Failure::because("read the answer", &cause))?;
     }
     if yes || answer.trim() == "yes" {
@@ -69,7 +69,7 @@ pub fn ask(yes: bool, session: &Session) -> Result<(), Failure> {
     }
     Err(Failure::new(Exit::Refused, "this was not confirmed")
         .untouched("Nothing was changed.")
-        .hint("to go on, add --yes"))
+        .hint("to continue, add --yes"))
 }
 
 /// Shows a recovery of a stopped member, asks, and carries it out.

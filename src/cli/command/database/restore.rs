@@ -23,16 +23,16 @@ const RESTORE_LIMIT: Duration = Duration::from_secs(600);
 #[derive(Args, Debug)]
 #[group(conflicts_with_all = ["name", "snapshot"])]
 pub struct DatabaseRestore {
-    /// Take the whole cluster back to this backup of its database; on one member, running or stopped
+    /// Restore the whole cluster from this backup of its database; on one member, running or stopped
     #[arg(long, value_name = "FILE")]
     pub database: Option<PathBuf>,
-    /// With --database on a new machine: the member whose place it takes
+    /// With --database on a new machine: the member that it replaces
     #[arg(long = "as", value_name = "MEMBER", requires = "database")]
     place_of: Option<String>,
     /// With --database on a new machine: its address
     #[arg(long, value_name = "HOST:PORT", requires = "database")]
     address: Option<String>,
-    /// With --database: only make a copy to look at, in a new --state-dir; its daemon acts on nothing
+    /// With --database: only create a copy for inspection, in a new --state-dir; its daemon changes nothing
     #[arg(long, requires = "database", conflicts_with_all = ["place_of", "address"])]
     inspect: bool,
     /// With --database: do not ask for confirmation
@@ -50,7 +50,7 @@ impl DatabaseRestore {
             let dir = local_dir(session)?;
             let info = StoppedMember::inspect(dir, file).map_err(refused)?;
             session.screen.say(&format!(
-                "{0} has the cluster as of {1}, to be read only. Serve it: seedbed daemon --host fake --state-dir {0}",
+                "{0} has the cluster as of {1}, read-only. To serve it: seedbed daemon --host fake --state-dir {0}",
                 dir.display(),
                 info.created_at
             ));
@@ -64,7 +64,7 @@ impl DatabaseRestore {
             show(&self.send(file, "confirm=false", session).await?, session)?;
             ask(self.yes, session)?;
             self.send(file, "confirm=true", session).await?;
-            session.screen.say("The database is restored. See the others follow: seedbed cluster list");
+            session.screen.say("The database is restored. To see the other members follow: seedbed cluster list");
         }
         Ok(Exit::Done)
     }

@@ -73,7 +73,7 @@ fn of_outdated(outdated: &Outdated) -> Diagnosis {
         StaleReason::Store | StaleReason::Entries => "systemctl restart seedbed",
         StaleReason::Leader | StaleReason::Quorum => {
             "on each voter that is down: systemctl start seedbed\n\
-            if most are lost for good, stop the others and compare them: seedbed cluster list-database\n\
+            if most are permanently lost, stop the others and compare them: seedbed cluster list-database\n\
             then on the one with the newest log: seedbed cluster recover-from-quorum-loss"
         }
     };
@@ -84,7 +84,7 @@ fn of_restart(restart: RestartStatus) -> Option<Diagnosis> {
     let (severity, message, remedy) = match restart {
         RestartStatus::Running(progress) => (CheckSeverity::Note, progress, "seedbed cluster upgrade"),
         RestartStatus::Failed(why) => {
-            (CheckSeverity::Error, why, "mend that, or give up: seedbed cluster upgrade --cancel")
+            (CheckSeverity::Error, why, "fix that, or cancel: seedbed cluster upgrade --cancel")
         }
         RestartStatus::Cancelled | RestartStatus::Done => return None,
     };
@@ -95,7 +95,7 @@ fn of_restart(restart: RestartStatus) -> Option<Diagnosis> {
 fn remedy_for_silence(name: &str, status: &str) -> String {
     let mut lines = vec![format!("on {name}: seedbed doctor")];
     if status == "Offline" {
-        lines.push(format!("if it is lost for good, give a new machine its place: seedbed cluster replace {name}"));
+        lines.push(format!("if it is permanently lost, give a new machine its place: seedbed cluster replace {name}"));
         lines.push(format!("or give up all that only it has: seedbed cluster remove {name} --force"));
     }
     lines.join("\n")

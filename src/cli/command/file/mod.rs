@@ -83,7 +83,7 @@ impl Inside {
             Some((instance, path)) if !instance.is_empty() => {
                 Ok(Self { instance: instance.to_owned(), path: format!("/{path}") })
             }
-            _ => Err(Failure::usage(format!("`{text}` is no path in an instance"))
+            _ => Err(Failure::usage(format!("`{text}` is not a path in an instance"))
                 .hint("write the name of the instance before it: c1/etc/hosts")),
         }
     }

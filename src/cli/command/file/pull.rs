@@ -30,7 +30,7 @@ pub struct PullArgs {
     /// Files in instances, as in c1/etc/hosts, and where to put them here: a file, a directory, or - for standard output
     #[arg(required = true, num_args = 2.., value_names = ["NAME/PATH", "TARGET"])]
     paths: Vec<String>,
-    /// Also whole directories
+    /// Copy directories recursively
     #[arg(short, long)]
     recursive: bool,
     #[command(flatten)]
@@ -46,7 +46,7 @@ pub async fn run(args: &PullArgs, session: &Session) -> Result<(), Failure> {
     let target = Path::new(target);
     let is_directory = target.is_dir();
     if sources.len() > 1 && !is_directory {
-        return Err(Failure::usage(format!("{} is no directory, and there are several files", target.display())));
+        return Err(Failure::usage(format!("{} is not a directory, and there are several files", target.display())));
     }
     for source in sources {
         let source = Inside::read(source)?;
@@ -71,7 +71,7 @@ async fn pull(args: &PullArgs, session: &Session, mut from: Inside, to: PathBuf)
             _ => return write(found, &to).await,
         }
     }
-    Err(Failure::new(Exit::Failed, format!("{}{}: its links lead nowhere", from.instance, from.path)))
+    Err(Failure::new(Exit::Failed, format!("{}{}: its symbolic links are broken", from.instance, from.path)))
 }
 
 /// Copies a directory with everything in it. Links stay links.

@@ -17,22 +17,22 @@ use seedbed_terminal::failure::Failure;
 /// The arguments of `seedbed file push`.
 #[derive(Args, Debug)]
 pub struct PushArgs {
-    /// Files here, and where to put them: a file or, with a slash at its end, a directory of an instance
+    /// Local files, and their destination: a file or, with a trailing slash, a directory of an instance
     #[arg(required = true, num_args = 2.., value_names = ["FILE", "NAME/PATH"])]
     paths: Vec<String>,
-    /// Also whole directories
+    /// Copy directories recursively
     #[arg(short, long)]
     recursive: bool,
-    /// Make the directories on the way
+    /// Create missing parent directories
     #[arg(short = 'p', long)]
     create_dirs: bool,
-    /// The number of the owner of new files; root without it
+    /// The user ID of new files; root by default
     #[arg(long)]
     uid: Option<u32>,
-    /// The number of the group of new files
+    /// The group ID of new files
     #[arg(long)]
     gid: Option<u32>,
-    /// Who may do what with new files, as in 0644; as here without it
+    /// The mode of new files, as in 0644; that of the local file by default
     #[arg(long, value_parser = mode)]
     mode: Option<u32>,
     #[command(flatten)]
@@ -40,7 +40,7 @@ pub struct PushArgs {
 }
 
 fn mode(text: &str) -> Result<u32, String> {
-    u32::from_str_radix(text, 8).ok().filter(|mode| *mode <= 0o7777).ok_or_else(|| format!("`{text}` is no mode"))
+    u32::from_str_radix(text, 8).ok().filter(|mode| *mode <= 0o7777).ok_or_else(|| format!("`{text}` is not a mode"))
 }
 
 /// Copies files into an instance.

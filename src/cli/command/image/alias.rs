@@ -24,7 +24,7 @@ enum AliasVerb {
     /// List the aliases
     #[command(visible_alias = "ls")]
     List(InProject),
-    /// Give an image one more name
+    /// Add an alias to an image
     Create {
         /// The new name
         name: String,
@@ -36,7 +36,7 @@ enum AliasVerb {
         #[command(flatten)]
         place: InProject,
     },
-    /// Give an alias another name
+    /// Rename an alias
     Rename {
         /// The alias
         name: String,

@@ -58,7 +58,7 @@ pub async fn run(args: &ImageExportArgs, session: &Session) -> Result<(), Failur
     Err(match written {
         Err(cause) => Failure::because(doing, &cause),
         Ok(()) => Failure::new(Exit::Failed, format!("{doing}: its files have the fingerprint {found}, not {image}"))
-            .hint("they were damaged on their way, or on a member: try again"),
+            .hint("they were damaged in transit, or on a member: try again"),
     })
 }
 

@@ -33,7 +33,7 @@ pub struct ImportArgs {
     /// A property, as in os=Debian; may be given several times
     #[arg(long = "property", value_name = "KEY=VALUE", value_parser = variable)]
     properties: Vec<(String, String)>,
-    /// Let strangers have it
+    /// Let untrusted clients download the image
     #[arg(long)]
     public: bool,
     #[command(flatten)]
@@ -59,7 +59,7 @@ pub async fn run(args: &ImportArgs, session: &Session) -> Result<(), Failure> {
         .map_err(|cause| Failure::because("send the image", &cause))?;
     let answer = session.client.upload(request).await.map_err(failure)?;
     let Some(operation) = answer.operation() else {
-        return Err(Failure::new(Exit::Bug, "the daemon has begun no operation"));
+        return Err(Failure::new(Exit::Bug, "the daemon did not start an operation"));
     };
     let ended = session.client.wait(&operation).await.map_err(failure)?;
     let metadata = ended.metadata.unwrap_or_default();

@@ -40,18 +40,18 @@ enum ImageVerb {
     Import(import::ImportArgs),
     /// Copy an image of a simplestreams server into the cluster
     Copy(pull::ImageCopyArgs),
-    /// Replace one by the newest of its server
+    /// Replace an image with the newest one on its server
     Refresh(Named),
     /// List the images
     #[command(visible_alias = "ls")]
     List(InProject),
     /// Show an image with all its properties
     Show(Named),
-    /// Show what one is, and which members have it
+    /// Show a summary of an image, and which members have it
     Info(Named),
-    /// Write the files of one
+    /// Write the files of an image to a directory
     Export(export::ImageExportArgs),
-    /// Delete images; instances that were made from them stay
+    /// Delete images; instances that were created from them stay
     #[command(visible_alias = "rm")]
     Delete {
         /// Their aliases, or 12 digits of their fingerprints
@@ -63,7 +63,7 @@ enum ImageVerb {
     /// Manage the images of other servers that manifests declare
     #[command(subcommand)]
     Remote(remote::RemoteVerb),
-    /// Manage the other names of images
+    /// Manage the aliases of images
     Alias(alias::AliasArgs),
 }
 

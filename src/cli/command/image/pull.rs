@@ -22,7 +22,7 @@ pub struct ImageCopyArgs {
     /// Replace it whenever its server has a newer one
     #[arg(long)]
     auto_update: bool,
-    /// The certificate of a server that no authority vouches for
+    /// The certificate of a server that no certificate authority has signed
     #[arg(long, value_name = "FILE")]
     server_certificate: Option<PathBuf>,
     #[command(flatten)]

@@ -15,9 +15,9 @@ use seedbed_terminal::failure::Failure;
 /// The commands of `seedbed image remote`.
 #[derive(Subcommand, Debug)]
 pub enum RemoteVerb {
-    /// List them, each with its source
+    /// List the declared images, each with its source
     List(InProject),
-    /// Take a declaration back; an image that was only there for it is deleted
+    /// Remove a declaration, and its image unless something else needs it
     Delete {
         /// The name of the image server
         name: String,

@@ -25,10 +25,10 @@ pub struct AutoArgs {
     /// With --auto: the driver of the storage pool; dir by default
     #[arg(long, value_name = "DRIVER")]
     storage_backend: Option<String>,
-    /// With --auto: make the pool on this empty disk
+    /// With --auto: create the pool on this empty disk
     #[arg(long, requires = "storage_backend", value_name = "DEVICE")]
     storage_create_device: Option<String>,
-    /// With --auto: make the pool in a loop file of so many GiB
+    /// With --auto: create the pool in a loop file of this size in GiB
     #[arg(long, requires = "storage_backend", conflicts_with = "storage_create_device", value_name = "SIZE")]
     storage_create_loop: Option<u32>,
 }
@@ -50,7 +50,7 @@ impl AutoArgs {
             let driver = self.storage_backend.as_deref().unwrap_or("dir");
             let own = self.pool_keys();
             if driver == "dir" && !own.is_empty() {
-                return Err(Failure::usage("a dir storage pool is made neither on a disk nor in a loop file"));
+                return Err(Failure::usage("a dir storage pool cannot use a disk or a loop file"));
             }
             if let Some(fault) = machine.driver_fault(driver) {
                 return Err(Failure::new(Exit::Failed, fault).untouched("Nothing was changed."));

@@ -75,7 +75,7 @@ async fn ask_cluster(prompt: Prompt, section: &mut ClusterSection) -> Result<(),
 fn cluster_fault(answer: &str) -> Option<String> {
     // This is `{"` in base64. A part of a token must not go to a name server.
     if answer.starts_with("eyJ") {
-        return JoinToken::decode(answer).is_none().then(|| "this is no whole join token".to_owned());
+        return JoinToken::decode(answer).is_none().then(|| "the join token is incomplete".to_owned());
     }
     address_fault(answer).map(str::to_owned)
 }

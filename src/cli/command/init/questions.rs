@@ -70,7 +70,7 @@ fn ask_pool(prompt: Prompt, machine: &Machine, draft: &mut Draft) -> Result<(), 
     })?;
     let mut chosen = with("source", &source);
     if source.is_empty() && driver != "dir" {
-        let question = "Size of the loop file, as in 30GiB (empty to go by the free space)";
+        let question = "Size of the loop file, as in 30GiB (empty for a size based on the free space)";
         chosen = with("size", &prompt.text(question, "", |size| draft::fault(&with("size", size)))?);
     }
     if machine.environment.server_clustered && !chosen.1.here.is_empty() {

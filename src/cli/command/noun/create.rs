@@ -20,7 +20,7 @@ pub struct CreateArgs {
     /// Keys and values
     #[arg(value_name = "KEY=VALUE")]
     words: Vec<String>,
-    /// What kind of network it is
+    /// The type of the network
     #[arg(short, long = "type", value_name = "TYPE")]
     type_name: Option<String>,
     /// Free text
@@ -84,7 +84,7 @@ fn body(kind: &dyn Kind, args: &CreateArgs) -> Result<Value, Failure> {
         (None, None) => {}
     }
     if let Some(word) = rest.iter().find(|word| !word.contains('=')) {
-        return Err(Failure::usage(format!("`{word}` is no KEY=VALUE")));
+        return Err(Failure::usage(format!("`{word}` is not KEY=VALUE")));
     }
     // Some kinds have no configuration keys.
     if !rest.is_empty() {

@@ -157,7 +157,7 @@ fn has_members(kind: &dyn Kind) -> bool {
 fn without_members(kind: &dyn Kind) -> Failure {
     let words = kind.words();
     Failure::usage(format!(
-        "{} is the same for all members: --target makes no sense",
+        "{} is the same for all members: --target does not apply",
         seedbed_model::with_article(words.spoken)
     ))
     .hint("leave --target out; only storage pools and networks have keys of single members")
@@ -204,11 +204,12 @@ pub fn pairs(words: &[String]) -> Result<Vec<(String, String)>, Failure> {
     {
         return Ok(vec![(key.clone(), value.clone())]);
     }
-    let pair = |word: &String| match word.split_once('=') {
-        Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
-        _ => Err(Failure::usage(format!("`{word}` is no KEY=VALUE"))
-            .hint("to remove a key, use `unset` in the place of `set`")),
-    };
+    let pair =
+        |word: &String| match word.split_once('=') {
+            Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
+            _ => Err(Failure::usage(format!("`{word}` is not KEY=VALUE"))
+                .hint("to remove a key, use `unset` instead of `set`")),
+        };
     words.iter().map(pair).collect()
 }
 
@@ -236,6 +237,6 @@ mod tests {
 
     #[test]
     fn a_word_that_is_no_pair_is_named() {
-        assert_eq!(pairs(&words(&["=x"])).expect_err("refused").message, "`=x` is no KEY=VALUE");
+        assert_eq!(pairs(&words(&["=x"])).expect_err("refused").message, "`=x` is not KEY=VALUE");
     }
 }

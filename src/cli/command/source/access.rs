@@ -18,7 +18,7 @@ pub struct RepositoryAccess {
     /// The user name that goes with the token, where the server needs a certain one
     #[arg(long, value_name = "NAME")]
     token_user: Option<String>,
-    /// Trust these authorities for https, instead of the system's; the text of the file is stored
+    /// Trust these certificate authorities for https, instead of the system's; the text of the file is stored
     #[arg(long, value_name = "FILE", value_parser = path)]
     git_ca: Option<PathBuf>,
     /// The absolute path of the private key for ssh, on every member

@@ -61,7 +61,7 @@ pub fn problems(facts: &Facts) -> Vec<String> {
 pub fn object(row: &Row, facts: &Facts, palette: Palette, width: usize) -> String {
     let title = format!("{} · {} · generation {}", row.key, row.status(), row.generation);
     if row.is_record {
-        return format!("{title}\n\nIt is a record: members make nothing of it.");
+        return format!("{title}\n\nIt is a record: members create nothing for it on their hosts.");
     }
     let (mut table, display_time) =
         (Table::new(["MEMBER", "STATE", "SINCE", "REASON", "MESSAGE"]), facts.skew.display_time());

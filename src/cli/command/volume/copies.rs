@@ -12,28 +12,28 @@ use seedbed_terminal::failure::Failure;
 /// The commands that keep the files of a volume, or take them elsewhere.
 #[derive(Subcommand, Debug)]
 pub enum CopyVerb {
-    /// Keep how one is now
+    /// Create a snapshot of a volume
     Snapshot {
         #[command(flatten)]
         volume: NamedVolume,
         /// The name of the snapshot; snap0, snap1 … without it
         snapshot: Option<String>,
     },
-    /// Bring back the files of a snapshot; what was written since is lost
+    /// Restore a snapshot; what was written since is lost
     Restore {
         #[command(flatten)]
         volume: NamedVolume,
         /// The snapshot
         snapshot: String,
     },
-    /// Give one, or a snapshot of it, another name
+    /// Rename a volume or a snapshot
     Rename {
         #[command(flatten)]
         volume: NamedVolume,
         /// The new name
         new_name: String,
     },
-    /// Copy one, or a snapshot of it
+    /// Copy a volume or a snapshot
     #[command(visible_alias = "cp")]
     Copy {
         #[command(flatten)]
@@ -42,7 +42,7 @@ pub enum CopyVerb {
         #[arg(long)]
         volume_only: bool,
     },
-    /// Move one with its snapshots to another pool or member
+    /// Move a volume with its snapshots to another pool or member
     #[command(visible_alias = "mv")]
     Move(Ends),
 }
@@ -53,10 +53,10 @@ pub struct Ends {
     /// The volume
     #[arg(value_name = "POOL/VOLUME", value_parser = in_pool)]
     from: (String, String),
-    /// Its new place
+    /// The destination
     #[arg(value_name = "POOL/NAME", value_parser = in_pool)]
     to: (String, String),
-    /// The member of the new place, unless it is that of the volume
+    /// The member of the destination; that of the volume by default
     #[arg(long, value_name = "MEMBER")]
     destination_target: Option<String>,
     #[command(flatten)]

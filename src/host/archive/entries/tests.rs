@@ -231,7 +231,9 @@ fn a_leading_slash_is_the_top_of_the_archive() {
 fn metadata_is_a_file_and_never_a_link() {
     let link = archive(EntryType::Symlink, "metadata.yaml", "/etc/shadow", b"");
     let refused = read_metadata(&mut Entries::new(&link[..])).expect_err("refused");
-    assert_eq!(refused.to_string(), "its `metadata.yaml` is no file");
+    assert_eq!(refused.to_string(), "its `metadata.yaml` is not a file");
     let other = archive(EntryType::Regular, "x", "", b"");
-    assert!(read_metadata(&mut Entries::new(&other[..])).expect_err("refused").to_string().contains("it is no image"));
+    assert!(
+        read_metadata(&mut Entries::new(&other[..])).expect_err("refused").to_string().contains("it is not an image")
+    );
 }

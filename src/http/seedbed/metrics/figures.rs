@@ -97,7 +97,7 @@ fn of_member(snapshot: &MetricsInput) -> Vec<MetricFamily> {
         ),
         gauge(
             "seedbed_outdated_seconds",
-            "For how long this member's copy has not been the present; 0 while it is.",
+            "How long this member's replica has been outdated; 0 while it is current.",
             vec![(Labels::new(), seconds(snapshot.outdated_ms.unwrap_or(0)))],
         ),
         one("seedbed_raft_term", "The Raft term that this member is in.", snapshot.term),
@@ -149,10 +149,10 @@ fn of_objects(snapshot: &MetricsInput) -> Vec<MetricFamily> {
     });
     vec![
         gauge("seedbed_objects", "Stored objects by kind and phase.", objects.collect()),
-        gauge("seedbed_placements", "What members hold of objects, by condition.", placements.collect()),
-        gauge("seedbed_drifted_objects", "Objects that a host no longer has as they were made.", drifted(snapshot)),
+        gauge("seedbed_placements", "Placements of objects on members, by condition.", placements.collect()),
+        gauge("seedbed_drifted_objects", "Objects that have drifted on a host.", drifted(snapshot)),
         gauge("seedbed_object_condition", "Each placement that is not ready, with the reason.", unsettled),
-        gauge("seedbed_object_condition_age_seconds", "For how long it has been so.", ages),
+        gauge("seedbed_object_condition_age_seconds", "How long the placement has not been ready.", ages),
     ]
 }
 
@@ -215,12 +215,12 @@ fn of_work(tally: &AttemptMetrics) -> Vec<MetricFamily> {
     vec![
         MetricFamily {
             name: "seedbed_reconcile",
-            help: "Attempts of this member to bring a placement about.",
+            help: "Attempts of this member to reconcile a placement.",
             figures: Figures::Counter(counts.collect()),
         },
         MetricFamily {
             name: "seedbed_reconcile_duration_seconds",
-            help: "How long they took.",
+            help: "The duration of the attempts to reconcile a placement.",
             figures: Figures::Histogram(durations),
         },
     ]

@@ -61,7 +61,7 @@ const DISKS: [Described; 4] = [
 const FILE_SYSTEMS: [Described; 3] = [
     ("lxd_filesystem_size_bytes", "The size of the file system."),
     ("lxd_filesystem_free_bytes", "The free space of the file system."),
-    ("lxd_filesystem_avail_bytes", "The space of the file system that is free for others than root."),
+    ("lxd_filesystem_avail_bytes", "The space of the file system that is free for users other than root."),
 ];
 
 /// The metrics of the instances in the projects that are shown. One that does not answer in time has no samples.

@@ -80,7 +80,7 @@ pub fn direct(device: &Config, nic: Nic) -> Result<Option<DirectNic>, Fault> {
         }
         _ => return Ok(None),
     };
-    let vlan = list::<u16>(device, "vlan").ok_or_else(|| ("vlan", "it is no number".to_owned()))?;
+    let vlan = list::<u16>(device, "vlan").ok_or_else(|| ("vlan", "it is not a number".to_owned()))?;
     let keeps_its_address = connection == NicConnection::Physical && device.value("hwaddr").is_none();
     Ok(Some(DirectNic {
         name: nic.name,

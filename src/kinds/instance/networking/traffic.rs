@@ -41,7 +41,7 @@ pub fn rates_bps(nic: &Config) -> Result<(Option<u64>, Option<u64>), Fault> {
         match number {
             Some(0) => Ok(None),
             Some(RATE_MIN_BPS..) => Ok(number),
-            _ => Err((key, format!("`{text}` is no rate of 1kbit or more: write it as 100Mbit or 1Gbit"))),
+            _ => Err((key, format!("`{text}` is not a rate of 1kbit or more: write it as 100Mbit or 1Gbit"))),
         }
     };
     let both = rate("limits.max")?;

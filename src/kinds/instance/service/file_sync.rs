@@ -72,7 +72,7 @@ impl<'a> FileSync<'a> {
             Some(stored) => {
                 // An instance that has run must come back. The error shows again once it runs.
                 let written = self.write(stored).await;
-                written.err().into_iter().for_each(|error| tracing::warn!(%error, "starting all the same"));
+                written.err().into_iter().for_each(|error| tracing::warn!(%error, "starting anyway"));
                 Ok(())
             }
         }

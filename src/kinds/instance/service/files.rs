@@ -171,7 +171,7 @@ pub(super) fn lint(object: &dyn DeclaredObject) -> Vec<Finding> {
     let finding = |(path, file): (String, DeclaredFile)| {
         let (shown, place) = (printable(&path), object.place(&[FILES, &path], Spot::Key));
         if file.content.as_deref().is_some_and(secrets::is_reference) {
-            let finding = Code::InvalidFile.warning(format!("the `content` of `{shown}` is written as it stands"));
+            let finding = Code::InvalidFile.warning(format!("the `content` of `{shown}` is written literally"));
             return Some(finding.at(place).helping(format!("for a reference to a secret, write `{SECRET}:`")));
         }
         let is_listed = secrets::marked(object.spec()).any(|name| name == secrets::of_file(&path));

@@ -89,7 +89,7 @@ impl HealthCheck {
                     || !path.bytes().all(|it| it.is_ascii_graphic())
                 {
                     let text = format!(
-                        "must begin with `/`, and have at most {PATH_BYTES_MAX} ASCII characters without blanks"
+                        "must begin with `/`, and have at most {PATH_BYTES_MAX} ASCII characters without spaces"
                     );
                     return Err(invalid(&["http", "path"], &text));
                 }

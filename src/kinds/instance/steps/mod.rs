@@ -268,7 +268,7 @@ fn root_steps(
     if local.known {
         let cause = format!("its root `{}` was there, and is gone", wanted.id);
         return Err(HostError::permanent(doing(local), ReasonCode::RootLost, cause)
-            .hinting("bring the volume back; or delete the instance, and create it again"));
+            .hinting("restore the volume; or delete the instance, and create it again"));
     }
     // Whoever has changed the member, the other one removes its root once there is one here.
     if let Some(transfer) = local.inputs.is_moving().then_some(Transfer::Move).or_else(|| local.spec.transfer.clone()) {

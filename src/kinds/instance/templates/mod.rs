@@ -112,7 +112,7 @@ impl Writer<'_> {
         }
         let text = self.host.metadata.read(root, &MetadataFile::template(&template.template)?).await?;
         let text = text.and_then(|bytes| String::from_utf8(bytes).ok());
-        let text = text.ok_or_else(|| refused("it is missing, or no text".to_owned()))?;
+        let text = text.ok_or_else(|| refused("it is missing, or is not text".to_owned()))?;
         self.values["trigger"] = json!(trigger);
         self.values["path"] = json!(path);
         self.values["properties"] = json!(template.properties);
@@ -130,7 +130,7 @@ impl Writer<'_> {
 fn directories(path: &str) -> Result<Vec<&str>, String> {
     let all: Vec<&str> = path.match_indices('/').map(|(at, _)| &path[..at]).filter(|it| !it.is_empty()).collect();
     if all.len() > DIRECTORIES_MAX || path.contains(char::is_control) || path.split('/').any(|step| step == "..") {
-        return Err(format!("`{}` is no plain path in the container", shown(path.as_bytes())));
+        return Err(format!("`{}` is not a plain path in the container", shown(path.as_bytes())));
     }
     Ok(all)
 }
@@ -139,7 +139,7 @@ fn file_of(text: String, template: &ImageTemplate) -> Result<NewFile, String> {
     let number = |text: &str, radix| {
         let number = (!text.is_empty()).then(|| u32::from_str_radix(text, radix).ok().filter(|it| *it != u32::MAX));
         number
-            .map(|number| number.ok_or_else(|| format!("`{}` is no owner or mode", shown(text.as_bytes()))))
+            .map(|number| number.ok_or_else(|| format!("`{}` is not a valid owner or mode", shown(text.as_bytes()))))
             .transpose()
     };
     let content = NewContent::File { bytes: Box::pin(Cursor::new(text.into_bytes())), append: false };

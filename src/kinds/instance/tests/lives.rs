@@ -36,7 +36,7 @@ async fn an_instance_is_launched_stopped_and_removed_and_leaves_nothing() {
     let mut work = instance(json!({"image": image, "state": "running"}));
     let made = converge(&fake, &work).await;
     let wanted = format!(
-        "write its configuration, get the image {image:.12}, root: make it from the image {image:.12}, start it"
+        "write its configuration, get the image {image:.12}, root: create it from the image {image:.12}, start it"
     );
     assert_eq!(follow(&mut work, made), wanted);
     assert_eq!((fake.containers.power("c1"), volumes(&fake).await), (Power::Running, 1));

@@ -73,7 +73,7 @@ async fn it_is_frozen_and_goes_on() {
     assert_eq!(settled(&fake, &mut work).await, "freeze it");
     assert_eq!(fake.containers.power("c1"), Power::Frozen);
     ask_for(&mut work, PowerState::Running);
-    assert_eq!(settled(&fake, &mut work).await, "let it go on");
+    assert_eq!(settled(&fake, &mut work).await, "resume it");
 }
 
 #[tokio::test]

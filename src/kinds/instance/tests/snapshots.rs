@@ -47,14 +47,14 @@ async fn running(driver: &str) -> (FakeHost, Work) {
 async fn a_snapshot_is_made_once_and_comes_back_once_also_when_the_start_after_it_fails() {
     let (fake, mut work) = running("btrfs").await;
     ask_for_snapshot(&mut work, 20);
-    assert_eq!(settled(&fake, &mut work).await, "root: make the snapshot 20");
+    assert_eq!(settled(&fake, &mut work).await, "root: create the snapshot 20");
     assert_eq!(settled(&fake, &mut work).await, "");
     ask_to_restore(&mut work, "s20", 21);
     fake.fail("containers.start", "c1", 1, HostError::passing("start it", "StartFailed", "no luck"));
     assert_eq!(reason(converge(&fake, &work).await), "StartFailed");
     assert_eq!(settled(&fake, &mut work).await, "start it", "what has been written since is not lost");
     ask_to_restore(&mut work, "s20", 22);
-    assert_eq!(settled(&fake, &mut work).await, "end it at once, root: restore the snapshot 20, start it");
+    assert_eq!(settled(&fake, &mut work).await, "force it to stop, root: restore the snapshot 20, start it");
     revise(&mut work, |spec| spec.snapshots.clear());
     assert_eq!(settled(&fake, &mut work).await, "root: remove the snapshot 20");
 }
@@ -66,7 +66,7 @@ async fn programs_stand_still_while_files_are_copied_one_by_one_and_go_on_when_t
     fake.fail("volumes.snapshot", "c1", 1, HostError::passing("copy", "DiskFull", "no space left"));
     assert_eq!(reason(converge(&fake, &work).await), "DiskFull");
     assert_eq!(fake.containers.power("c1"), Power::Running);
-    assert_eq!(settled(&fake, &mut work).await, "root: make the snapshot 20 while it stands still");
+    assert_eq!(settled(&fake, &mut work).await, "root: create the snapshot 20 while it is frozen");
     assert_eq!(fake.containers.power("c1"), Power::Running);
 }
 

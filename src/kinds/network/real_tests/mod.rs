@@ -187,7 +187,7 @@ fn on_a_machine<F: Future<Output = ()>>(test: fn(Machine) -> F) {
 fn a_bridge_is_made_adopted_changed_and_removed() {
     on_a_machine(|mut machine| async move {
         let steps = machine.steps(NAT).await;
-        assert_eq!(steps.first().map(String::as_str), Some("make the bridge"));
+        assert_eq!(steps.first().map(String::as_str), Some("create the bridge"));
         assert_eq!(machine.steps(NAT).await, [""; 0], "a second pass has nothing to do");
         let bridge = machine.link("br0").await.expect("it stands");
         assert!(bridge.up && bridge.kind == "bridge" && bridge.mtu == 1500, "{bridge:?}");

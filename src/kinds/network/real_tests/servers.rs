@@ -65,7 +65,7 @@ fn a_setting_that_the_server_does_not_take_leaves_the_one_that_runs_alone() {
             .await
             .expect("a judgement")
             .expect("it is wrong");
-        assert_eq!(rejected.to_string(), "raw.dnsmasq was not taken: dnsmasq: bad option `no-such` (line 2)");
+        assert_eq!(rejected.to_string(), "raw.dnsmasq was rejected: dnsmasq: bad option `no-such` (line 2)");
         let ActOutcome::Failed(error) = machine.converge(&wanted).await else { panic!("the setting is wrong") };
         assert_eq!((error.reason, error.lasting), ("SettingRefused", Lasting::UntilMended), "{error}");
         // Neither the addresses nor the server were changed.

@@ -89,11 +89,11 @@ fn a_good_bridge_has_no_problems() {
 const WRONG: &[(&[(&str, &str)], &str)] = &[
     (
         &[("ipv4.address", "10.1.2.1")],
-        "SB042 config/ipv4.address: `10.1.2.1` is no IPv4 address with a prefix, such as 10.1.2.1/24",
+        "SB042 config/ipv4.address: `10.1.2.1` is not an IPv4 address with a prefix, such as 10.1.2.1/24",
     ),
     (
         &[("ipv4.address", "fd42::1/64")],
-        "SB042 config/ipv4.address: `fd42::1/64` is no IPv4 address with a prefix, such as 10.1.2.1/24",
+        "SB042 config/ipv4.address: `fd42::1/64` is not an IPv4 address with a prefix, such as 10.1.2.1/24",
     ),
     (
         &[("ipv4.address", "10.1.2.0/24")],
@@ -106,11 +106,11 @@ const WRONG: &[(&[(&str, &str)], &str)] = &[
     (&[("ipv4.address", "127.0.0.2/8")], "SB042 config/ipv4.address: `127.0.0.2/8` cannot be the address of a bridge"),
     (
         &[("ipv6.address", "10.1.2.1/24")],
-        "SB042 config/ipv6.address: `10.1.2.1/24` is no IPv6 address with a prefix, such as fd42:1:2:3::1/64",
+        "SB042 config/ipv6.address: `10.1.2.1/24` is not an IPv6 address with a prefix, such as fd42:1:2:3::1/64",
     ),
     (
         &[("ipv4.address", "10.1.2.1/24"), ("ipv4.dhcp.ranges", "10.1.3.2-10.1.3.9")],
-        "SB043 config/ipv4.dhcp.ranges: 10.1.3.2-10.1.3.9 does not lie in 10.1.2.0/24",
+        "SB043 config/ipv4.dhcp.ranges: 10.1.3.2-10.1.3.9 is not inside 10.1.2.0/24",
     ),
     (
         &[("ipv4.dhcp.ranges", "10.1.3.9-10.1.3.2")],
@@ -118,7 +118,7 @@ const WRONG: &[(&[(&str, &str)], &str)] = &[
     ),
     (
         &[("ipv4.dhcp.ranges", "10.1.3.9")],
-        "SB043 config/ipv4.dhcp.ranges: `10.1.3.9` is no range of IPv4 addresses: write FIRST-LAST",
+        "SB043 config/ipv4.dhcp.ranges: `10.1.3.9` is not a range of IPv4 addresses: write FIRST-LAST",
     ),
     (
         &[("ipv4.dhcp.ranges", "10.1.3.1-10.1.3.9,10.1.3.9-10.1.3.12")],
@@ -126,15 +126,18 @@ const WRONG: &[(&[(&str, &str)], &str)] = &[
     ),
     (
         &[("ipv4.dhcp.expiry", "soon")],
-        "SB043 config/ipv4.dhcp.expiry: `soon` is no time: write a number with s, m, h, d or w after it, or infinite",
+        "SB043 config/ipv4.dhcp.expiry: `soon` is not a duration: write a number with s, m, h, d or w after it, or infinite",
     ),
-    (&[("ipv4.routes", "192.0.2.1/24")], "SB042 config/ipv4.routes: `192.0.2.1/24` is no subnet: write 192.0.2.0/24"),
+    (
+        &[("ipv4.routes", "192.0.2.1/24")],
+        "SB042 config/ipv4.routes: `192.0.2.1/24` is not a subnet: write 192.0.2.0/24",
+    ),
     (
         &[("ipv4.address", "10.1.2.1/16"), ("ipv4.routes", "10.1.9.0/24")],
         "SB042 config/ipv4.routes: 10.1.9.0/24 overlaps 10.1.0.0/16, which the bridge has already",
     ),
     (&[("ipv4.nat.address", "fd42::1")], "SB044 config/ipv4.nat.address: `fd42::1` is not an IPv4 address"),
-    (&[("ipv4.nat.order", "first")], "SB046 config/ipv4.nat.order: `first` is none of before, after"),
+    (&[("ipv4.nat.order", "first")], "SB046 config/ipv4.nat.order: `first` is not one of before, after"),
     (&[("ipv4.dhcp.gateway", "gw")], "SB044 config/ipv4.dhcp.gateway: `gw` is not an IPv4 address"),
     (&[("bridge.mtu", "70000")], "SB044 config/bridge.mtu: `70000` is not a number of bytes from 68 to 65535"),
     (
@@ -145,9 +148,9 @@ const WRONG: &[(&[(&str, &str)], &str)] = &[
         &[("bridge.hwaddr", "01:16:3e:00:00:01")],
         "SB044 config/bridge.hwaddr: `01:16:3e:00:00:01` is not the hardware address of one host, such as 00:16:3e:12:34:56",
     ),
-    (&[("bridge.driver", "ovs")], "SB046 config/bridge.driver: `ovs` is none of native, openvswitch"),
-    (&[("dns.mode", "off")], "SB046 config/dns.mode: `off` is none of managed, dynamic, none"),
-    (&[("dns.domain", "a b")], "SB046 config/dns.domain: `a b` is no domain name"),
+    (&[("bridge.driver", "ovs")], "SB046 config/bridge.driver: `ovs` is not one of native, openvswitch"),
+    (&[("dns.mode", "off")], "SB046 config/dns.mode: `off` is not one of managed, dynamic, none"),
+    (&[("dns.domain", "a b")], "SB046 config/dns.domain: `a b` is not a domain name"),
     (&[("bridge.external_interfaces", "eth1,eth1")], "SB045 config/bridge.external_interfaces: `eth1` is named twice"),
     (
         &[("bridge.external_interfaces", "br0")],
@@ -163,7 +166,7 @@ const WRONG: &[(&[(&str, &str)], &str)] = &[
     ),
     (
         &[("bridge.mode", "fan"), ("fan.overlay_subnet", "250.1.0.0/16"), ("fan.underlay_subnet", "10.1.0.0/16")],
-        "SB042 config/fan.underlay_subnet: `10.1.0.0/16` is no IPv4 subnet of a size from /24 to /30, which fits into the overlay 250.1.0.0/16",
+        "SB042 config/fan.underlay_subnet: `10.1.0.0/16` is not an IPv4 subnet of a size from /24 to /30, which fits into the overlay 250.1.0.0/16",
     ),
     (
         &[("tunnel.a b.protocol", "vxlan")],
@@ -205,7 +208,9 @@ fn the_interfaces_of_each_member_are_checked() {
     );
     assert_eq!(
         said(&found),
-        ["SB045 members/m2/bridge.external_interfaces: `e` is no name of an interface: it needs at least 2 characters"]
+        [
+            "SB045 members/m2/bridge.external_interfaces: `e` is not a valid interface name: it needs at least 2 characters"
+        ]
     );
 }
 

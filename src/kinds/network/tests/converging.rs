@@ -64,7 +64,7 @@ async fn what_stands_in_the_way_is_told_before_it_is_stored_when_it_is_asked_for
         let rejected = NetworkActuator.preflight(&fake.member(), wanted, before).await.expect("a judgement");
         rejected.map(|rejected| rejected.to_string()).unwrap_or_default()
     };
-    let missing = "bridge.external_interfaces was not taken: there is no interface `eth9`";
+    let missing = "bridge.external_interfaces was rejected: there is no interface `eth9`";
     assert_eq!(judge(&with("eth9"), None).await, missing);
     assert_eq!(judge(&with("eth9"), Some(&with("eth1"))).await, missing);
     assert_eq!(judge(&with("eth9"), Some(&with("eth9"))).await, "", "what it had before and lost is no news");

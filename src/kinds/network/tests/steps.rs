@@ -47,9 +47,9 @@ fn a_new_bridge_is_built_from_the_ground_up() {
     let asked = desired(&local(&[NAT, &[("bridge.external_interfaces", "eth1")]].concat())).expect("a bridge");
     let steps = steps(&asked, Intent::Present, None).expect("steps");
     insta::assert_snapshot!(listed(&steps).replace("; ", "\n"), @r#"
-    make the bridge
+    create the bridge
     switch IPv6 off
-    switch it on
+    bring it up
     add the address 10.1.2.1/24
     enable IPv4 forwarding on the machine
     load the packet rules
@@ -59,7 +59,7 @@ fn a_new_bridge_is_built_from_the_ground_up() {
     "#);
     let plain = desired(&local(NONE)).expect("a bridge");
     let steps = super::steps::steps(&plain, Intent::Present, None).expect("steps");
-    assert_eq!(listed(&steps), "make the bridge; switch IPv6 off; switch it on");
+    assert_eq!(listed(&steps), "create the bridge; switch IPv6 off; bring it up");
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn only_what_differs_is_changed() {
 
 #[test]
 fn drift_is_mended() {
-    assert_eq!(between(NAT, NAT, |_, facts| facts.up = false), "switch it on");
+    assert_eq!(between(NAT, NAT, |_, facts| facts.up = false), "bring it up");
     assert_eq!(between(NAT, NAT, |_, facts| facts.ipv6 = true), "switch IPv6 off");
     assert_eq!(between(NAT, NAT, |_, facts| facts.addresses.clear()), "add the address 10.1.2.1/24");
     let stranger = "remove the address 10.8.8.8/24";
@@ -120,7 +120,7 @@ fn a_server_that_outlived_its_bridge_is_started_anew() {
         ..ObservedBridge::default()
     };
     let steps = listed(&steps(&asked, Intent::Present, Some(&observed)).expect("steps"));
-    assert!(steps.starts_with("make the bridge;") && steps.ends_with("start the DHCP and DNS server"), "{steps}");
+    assert!(steps.starts_with("create the bridge;") && steps.ends_with("start the DHCP and DNS server"), "{steps}");
     assert!(!steps.contains("packet rules"), "{steps}");
 }
 
@@ -132,7 +132,7 @@ fn an_interface_of_somebody_else_is_neither_taken_over_nor_removed() {
     let observed =
         ObservedBridge { medium, service: ServiceState::Otherwise, files: true, ..ObservedBridge::default() };
     let error = steps(&asked, Intent::Present, Some(&observed)).expect_err("it is taken");
-    insta::assert_snapshot!(error, @"cannot make the bridge `br0`: `br0` exists already: an interface of kind bridge that this network did not make; choose another name, or remove the interface: ip link delete br0");
+    insta::assert_snapshot!(error, @"cannot create the bridge `br0`: `br0` exists already: an interface of kind bridge that this network did not make; choose another name, or remove the interface: ip link delete br0");
     assert_eq!((error.reason, error.lasting), ("InterfaceTaken", Lasting::UntilMended));
     let left = steps(&asked, Intent::Absent, Some(&observed)).expect("steps");
     assert_eq!(listed(&left), "stop the DHCP and DNS server; remove its files");

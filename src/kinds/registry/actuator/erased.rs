@@ -234,9 +234,9 @@ fn must_be_done<H, A: Actuator<H>>(
     match actuator.steps(local, intent, have)?.first() {
         None => Ok(()),
         Some(step) => Err(HostError::transient(
-            format!("bring about {}", local.key),
+            format!("reconcile {}", local.key),
             ReasonCode::NotConverged,
-            format!("after all steps there is still to do: {step}"),
+            format!("a step is still needed after all others: {step}"),
         )),
     }
 }

@@ -182,7 +182,7 @@ async fn a_dir_pool_in_the_state_directory_needs_no_root_and_heals_itself() {
     assert!(lab.pool().join("virtual-machines-snapshots").is_dir());
     assert!(done(lab.present("dir", &[]).await).1.is_empty(), "nothing is left to do");
     std::fs::remove_dir(lab.pool().join("images")).expect("removed");
-    assert_eq!(done(lab.present("dir", &[]).await).1, ["make its subdirectories"]);
+    assert_eq!(done(lab.present("dir", &[]).await).1, ["create its subdirectories"]);
     std::fs::remove_dir_all(lab.pool()).expect("removed");
     done(lab.present("dir", &[]).await);
     assert!(lab.pool().join("images").is_dir());

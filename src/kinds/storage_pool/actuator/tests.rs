@@ -29,9 +29,9 @@ fn reason(steps: Result<Vec<PoolStep>, HostError>) -> &'static str {
 #[test]
 fn a_pool_that_is_not_there_is_made() {
     let desired = asked("dir", Config::default());
-    assert_eq!(words(present(&desired, None)), ["make it", "make its subdirectories"]);
+    assert_eq!(words(present(&desired, None)), ["make it", "create its subdirectories"]);
     let begun = ObservedPool { recorded: true, ..ObservedPool::default() };
-    assert_eq!(words(present(&desired, Some(&begun))), ["make it", "make its subdirectories"]);
+    assert_eq!(words(present(&desired, Some(&begun))), ["make it", "create its subdirectories"]);
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn changed_mount_options_and_a_larger_size_take_effect_in_place() {
 #[test]
 fn missing_subdirectories_are_made_again() {
     let have = ObservedPool { missing: vec!["custom".to_owned()], ..existing() };
-    assert_eq!(words(present(&asked("dir", Config::default()), Some(&have))), ["make its subdirectories"]);
+    assert_eq!(words(present(&asked("dir", Config::default()), Some(&have))), ["create its subdirectories"]);
 }
 
 #[test]

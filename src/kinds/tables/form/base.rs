@@ -147,7 +147,7 @@ const ROWS: [Row; 38] = [
     row(
         Base::Expiry,
         "expiry",
-        "a span of time such as 30M, 3H or 1d 12H",
+        "a duration such as 30M, 3H or 1d 12H",
         "3H",
         r"\s*[0-9]+[SMHdwmy](?: [0-9]+[SMHdwmy])*\s*",
     ),
@@ -254,7 +254,7 @@ const ROWS: [Row; 38] = [
     row(
         Base::Compressor,
         "compressor",
-        "a program such as gzip, zstd or none, with options if need be, such as zstd -19",
+        "a program such as gzip, zstd or none, with options if needed, such as zstd -19",
         "gzip",
         r"none|(?:bzip2|gzip|lz4|lzma|lzop|pbzip2|pigz|pixz|squashfs|xz|zstd|pzstd)(?: .*)?",
     ),

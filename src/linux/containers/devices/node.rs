@@ -71,7 +71,7 @@ fn number(node: &DeviceNode, doing: &str) -> Result<Option<u64>, HostError> {
         Ok(found) if is_of_its_type(found.file_type()) => return Ok(Some(found.rdev())),
         Err(_) if !node.required => return Ok(None),
         Err(cause) => cause.to_string(),
-        Ok(_) => format!("it is no {} device", if node.is_block { "block" } else { "character" }),
+        Ok(_) => format!("it is not a {} device", if node.is_block { "block" } else { "character" }),
     };
     let cause = format!("`{}`: {cause}", node.source.display());
     Err(HostError::permanent(doing, ReasonCode::SourceMissing, cause)

@@ -74,6 +74,6 @@ async fn give(child: &mut Child, order: &ProxyConfig) -> io::Result<()> {
     drop(input);
     match BufReader::new(output).lines().next_line().await? {
         Some(line) if line == READY => Ok(()),
-        line => Err(io::Error::other(line.unwrap_or_else(|| "its process has ended without a word".to_owned()))),
+        line => Err(io::Error::other(line.unwrap_or_else(|| "its process has exited without a message".to_owned()))),
     }
 }

@@ -25,7 +25,7 @@ pub fn must_be_plain(name: &str, doing: &str) -> Result<(), HostError> {
     if name.len() <= NAME_BYTES_MAX && name.bytes().all(is_plain) && !name.starts_with('.') {
         return Ok(());
     }
-    let cause = format!("`{}` is no name of an interface", name.escape_debug());
+    let cause = format!("`{}` is not a valid interface name", name.escape_debug());
     Err(HostError::permanent(doing, ReasonCode::InvalidConfig, cause)
         .hinting(format!("use up to {NAME_BYTES_MAX} letters, digits, `-`, `_` and `.`")))
 }

@@ -229,7 +229,7 @@ impl<'a> Restic<'a> {
         let has = |text: &str| cause.contains(text);
         let BackupRepository { location, password_file, .. } = self.repository;
         let (reason, hint) = if code.is_none() {
-            cause = "restic was ended by a signal".to_owned();
+            cause = "restic was killed by a signal".to_owned();
             (ReasonCode::ToolFailed, None)
         } else if complaints.lacks_file || code == Some(INCOMPLETE) {
             (ReasonCode::BackupIncomplete, None)

@@ -100,7 +100,7 @@ pub fn must_fit(slot: &VolumeSlot, driver: &str, length: usize, max: usize) -> R
         return Ok(());
     }
     let cause = format!("with its pool and project, its name has {length} characters in {driver}; the limit is {max}");
-    Err(HostError::permanent(format!("make the volume `{}`", slot.id), ReasonCode::InvalidName, cause)
+    Err(HostError::permanent(format!("create the volume `{}`", slot.id), ReasonCode::InvalidName, cause)
         .hinting("choose a shorter name"))
 }
 

@@ -78,7 +78,7 @@ impl PieceStore {
     /// Where a piece is. Ids come from other members.
     pub fn path(&self, id: &str) -> Result<PathBuf, HostError> {
         if id.is_empty() || !id.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') {
-            let cause = format!("`{}` is no id of a piece", id.escape_debug());
+            let cause = format!("`{}` is not a valid piece ID", id.escape_debug());
             return Err(HostError::permanent("work on a replica", ReasonCode::InvalidName, cause));
         }
         Ok(self.at.join(id))

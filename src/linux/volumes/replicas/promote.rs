@@ -20,7 +20,7 @@ const OVERFULL_MARGIN: u64 = 256 << 10;
 
 /// The snapshots come first, so that they are found whenever the volume is.
 pub async fn promote(site: &VolumeContext<'_>, store: &PieceStore, content: &ReplicaContent) -> Result<(), HostError> {
-    let (driver, doing) = (&site.driver, format!("make the volume `{}` from its replica", site.desired.id));
+    let (driver, doing) = (&site.driver, format!("create the volume `{}` from its replica", site.desired.id));
     if must_be_free(site, &doing).await? {
         return Ok(());
     }

@@ -113,7 +113,7 @@ fn untrusted(place: &str) -> Failure {
 
 fn no_place(place: &str) -> Failure {
     Failure::usage(format!("`{place}` is neither a directory, nor a socket, nor https://HOST:PORT"))
-        .hint("Seedbed, LXD and Incus speak https only, on port 8443 by default")
+        .hint("Seedbed, LXD and Incus support only https, on port 8443 by default")
 }
 
 /// The part of a plan that counts here.

@@ -36,7 +36,7 @@ impl Expectations {
         let text = std::fs::read_to_string(file)
             .map_err(|cause| Failure::because(format!("read {shown}"), &cause).exiting(Exit::NoInput))?;
         Self::parse(&text).map_err(|faults| {
-            let failure = Failure::new(Exit::Failed, format!("{shown} is no list of expected drift"));
+            let failure = Failure::new(Exit::Failed, format!("{shown} is not a list of expected drift"));
             faults
                 .into_iter()
                 .fold(failure, Failure::detail)
@@ -72,7 +72,7 @@ impl Expectations {
         for entry in &self.0 {
             let Entry { line, key, field, until, reason } = entry;
             if let Some(last) = until.filter(|last| *last < today) {
-                messages.push(format!("line {line}: {key} {field} was expected until {last}; that day is over"));
+                messages.push(format!("line {line}: {key} {field} was expected until {last}, which has passed"));
                 continue;
             }
             let fits = |item: &&mut DriftItem| item.key == *key && (field == "*" || item.field == *field);
@@ -92,7 +92,7 @@ impl Expectations {
 fn until(reason: &str) -> Result<(Option<Date>, &str), String> {
     let Some(rest) = reason.trim().strip_prefix(UNTIL) else { return Ok((None, reason.trim())) };
     let (day, reason) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
-    let day = day.parse().map_err(|_| format!("`{day}` is no day: write {UNTIL}2026-12-31"))?;
+    let day = day.parse().map_err(|_| format!("`{day}` is not a date: write {UNTIL}2026-12-31"))?;
     Ok((Some(day), reason.trim()))
 }
 
@@ -129,11 +129,11 @@ mod tests {
             (drift[0].expected.clone(), messages)
         };
         assert_eq!(marked(2026, 12, 31), (Some("tried out".to_owned()), Vec::new()));
-        let messages = "line 1: profile/web * was expected until 2026-12-31; that day is over".to_owned();
+        let messages = "line 1: profile/web * was expected until 2026-12-31, which has passed".to_owned();
         assert_eq!(marked(2027, 1, 1), (None, vec![messages]));
         assert_eq!(
             Expectations::parse("profile/web * until=tomorrow").expect_err("no day"),
-            ["line 1: `tomorrow` is no day: write until=2026-12-31"]
+            ["line 1: `tomorrow` is not a date: write until=2026-12-31"]
         );
     }
 

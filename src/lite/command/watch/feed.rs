@@ -58,14 +58,13 @@ impl SetFeed {
         let is_inside =
             |path: &&PathBuf| path.components().all(|step| matches!(step, Component::Normal(_) | Component::CurDir));
         if let Some(path) = paths.iter().find(|path| !is_inside(path)) {
-            return Err(
-                Failure::usage(format!("{} is no path in the repository", path.display())).hint("for all of it: .")
-            );
+            return Err(Failure::usage(format!("{} is not a path in the repository", path.display()))
+                .hint("for the whole repository, use: ."));
         }
         let signers = args.verify.as_deref().map(signers).transpose()?.unwrap_or_default();
         let remote = GitRemote { url, reference: args.reference.clone().unwrap_or_default(), signers, user: None };
         let home =
-            tempfile::tempdir().map_err(|cause| Failure::because("make a directory for the repository", &cause))?;
+            tempfile::tempdir().map_err(|cause| Failure::because("create a directory for the repository", &cause))?;
         let (interval, pause) = (args.interval(), Duration::ZERO);
         let feed = RepositoryFeed {
             remote,

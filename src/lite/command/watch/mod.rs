@@ -43,7 +43,7 @@ pub struct WatchArgs {
     /// Apply nothing while a submodule or a linked directory is unread, or --ref names both a branch and a tag
     #[arg(long)]
     strict: bool,
-    /// Apply once and end; the exit code is that of an apply
+    /// Apply once and exit; the exit code is that of an apply
     #[arg(long)]
     once: bool,
     /// Only show what would change
@@ -61,7 +61,7 @@ pub struct WatchArgs {
     /// Serve /metrics and /healthz at this address, over plain HTTP
     #[arg(long, value_name = "ADDRESS:PORT", conflicts_with = "once")]
     listen: Option<SocketAddr>,
-    /// How often to look for changes without a notification: in the files, in the repository, and on an LXD or Incus
+    /// How often to poll for changes: in the files, in the repository, and on an LXD or Incus
     #[arg(long, value_parser = duration::parse, default_value = "20s", value_name = "TIME")]
     interval: Duration,
     /// How long each apply waits for the members; the cluster continues after that

@@ -62,8 +62,8 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     ),
     rule(
         Code::KeyNotText,
-        "a key that is no text",
-        "The most common cause are the braces of an unfilled template: YAML reads {{ name }} as a mapping whose key is a mapping.",
+        "a key that is not text",
+        "The usual cause is the braces of an unfilled template: YAML reads {{ name }} as a mapping whose key is a mapping.",
     ).mandatory(),
     rule(
         Code::InvalidIgnoreFile,
@@ -290,7 +290,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::Lost,
         "an object that is lost",
-        "The object was on members that have left the cluster, and its data with them. It is not created again by itself, because that would hide the loss. Name a member under `members` to create it anew, restore it from a backup, or delete it.",
+        "The object was on members that have left the cluster, and its data with them. It is not created again by itself, because that would hide the loss. Name a member under `members` to create it again, restore it from a backup, or delete it.",
     ),
     rule(
         Code::NoRootDisk,

@@ -73,7 +73,7 @@ pub(super) const OF_SETS: &[Rule] = &[
         "a member without a name",
         "A member gets its name from server_name or from its join token.",
     ),
-    rule(Code::InvalidCertificate, "an invalid certificate", "The text is no certificate in PEM format."),
+    rule(Code::InvalidCertificate, "an invalid certificate", "The text is not a certificate in PEM format."),
     rule(
         Code::OneLineCertificate,
         "a certificate in one line",
@@ -93,7 +93,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::NoMemberAddress,
         "no address to reach a member",
-        "Other members need an address that they can connect to: server_address, cluster.https_address or a core.https_address that is no wildcard.",
+        "Other members need an address that they can connect to: server_address, cluster.https_address or a core.https_address that is not a wildcard.",
     ),
     rule(
         Code::InternalKey,

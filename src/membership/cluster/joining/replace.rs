@@ -49,7 +49,7 @@ fn refuse_if_online(replica: &Replica, name: &MemberName) -> Result<(), ApiError
         return Ok(());
     }
     Err(ApiError::conflict(format!(
-        "member {name} is online until it has been silent for {} s, and only a dead one is replaced: nothing was \
+        "member {name} is online until it has been silent for {} s, and only an offline member can be replaced: nothing was \
          changed. If it works, move what it has and run `seedbed cluster remove {name}`",
         threshold_ms / 1000
     )))

@@ -96,7 +96,7 @@ async fn remove((State(server), Extension(caller), Path(digits), query): ObjectR
     caller.trusted()?;
     if digits.len() < PREFIX_MIN {
         // A misspelt alias must not delete another image.
-        return Err(ApiError::not_found(format!("Image not found: {PREFIX_MIN} digits of a fingerprint name one")));
+        return Err(ApiError::not_found(format!("Image not found: {PREFIX_MIN} digits of a fingerprint are needed")));
     }
     let Key { name, project, .. } = find(&server, query.project(), &digits)?.key;
     let resources = resources(&name);

@@ -89,5 +89,5 @@ async fn log(here: &Here, log: ContainerLog) -> Result<Response, ApiError> {
 }
 
 fn missing() -> ApiError {
-    ApiError::not_found("there is no such log, or it has made room for newer ones")
+    ApiError::not_found("there is no such log, or it was deleted to make room for newer ones")
 }

@@ -113,7 +113,7 @@ fn missing() -> ApiError {
 
 async fn whole(body: Body) -> Result<Bytes, ApiError> {
     let read = to_bytes(body, usize::try_from(MetadataFile::BYTES_MAX).unwrap_or(usize::MAX)).await;
-    read.map_err(|_| ApiError::bad_request("the file is larger than 1 MiB, or did not arrive as a whole"))
+    read.map_err(|_| ApiError::bad_request("the file is larger than 1 MiB, or did not arrive completely"))
 }
 
 /// LXD's clients write null for what is empty.

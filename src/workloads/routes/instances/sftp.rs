@@ -35,7 +35,7 @@ async fn open_here(Here { server, caller, instance, .. }: Here, request: Request
         let (name, (requests, replies)) = (machine_name(&instance.key), tokio::io::split(TokioIo::new(connection)));
         tokio::select! {
             ended = server.host.containers.serve_sftp(&name, Box::pin(requests), Box::pin(replies)) => {
-                ended.unwrap_or_else(|error| tracing::debug!(%error, "an SFTP session broke off"));
+                ended.unwrap_or_else(|error| tracing::debug!(%error, "an SFTP session was interrupted"));
             }
             () = server.trust.until_untrusted(&caller, &server.replica) => {}
         }

@@ -148,7 +148,7 @@ projects:
             "1 SB173 Incus has removed `candid.api.url`",
             "3 SB142 `certificates` needs the API extension `init_preseed_certificates`, which Incus 6.0.4 does not have",
             "6 SB041 storage-pool/data: the driver of a storage pool cannot be changed from dir to btrfs",
-            "7 SB027 a dir storage pool has no size of its own: `size` does nothing",
+            "7 SB027 a dir storage pool has no size of its own: `size` has no effect",
             "7 SB174 `size` is Seedbed's own: Incus does not know it",
             "10 SB105 `managed` is a field of LXD's output: it has no effect in a manifest",
             "10 SB042 network/incusbr0: a fan bridge takes no `ipv4.address`: each member derives its own addresses",
