@@ -81,6 +81,15 @@ pub fn image_source(name: &str) -> Result<InstanceSource, Failure> {
     Ok(InstanceSource { kind: SourceType::Image, alias: name.to_owned(), ..InstanceSource::default() })
 }
 
+/// Adds the name of the image to the failure of a request that has not found it.
+pub fn naming_image(mut failure: Failure, name: &str, place: &InProject) -> Failure {
+    if failure.message != "Image not found" {
+        return failure;
+    }
+    failure.message = format!("{}: `{name}`", failure.message);
+    failure.hint(format!("to see the images: seedbed image list{}", place.option()))
+}
+
 /// An image of another server: `images:debian/12`.
 ///
 /// # Errors

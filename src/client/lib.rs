@@ -7,6 +7,7 @@ mod connector;
 mod download;
 mod error;
 mod external;
+mod missing;
 mod no_proxy;
 mod proxy;
 mod tls;
@@ -48,20 +49,21 @@ pub struct Client {
     listener: Option<Listener>,
     /// The fingerprint of the certificate that it presents.
     fingerprint: Option<Arc<str>>,
+    /// Whether it adds the name to the error for a missing object.
+    names_missing: bool,
 }
 
 /// Called for each response, with the reason when it is outdated.
 type Listener = Arc<dyn Fn(Option<Outdated>) + Send + Sync>;
 
 impl Client {
+    fn on(connections: ConnectionPool, fingerprint: Option<Arc<str>>) -> Self {
+        Self { connections: Arc::new(connections), timeout: None, listener: None, fingerprint, names_missing: false }
+    }
+
     /// A client for the daemon on this socket.
     pub fn unix(path: impl Into<PathBuf>) -> Self {
-        Self {
-            connections: Arc::new(ConnectionPool::new(DaemonAddress::Unix(path.into(), None))),
-            timeout: None,
-            listener: None,
-            fingerprint: None,
-        }
+        Self::on(ConnectionPool::new(DaemonAddress::Unix(path.into(), None)), None)
     }
 
     /// A client for a socket that may be LXD's or Incus's. It makes a connection for each request.
@@ -76,8 +78,7 @@ impl Client {
     /// The same with the hint for when no daemon listens on the socket.
     #[doc(hidden)]
     pub fn foreign_unix_with_hint(path: impl Into<PathBuf>, hint: &'static str) -> Self {
-        let connections = Arc::new(ConnectionPool::keeping(DaemonAddress::Unix(path.into(), Some(hint)), 0));
-        Self { connections, timeout: None, listener: None, fingerprint: None }
+        Self::on(ConnectionPool::keeping(DaemonAddress::Unix(path.into(), Some(hint)), 0), None)
     }
 
     /// A client for the daemon at `host:port`, which must present exactly this certificate (PEM).
@@ -88,7 +89,7 @@ impl Client {
         let config = tls::client_config(pinned, identity)?;
         let target = DaemonAddress::Https { address: address.to_owned(), name: tls::server_name(address), config };
         let fingerprint = identity.map(|identity| identity.fingerprint().into());
-        Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None, fingerprint })
+        Ok(Self::on(ConnectionPool::new(target), fingerprint))
     }
 
     /// A client for `host:port` with any certificate that an authority of this machine has issued for that host.
@@ -103,7 +104,7 @@ impl Client {
         let config = tls::vouched_config(roots, identity)?;
         let target = DaemonAddress::Https { address: address.to_owned(), name: tls::server_name(address), config };
         let fingerprint = Some(identity.fingerprint().into());
-        Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None, fingerprint })
+        Ok(Self::on(ConnectionPool::new(target), fingerprint))
     }
 
     /// A client for the member at `host:port`, which must present exactly its own certificate (PEM), not the shared
@@ -115,7 +116,7 @@ impl Client {
         let config = tls::client_config(own, Some(identity))?;
         let target = DaemonAddress::Https { address: address.to_owned(), name: tls::member_name(), config };
         let fingerprint = Some(identity.fingerprint().into());
-        Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None, fingerprint })
+        Ok(Self::on(ConnectionPool::new(target), fingerprint))
     }
 
     /// The same client with a time limit for every response.
@@ -128,6 +129,13 @@ impl Client {
     #[must_use]
     pub fn with_listener(self, listener: impl Fn(Option<Outdated>) + Send + Sync + 'static) -> Self {
         Self { listener: Some(Arc::new(listener)), ..self }
+    }
+
+    /// The same client for people: an error such as `Profile not found` also has the name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn naming_missing_objects(self) -> Self {
+        Self { names_missing: true, ..self }
     }
 
     /// The fingerprint of the certificate that this client presents, if it has one.
@@ -188,7 +196,7 @@ impl Client {
         body: Bytes,
         etag: Option<&str>,
     ) -> Result<BufferedResponse, ClientError> {
-        let mut request = hyper::Request::builder().method(method).uri(path);
+        let mut request = hyper::Request::builder().method(&method).uri(path);
         request = request.header("content-type", "application/json");
         if let Some(etag) = etag {
             request = request.header("if-match", etag);
@@ -197,7 +205,8 @@ impl Client {
             target: self.connections.to_string(),
             cause: cause.to_string(),
         })?;
-        self.exchange(request).await?.checked()
+        let answer = self.exchange(request).await?.checked();
+        answer.map_err(|error| if self.names_missing { missing::with_name(error, &method, path) } else { error })
     }
 
     /// Sends a raw request and returns the complete response, whatever its status.

@@ -80,7 +80,7 @@ impl Session {
             }
             *last = now;
         };
-        let client = client.with_listener(listener);
+        let client = client.with_listener(listener).naming_missing_objects();
         Self { state_dir: state_dir.to_owned(), remote, client, screen, lxd: None, outdated, is_hushed }
     }
 

@@ -6,7 +6,7 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::instance::{InProject, image_source, operate};
+use crate::instance::{InProject, image_source, naming_image, operate};
 use crate::session::Session;
 use seedbed_api::{Instance, InstanceSource, Operation, paths};
 use seedbed_client::ClientError;
@@ -58,7 +58,8 @@ pub async fn run(args: &LaunchArgs, session: &Session) -> Result<Exit, Failure> 
     let query: Vec<String> = args.target.iter().map(|member| format!("target={}", paths::escape(member))).collect();
     let path = args.place.all(&query);
     let doing = format!("Creating {}", args.name.as_deref().unwrap_or("an instance"));
-    let operation = operate(session, (Method::POST, &path), &body(args, &image_source(&args.image)?), &doing).await?;
+    let created = operate(session, (Method::POST, &path), &body(args, &image_source(&args.image)?), &doing).await;
+    let operation = created.map_err(|failure| naming_image(failure, &args.image, &args.place))?;
     let name = name_of(&operation).or(args.name.clone()).unwrap_or_default();
     if !args.stopped {
         let start = json!({"action": "start"});

@@ -4,7 +4,7 @@ use clap::Args;
 use hyper::Method;
 use serde_json::json;
 
-use crate::instance::{InProject, image_source, operate};
+use crate::instance::{InProject, image_source, naming_image, operate};
 use crate::session::Session;
 use seedbed_api::InstanceRebuildPost;
 use seedbed_terminal::exit::Exit;
@@ -27,7 +27,9 @@ pub struct RebuildArgs {
 /// When it runs or is protected, and why the image cannot be had.
 pub async fn run(RebuildArgs { image, name, place }: &RebuildArgs, session: &Session) -> Result<Exit, Failure> {
     let body = json!(InstanceRebuildPost { source: image_source(image)? });
-    operate(session, (Method::POST, &place.one(name, "/rebuild", &[])), &body, &format!("Rebuilding {name}")).await?;
+    operate(session, (Method::POST, &place.one(name, "/rebuild", &[])), &body, &format!("Rebuilding {name}"))
+        .await
+        .map_err(|failure| naming_image(failure, image, place))?;
     if session.screen.format.is_for_programs() {
         session.screen.write_value(&session.fetch(&place.one(name, "", &[])).await?.0)?;
     } else {
