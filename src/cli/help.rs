@@ -19,7 +19,7 @@ const GROUPS: [(&str, &str); 6] = [
 ];
 
 /// Command lines without the name of the program, by their first word.
-const EXAMPLES: [&str; 30] = [
+const EXAMPLES: &[&str] = &[
     "validate site/",
     "validate --dialect lxd preseed.yaml",
     "plan site/",
@@ -47,7 +47,34 @@ const EXAMPLES: [&str; 30] = [
     "backup restore db --as db-copy",
     "backup pull db --path /etc/hosts",
     "status",
+    "logs node2 --since 10m --level warn",
+    "audit list --object network/lxdbr0",
+    "history show 42",
+    "confirm --status",
+    "migrate --from lxd --dry-run",
+    "adopt profile/web --source site",
+    "protect storage-pool/data",
+    "hold network/lxdbr0 --for 2h --reason maintenance",
+    "list web --all-projects",
+    "info web --show-log",
+    "console web --show-log",
+    "start web db",
+    "stop web --timeout 30",
+    "restart web",
+    "delete web --force",
+    "restore web before-upgrade",
+    "copy web web2 --target node3",
+    "move web --target node3 --restart",
+    "config set web limits.cpu=2",
+    "config device add web logs disk source=/srv/logs path=/var/log/app",
+    "remote add prod https://10.0.0.1:8443 --token TOKEN",
+    "image import debian.tar.xz --alias debian",
+    "storage create data dir",
+    "storage volume create data home",
+    "network create br0 ipv4.address=10.77.0.1/24",
+    "profile set web limits.memory=2GiB",
     "cluster add node4",
+    "cluster evacuate node2",
     "explain SB014",
     "explain storage-zfs.source",
 ];

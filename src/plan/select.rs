@@ -47,7 +47,7 @@ pub fn select(
     }
     let set = DeclaredSet::new(desired, mode, state);
     let mut findings = Vec::new();
-    for (option, patterns) in [("--target", &selection.targets), ("--exclude", &selection.excludes)] {
+    for (option, patterns) in [("--only", &selection.targets), ("--exclude", &selection.excludes)] {
         findings.extend(patterns.iter().filter_map(|pattern| set.unmatched(option, pattern)));
     }
     let mut chosen = ChosenKeys { keys: set.targets(selection), needed_by: BTreeMap::new() };

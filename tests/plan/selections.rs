@@ -124,9 +124,9 @@ fn a_target_that_fits_nothing_is_answered_with_the_nearest_one() {
     let asked = selection(&["network/br", "profile/wbe", "volume/*"], &["storage-pool/dta"]);
     let findings = plan(&mut world, &manifest(SITE), &asked).expect_err("slips of the pen");
     insta::assert_snapshot!(texts(&findings).join("\n"), @r"
-    SB180 --target network/br matches no object in these files: did you mean `network/br1`?
-    SB180 --target profile/wbe matches no object in these files: did you mean `profile/web`?
-    SB180 --target volume/* matches no object in these files
+    SB180 --only network/br matches no object in these files: did you mean `network/br1`?
+    SB180 --only profile/wbe matches no object in these files: did you mean `profile/web`?
+    SB180 --only volume/* matches no object in these files
     SB180 --exclude storage-pool/dta matches no object in these files: did you mean `storage-pool/data`?
     ");
 }

@@ -28,7 +28,7 @@ pub struct DriftArgs {
     #[arg(long, value_name = "FILE")]
     expect: Option<std::path::PathBuf>,
     /// Accept the manual changes of this object, until a manifest declares it again
-    #[arg(long, visible_alias = "accept", value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
+    #[arg(long = "accept", visible_alias = "adopt", value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
     adopt: Option<Key>,
     /// Apply the last declaration of this object again
     #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "expect"])]
@@ -71,10 +71,8 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
 }
 
 async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Result<Exit, Failure> {
-    session.needs_seedbed(
-        "this option",
-        "change the manifest or leave it, and apply it: seedbed apply PATH --target KEY",
-    )?;
+    session
+        .needs_seedbed("this option", "change the manifest or leave it, and apply it: seedbed apply PATH --only KEY")?;
     let request = DriftResolution { key: key.clone(), generation: None };
     session.client.post::<serde_json::Value>(path, &request).await.map_err(failure)?;
     session.screen.say(&format!("{key} {outcome}"));

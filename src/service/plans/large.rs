@@ -28,7 +28,7 @@ pub fn split(
             bytes >> 10,
             COMMAND_BYTES_MAX >> 20
         );
-        let help = "an apply is not split within an object, or with a rename, a move, a restart, --canary, --confirm or --rollback: apply a part with --target";
+        let help = "an apply is not split within an object, or with a rename, a move, a restart, --canary, --confirm or --rollback: apply a part with --only";
         Box::new(Code::ApplyTooLarge.error(text).helping(help))
     })
 }

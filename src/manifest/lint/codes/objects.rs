@@ -350,7 +350,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::MemberStateUnknown,
         "a member whose state is unknown",
-        "LXD and Incus cannot tell the keys and the instances of a member that is offline, and show them as empty. Seedbed plans nothing that depends on them. An apply waits for the member until its --timeout. To apply the other objects, select them with --target.",
+        "LXD and Incus cannot tell the keys and the instances of a member that is offline, and show them as empty. Seedbed plans nothing that depends on them. An apply waits for the member until its --timeout. To apply the other objects, select them with --only.",
     ).mandatory(),
     rule(
         Code::LevelTooLow,

@@ -235,7 +235,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::UnknownTarget,
         "a target that the set does not have",
-        "--target and --exclude select objects of the set by their keys, as plans show them, or by patterns such as network/*. This one matches no object, so it is probably misspelt.",
+        "--only and --exclude select objects of the set by their keys, as plans show them, or by patterns such as network/*. This one matches no object, so it is probably misspelt.",
     )
     .mandatory(),
     rule(
