@@ -1,5 +1,5 @@
 # Hooks for https://pre-commit.com. All manifests of a repository are one desired state, so that they are checked together
-# and not one by one: say in `args` where they are (see the README).
+# and not one by one: say in `args` where they are (see docs/ci.md).
 - id: seedbed-validate
   name: validate manifests with seedbed
   description: Checks manifests against the schema and the rules, without any daemon. Builds the small program seedbed-lite with cargo.

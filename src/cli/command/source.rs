@@ -135,8 +135,7 @@ struct AddArgs {
 /// some member.
 #[derive(Args, Debug)]
 struct Grants {
-    /// Allow keys that run programs, write files or give access: raw.*, source.wipe, core.trust_password, sources and
-    /// certificates
+    /// Allow keys that run programs, write files or give access; see seedbed explain SB195
     #[arg(long, value_name = "WHETHER", num_args = 0..=1, default_missing_value = "on", value_parser = ["on", "off"])]
     allow_raw: Option<String>,
     /// Allow secrets as exec:PROGRAM …, which runs as root on the member that reads; includes --allow-raw

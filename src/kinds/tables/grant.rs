@@ -191,6 +191,47 @@ mod tests {
 
     use super::*;
 
+    fn page() -> String {
+        let mut page = "# What needs `--allow-raw`\n\n\
+            <!-- Generated from src/kinds/tables/grant.rs: SEEDBED_BLESS=1 cargo test -p seedbed-kinds grant -->\n\n\
+            A source may declare the following only with [that grant](../gitops.md#what-a-source-may-do). A value that turns the feature off needs none.\n\n\
+            | Kind | Key | It |\n|---|---|---|\n"
+            .to_owned();
+        for Privilege { kind, key, why } in PRIVILEGES {
+            let key = if key.is_empty() { "any object".to_owned() } else { format!("`{key}`") };
+            page.extend(["| ", kind, " | ", &key, " | ", why, " |\n"]);
+        }
+        page.push_str("\n| Device of a profile or an instance | It |\n|---|---|\n");
+        let by_type = NODE_TYPES.into_iter().chain(QUERY_TYPES).map(|kind| vec![("type", kind)]);
+        let by_key = [
+            ("disk", "source", "/PATH"),
+            ("nic", "nictype", "physical"),
+            ("nic", "nictype", "routed"),
+            ("proxy", "bind", "instance"),
+            ("proxy", "listen", "unix:PATH"),
+            ("proxy", "nat", "true"),
+        ];
+        for keys in by_key.into_iter().map(|(kind, key, value)| vec![("type", kind), (key, value)]).chain(by_type) {
+            let device = Config(keys.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect());
+            let shown: Vec<String> = keys.iter().map(|(key, value)| format!("`{key}: {value}`")).collect();
+            page.extend(["| ", &shown.join(", "), " | ", reach(&device).expect("it needs the grant"), " |\n"]);
+        }
+        page + "\nThe grant is also needed to:\n\n\
+            - declare an interface on a `physical` network;\n\
+            - give an instance a profile with one of these keys or devices;\n\
+            - change `restricted`, or a `restricted.*` key to anything but `block`, in a restricted project;\n\
+            - unset `backups.database.*` or `cluster.upgrade`.\n"
+    }
+
+    #[test]
+    fn the_page_of_grants_is_current() {
+        let path = &seedbed_test_support::repository_file("docs/reference/grants.md");
+        if std::env::var_os("SEEDBED_BLESS").is_some() {
+            std::fs::write(path, page()).unwrap();
+        }
+        assert!(std::fs::read_to_string(path).unwrap() == page(), "SEEDBED_BLESS=1 cargo test -p seedbed-kinds grant");
+    }
+
     #[test]
     fn every_raw_and_wiping_key_of_the_table_is_weighed() {
         let kind_of = |entity: &str| match entity.split('-').next() {

@@ -208,7 +208,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::UnsupportedKind,
         "an unsupported kind or type of object",
-        "OVN networks need Open vSwitch and a control plane on every member, which this version does not manage. Its storage volumes hold files, begin empty, and are in dir, btrfs, zfs and lvm pools. Virtual machines, ACLs, zones, forwards, load balancers and buckets can be declared only for LXD and Incus.",
+        "OVN networks need Open vSwitch and a control plane on every member, which this version does not manage. Its storage volumes hold files, begin empty, and are in dir, btrfs, zfs and lvm pools. Virtual machines, zones, load balancers and buckets can be declared only for LXD and Incus.",
     ),
     rule(
         Code::RefusedDnsmasq,
@@ -300,7 +300,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::Immovable,
         "an object that cannot move",
-        "The member has the data of the object. An instance moves once it has stopped: apply `state: stopped` first, and then name the other member, with any state. Other objects with data stay where they are.",
+        "The object cannot leave its member now, and the message says why: for example, that member does not answer, or the object has data that cannot be moved. Name its present member under members, or leave members out.",
     ),
     rule(
         Code::LikelyRename,

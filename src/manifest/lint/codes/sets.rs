@@ -297,7 +297,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::MissingGrant,
         "a key that needs a permission",
-        "Keys that run programs, write files or grant access (raw.*, source.wipe, core.trust_password, further sources, certificates) would give every committer to the repository root on every member. A source may declare them only after seedbed source add --allow-raw, or source set NAME --allow-raw.",
+        "Keys, devices and objects that run programs, write files or grant access would give every committer to the repository root on every member. A source may declare them only after seedbed source add --allow-raw, or source set NAME --allow-raw. docs/reference/grants.md lists them.",
     )
     .mandatory(),
     rule(
