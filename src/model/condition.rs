@@ -81,8 +81,9 @@ impl Condition {
 
     /// The member has left the cluster, and took it along.
     pub fn lost(since: Timestamp) -> Self {
+        // The state machine stores this text, so members of all releases must have the same one.
         let message =
-            "its member has left the cluster: what was there is lost; place it again, restore it, or delete it";
+            "its member has left the cluster: what was there is lost; place it anew, restore it, or delete it";
         Self { message: message.to_owned(), ..Self::plain(ConditionState::Stalled, ReasonCode::Lost.as_str(), since) }
     }
 
