@@ -11,7 +11,7 @@ struct MissingKind {
     noun: &'static str,
     /// The part of a path before its name.
     collection: &'static str,
-    /// The parameter that names it where the path does not.
+    /// The beginning of the parameter that names it where the path does not; empty if there is none.
     parameter: &'static str,
     /// Whether the body of a write can name another object of the kind, which may be the missing one.
     is_in_bodies: bool,
@@ -26,8 +26,8 @@ const KINDS: [MissingKind; 13] = [
     kind("Network", "networks", "", true),
     kind("Storage pool", "storage-pools", "", true),
     kind("Storage volume", "custom", "", true),
-    kind("Project", "projects", "project", true),
-    kind("Cluster member", "members", "target", true),
+    kind("Project", "projects", "project=", true),
+    kind("Cluster member", "members", "target=", true),
     kind("Certificate", "certificates", "", false),
     kind("Source", "sources", "", false),
     kind("Webhook", "webhooks", "", false),
@@ -58,8 +58,8 @@ fn name<'a>(message: &str, method: &Method, path: &'a str) -> Option<&'a str> {
     let kind = KINDS.iter().find(|kind| kind.noun == noun && !(has_body && kind.is_in_bodies))?;
     let (path, query) = path.split_once('?').unwrap_or((path, ""));
     let in_path = path.split('/').skip_while(|part| *part != kind.collection).nth(1);
-    let in_query = || query.split('&').filter_map(|pair| pair.split_once('=')).find(|(key, _)| *key == kind.parameter);
-    in_path.or_else(|| Some(in_query()?.1))
+    let in_query = query.split('&').find_map(|pair| pair.strip_prefix(kind.parameter));
+    in_path.or(in_query.filter(|_| !kind.parameter.is_empty()))
 }
 
 #[cfg(test)]

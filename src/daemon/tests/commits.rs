@@ -201,7 +201,7 @@ async fn a_decision_about_a_member_is_refused_when_the_member_has_got_a_volume_s
     machines[0].client.post::<Value>(path, &volume).await.expect("created");
 
     let refusal = commit_once(server, "test", (expect, changes)).await.expect_err("it has not seen the volume");
-    assert!(refusal.message.contains("in between: member/node2;"), "{}", refusal.message);
+    assert!(refusal.message.contains("in the meantime: member/node2;"), "{}", refusal.message);
 }
 
 #[tokio::test(flavor = "multi_thread")]

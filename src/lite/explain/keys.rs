@@ -74,7 +74,7 @@ pub fn list(entity: &'static str, screen: Screen) -> Result<(), Failure> {
 
 fn sentence(info: &KeyInfo) -> String {
     let Meaning { text, instead } = meaning::of(info);
-    if instead.is_empty() { text.to_owned() } else { format!("{text} Removed; use instead: {instead}.") }
+    if instead.is_empty() { text.to_owned() } else { format!("{text} Removed; replacement: {instead}.") }
 }
 
 fn block(key: &NamedKey, screen: Screen) -> String {

@@ -203,7 +203,7 @@ impl DialectUse {
         let finding = code.error(message).at(self.place.clone());
         match self.gap.instead {
             "" => finding,
-            instead => finding.helping(format!("use instead: {instead}")),
+            instead => finding.helping(format!("replacement: {instead}")),
         }
     }
 

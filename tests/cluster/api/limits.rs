@@ -19,7 +19,7 @@ fn limits_hold_for_instances_volumes_profiles_and_manifests() {
             ("config set c1 limits.memory=700MiB --project bank", "limits.memory of the project bank"),
             ("profile set default limits.memory=600MiB", "limits.memory of the project bank"),
             ("profile unset default limits.memory", "needs limits.memory"),
-            ("project set bank limits.containers=1", "is 1, and 2 would be taken"),
+            ("project set bank limits.containers=1", "is 1, and 2 would be used"),
             ("project set bank limits.cpu=4", "needs limits.cpu"),
         ] {
             refused(lab, line, reason);

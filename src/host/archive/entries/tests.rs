@@ -129,7 +129,7 @@ fn what_is_damaged_is_told() {
     assert!(refusal(&torn).contains("checksum"));
     torn[3] = b't';
     assert!(refusal(&torn[..800]).contains("damaged") && refusal(&torn[..300]).contains("middle of a header"));
-    assert!(refusal(&archive(EntryType::new(b'V'), "x", "", b"")).contains("unknown kind `V`"));
+    assert!(refusal(&archive(EntryType::new(b'V'), "x", "", b"")).contains("unknown type `V`"));
 }
 
 /// The archive that a command line of `tar` or `bsdtar` writes of the directory.

@@ -121,7 +121,7 @@ mod tests {
         assert_eq!(form("integer 0..10").wanted(), "a whole number from 0 to 10");
         assert_eq!(form("integer 0..").wanted(), "a whole number of at least 0");
         assert_eq!(form("bool|size").wanted(), "true or false, or a size such as 10GiB");
-        assert!(form("[subnet4]").wanted().starts_with("a list"));
+        assert!(form("[subnet4]").wanted().starts_with("a comma-separated list"));
         for wrong in ["", "number", "[ipv4", "integer 0", "bool|"] {
             assert_eq!(Form::read(wrong), None, "{wrong}");
         }

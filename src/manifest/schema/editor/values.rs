@@ -35,7 +35,7 @@ pub fn value(known: &DocumentedKey) -> Value {
 
 /// Marks a field as deprecated.
 pub fn deprecate(schema: &mut Value, instead: &str) {
-    let message = format!("Newer releases have removed it; use instead: {instead}");
+    let message = format!("Newer releases have removed it; replacement: {instead}");
     schema["deprecated"] = json!(true);
     schema["deprecationMessage"] = json!(message);
     schema["description"] = json!(format!("{} {message}.", schema["description"].as_str().unwrap_or_default()));
