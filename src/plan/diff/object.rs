@@ -258,7 +258,15 @@ impl ObjectDiff<'_> {
             Ok(_) if is_silent && !is_stopped && !stored.is_moving() => {
                 "that member, which has to stop it, does not answer"
             }
-            moved => moved.map(|moved| *spec = moved).err()?,
+            Ok(moved) => {
+                // A move by hand leaves an instance stopped that has ended. After an apply, the next plan would start it.
+                let declared =
+                    spec.0.remove_entry("state").filter(|(field, _)| self.declared.spec.0.contains_key(field));
+                *spec = moved;
+                spec.0.extend(declared);
+                return None;
+            }
+            Err(reason) => reason,
         };
         let text = format!("it is on {from}, and {reason}");
         if stored.assigned().any(|(_, it)| it.observed < stored.generation) || stored.awaits_takeover() {
