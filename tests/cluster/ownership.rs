@@ -224,7 +224,7 @@ fn a_protected_object_is_deleted_by_nobody_even_when_its_file_is_gone() {
 
         let said = node.run_exit(&["profile", "delete", "web"], 5);
         assert!(
-            said.contains("The profile web is protected; to remove the protection: seedbed protect profile/web --off"),
+            said.contains("The profile web is protected: to remove the protection: seedbed protect profile/web --off"),
             "{said}"
         );
         for path in ["/1.0/profiles/web", "/1.0/projects/shop"] {

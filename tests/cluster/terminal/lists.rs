@@ -42,7 +42,7 @@ fn lists_are_filtered_sorted_and_cut_in_every_format_and_fit_a_narrow_terminal()
         assert!(typed(node, "seedbed cluster upgrade --all --filter node2").ends_with("exit 64\n"));
         for list in LISTS.split(", ") {
             let text = typed(node, &format!("seedbed {list} --sort colour"));
-            assert!(text.contains("has no column `colour`, but ") && text.ends_with("exit 64\n"), "{list}: {text}");
+            assert!(text.contains("has no column `colour`; it has ") && text.ends_with("exit 64\n"), "{list}: {text}");
         }
 
         let Some(terminal) = Terminal::open(node, "39") else { return };
