@@ -1,4 +1,4 @@
-# Tests on Debian 12 guests under QEMU: docs/testing.md. They need root.
+# Tests on Debian 12 guests under QEMU: tests/README.md. They need root.
 # PROGRAM=FILE packages a program that is built already, and ONLY=PATTERN selects tests by name.
 
 MACHINE_TESTS := cd tests/machine && python3 -m unittest --verbose
