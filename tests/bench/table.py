@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""table.py CLUSTER.json CONTAINERS.json ETCD.json: the table of docs/performance.md from the raw figures of one run of `make bench`."""
+"""table.py CLUSTER.json CONTAINERS.json ETCD.json: the figures of one run of `make bench` as tables; docs/performance.md quotes the main rows."""
 import datetime, json, os, platform, statistics, sys
 
 ROWS = [  # what, LXD's metrics (added up), Seedbed's metrics, unit
