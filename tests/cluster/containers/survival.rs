@@ -84,9 +84,9 @@ fn through_crashes(lab: &mut Lab, line: &str) -> String {
 fn a_daemon_that_dies_after_every_step_of_a_life_finishes_it_and_leaves_nothing() {
     with_members(1, |lab| {
         let dir = lab.nodes[0].state_dir.display();
-        let traces = format!(
-            "cd {dir}; find containers storage-pools networks -path '*/c[123]*' 2>/dev/null; ls /sys/class/net; ss -Htln"
-        );
+        // The image stays, and its fingerprint may begin like the name of a container.
+        let files = "find containers storage-pools networks -path '*/c[123]*' -not -path '*/images/*' 2>/dev/null";
+        let traces = format!("cd {dir}; {files}; ls /sys/class/net; ss -Htln");
         let before = lab.nodes[0].shell(&traces);
         lab.nodes[0].kill9();
         lab.nodes[0].start_mortal("new-step");
