@@ -9,7 +9,7 @@ use tokio::time::{sleep, timeout};
 use super::cgroups::Cgroups;
 use super::guard::leases;
 use super::record::{Folder, Running};
-use crate::process::numbered;
+use crate::process::{Process, numbered};
 use crate::{Runner, ToolCommand};
 use seedbed_host::HostError;
 use seedbed_model::ReasonCode;
@@ -23,6 +23,9 @@ const START_MAX: Duration = Duration::from_secs(300);
 /// So long the engine may take to clean up after the last process of a container.
 const END_MAX: Duration = Duration::from_secs(10);
 const STEP: Duration = Duration::from_millis(5);
+/// How long after its start an init may still lack its signal handlers.
+const HANDLERS_WITHIN: Duration = Duration::from_secs(10);
+const REPEAT_EVERY: Duration = Duration::from_millis(100);
 
 /// Starts a container whose files are written. What it says when it fails is the cause.
 pub async fn start(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<Running, HostError> {
@@ -69,10 +72,13 @@ async fn clear_away(folder: &Folder) -> Result<(), HostError> {
 
 /// Asks a container to end, and waits.
 pub async fn stop(running: Running, within: Duration, doing: &str) -> Result<(), HostError> {
-    let signal = halt_signal(running.init.pid);
-    running.init.signal(signal).map_err(|cause| HostError::transient(doing, ReasonCode::StopFailed, cause))?;
-    match timeout(within, ended(running)).await {
-        Ok(()) => Ok(()),
+    let stopped = async {
+        request_halt(running.init).await.map_err(|cause| HostError::transient(doing, ReasonCode::StopFailed, cause))?;
+        ended(running).await;
+        Ok(())
+    };
+    match timeout(within, stopped).await {
+        Ok(outcome) => outcome,
         Err(_) => Err(HostError::transient(
             doing,
             ReasonCode::StillRunning,
@@ -118,19 +124,34 @@ pub fn is_frozen(cgroups: &Cgroups, running: Running) -> bool {
     cgroups.is_frozen(running.init.pid)
 }
 
-/// What a container's first program takes for a request to shut down.
-fn halt_signal(pid: i32) -> Signal {
-    let program = std::fs::read_link(format!("/proc/{pid}/exe")).unwrap_or_default();
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
-    halt_signal_of(&program, &status)
+/// Sends the signal to shut down. The kernel drops a signal for which an init has no handler, so it is repeated for an init
+/// that has just started and has none yet.
+async fn request_halt(init: Process) -> std::io::Result<()> {
+    loop {
+        let program = std::fs::read_link(format!("/proc/{}/exe", init.pid)).unwrap_or_default();
+        let status = std::fs::read_to_string(format!("/proc/{}/status", init.pid)).unwrap_or_default();
+        let signal = halt_signal_of(&program, &status);
+        init.signal(signal)?;
+        let is_received = ["SigCgt:", "SigBlk:"].iter().any(|set| has_signal(&status, set, signal.as_raw()));
+        // The kernel reports start times in hundredths of a second.
+        let is_young = leases::now() < Duration::from_millis(init.started * 10) + HANDLERS_WITHIN;
+        if is_received || !is_young || timeout(REPEAT_EVERY, init.ended()).await.is_ok() {
+            return Ok(());
+        }
+    }
 }
 
+/// Whether a signal is in one of the sets of `/proc/PID/status`.
+fn has_signal(status: &str, set: &str, number: i32) -> bool {
+    let mask = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix(set)?.trim(), 16).ok());
+    mask.is_some_and(|mask| mask & (1 << (number - 1)) != 0)
+}
+
+/// What a container's first program takes for a request to shut down.
 fn halt_signal_of(program: &Path, status: &str) -> Signal {
     /// SIGRTMIN+3, as the kernel counts: systemd has it blocked, and reads it.
     const HALT: i32 = 37;
-    let blocked = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigBlk:")?.trim(), 16).ok());
-    let is_systemd = blocked.is_some_and(|blocked| blocked & (1 << (HALT - 1)) != 0);
-    if let Some(halt) = numbered(HALT).filter(|_| is_systemd) {
+    if let Some(halt) = numbered(HALT).filter(|_| has_signal(status, "SigBlk:", HALT)) {
         return halt;
     }
     if program.file_name().is_some_and(|name| name == "busybox") { Signal::USR2 } else { Signal::POWER }

@@ -152,6 +152,19 @@ async fn disks_are_there_before_init_runs_and_are_mounted_in_the_container_only(
 }
 
 #[tokio::test]
+async fn a_stop_reaches_an_init_that_installs_its_handlers_late() {
+    let Some(lab) = Lab::with_engine() else { return };
+    lab.pool("data", "dir").await;
+    let desired = desired("c1");
+    lab.make(&desired).await;
+    let init = "#!/bin/sh\nsleep 1\ntrap 'exit 0' USR2 PWR\nwhile :; do sleep 1000 & wait $!; done\n";
+    std::fs::write(files_of(&lab.state(), &desired.root).expect("a place").join("sbin/init"), init).expect("written");
+    lab.act(&desired, ContainerStep::Start).await;
+    lab.act(&desired, STOP).await;
+    assert_eq!(observed(&lab, &desired).await.power, Power::Stopped);
+}
+
+#[tokio::test]
 async fn a_failed_start_is_no_ending() {
     let Some(lab) = Lab::with_engine() else { return };
     lab.pool("data", "dir").await;
