@@ -41,6 +41,38 @@ async fn a_wrong_password_leaves_both_sides_as_they_were() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_switch_to_the_clusters_database_is_repeated_and_a_lasting_failure_names_its_cause() {
+    let [first, second, third] = [Machine::start().await, Machine::start().await, Machine::start().await];
+    first.bootstrap("node1").await;
+    // The switch deletes a file of this name, which fails for a directory.
+    let obstacle = |machine: &Machine| machine.dir.path().join("removed.txt");
+    for machine in [&second, &third] {
+        std::fs::create_dir(obstacle(machine)).expect("a directory");
+    }
+    let clear_after_the_move = async {
+        let owner = second.dir.path().join("database/member.json");
+        while !std::fs::read_to_string(&owner).is_ok_and(|owner| owner.contains("node2")) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        std::fs::remove_dir(obstacle(&second)).expect("removed");
+        std::future::pending().await
+    };
+    let section = second.join_section("node2", &first, "sekret");
+    let joined = tokio::select! {
+        joined = second.init(second.join_desired(), section) => joined,
+        never = clear_after_the_move => never,
+    };
+    assert_eq!(joined.expect("a join").outcome, InitOutcome::Joined);
+
+    let section = third.join_section("node3", &first, "sekret");
+    let error = third.init(third.join_desired(), section).await.expect_err("no database").to_string();
+    assert!(error.contains("node3 has joined the cluster, but") && error.contains("removed.txt"), "{error}");
+    std::fs::remove_dir(obstacle(&third)).expect("removed");
+    third.stop().await.start().await.wait_online(3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_file_that_differs_from_the_cluster_is_refused_with_every_difference() {
     let [first, second] = [Machine::start().await, Machine::start().await];
     first.bootstrap("node1").await;

@@ -15,10 +15,12 @@ use tokio::time::{Instant, sleep, timeout};
 use super::join_journal::Prepared;
 use crate::error::failed;
 use crate::state::Membership;
+use crate::state_dir::DatabaseOwner;
 use seedbed_api::{ApiError, JoinEnd, JoinUndo, internal};
 use seedbed_kinds::member::id_of;
 use seedbed_model::{Key, LivenessReport, Phase, Revision};
 use seedbed_service::{Channel, Failpoint, HeardReport, LocalMember, ServerCore, store_failed};
+use seedbed_store::Store;
 
 const QUERY_INTERVAL: Duration = Duration::from_millis(500);
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -27,6 +29,9 @@ const CONTACT_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The second store has applied the join already, and applies it again after it was moved.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(20);
+/// How long the switch to the cluster's database is tried.
+const SWITCH_LIMIT: Duration = Duration::from_secs(10);
+const SWITCH_AGAIN: Duration = Duration::from_millis(500);
 
 /// How long to ask for the shared certificate: the other members may not know yet that this is a member.
 const CERTIFICATE_LIMIT: Duration = Duration::from_secs(5);
@@ -128,13 +133,16 @@ async fn move_in(membership: &Arc<Membership>, prepared: &Prepared) -> Result<()
     server.replica.node().store.shutdown().await;
     // The last report of the standalone loops must not outlive the reports of the cluster's leader.
     server.replica.liveness_report.send_replace(HeardReport::now(LivenessReport::default()));
-    membership.dir.commit().map_err(failed)?;
-    server.crash.at(Failpoint::Decided);
-    membership.dir.finish().map_err(failed)?;
-    server.crash.at(Failpoint::Moved);
-    super::removal_notice::clear(&membership.dir)?;
     let owner = &prepared.owner;
-    let store = membership.stores.open_store(&membership.dir.database(), owner).await.map_err(store_failed)?;
+    let store = switch_database(membership, owner).await.map_err(|error| {
+        let text = format!(
+            "{} has joined the cluster, but cannot open the cluster's database: {}; fix the cause, then restart its daemon",
+            prepared.contacts.name, error.message
+        );
+        // Both stores are closed, so every other answer would hide this cause.
+        server.undecided.send_replace(Some(text.clone()));
+        ApiError::failed(text)
+    })?;
     let mut applied = store.applied();
     let caught_up = applied.wait_for(|applied| Some(*applied) >= goal);
     if timeout(CATCH_UP_LIMIT, caught_up).await.is_err() {
@@ -164,6 +172,30 @@ async fn move_in(membership: &Arc<Membership>, prepared: &Prepared) -> Result<()
         tracing::warn!("there has been no contact with a leader since the join");
     }
     Ok(())
+}
+
+/// Moves the cluster's database into place, and opens it. A failed attempt is repeated: readers of the two closed stores
+/// may still have files open.
+async fn switch_database(membership: &Membership, owner: &DatabaseOwner) -> Result<Store, ApiError> {
+    membership.dir.commit().map_err(failed)?;
+    membership.server.crash.at(Failpoint::Decided);
+    let deadline = Instant::now() + SWITCH_LIMIT;
+    loop {
+        match open_moved(membership, owner).await {
+            Err(error) if Instant::now() < deadline => {
+                tracing::warn!(error = %error.message, "cannot open the cluster's database yet; trying again");
+                sleep(SWITCH_AGAIN).await;
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
+async fn open_moved(membership: &Membership, owner: &DatabaseOwner) -> Result<Store, ApiError> {
+    membership.dir.finish().map_err(failed)?;
+    membership.server.crash.at(Failpoint::Moved);
+    super::removal_notice::clear(&membership.dir)?;
+    membership.stores.open_store(&membership.dir.database(), owner).await.map_err(store_failed)
 }
 
 fn forget_offer(server: &ServerCore) -> Result<(), ApiError> {
