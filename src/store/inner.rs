@@ -147,9 +147,9 @@ impl Inner {
         common_level(now.membership_config.membership().nodes().map(|(_, node)| node))
     }
 
-    /// Turns a fatal error of openraft into the error for the caller.
+    /// Turns a fatal error of openraft into the error for the caller. A store that is being closed has not failed.
     pub(super) fn fatal(&self, fatal: &openraft::error::Fatal<Config>) -> StoreError {
-        self.failure.error(fatal)
+        self.check_open().err().unwrap_or_else(|| self.failure.error(fatal))
     }
 }
 

@@ -25,6 +25,8 @@ use seedbed_model::{LogFault, MemberId, millis};
 
 /// A member that answers, but stores no entries for this time, is stuck.
 const STUCK_AFTER: Duration = Duration::from_secs(10);
+/// A refusal is reported after this time. A member also refuses for a moment while it stops, or switches its database in a join.
+const REFUSING_AFTER: Duration = Duration::from_secs(5);
 
 type Request = AppendEntriesRequest<Config>;
 type Response = AppendEntriesResponse<Config>;
@@ -52,8 +54,8 @@ struct Replica {
     behind_since: Option<Instant>,
     /// When it was found to have lost entries, and the last entry that it had confirmed.
     put_back: Option<(Instant, u64)>,
-    /// The error with which it refused an append or a snapshot.
-    refusal: Option<String>,
+    /// Since when it has refused appends or snapshots, and its last error.
+    refusal: Option<(Instant, String)>,
 }
 
 impl Replicas {
@@ -99,7 +101,9 @@ impl Replicas {
 
     /// Records that this member refused an append or a snapshot.
     pub fn refused(&self, id: u64, reason: &str) {
-        self.lock().replicas.entry(id).or_default().refusal = Some(reason.to_owned());
+        let mut logs = self.lock();
+        let refusal = &mut logs.replicas.entry(id).or_default().refusal;
+        *refusal = Some((refusal.as_ref().map_or_else(Instant::now, |(since, _)| *since), reason.to_owned()));
     }
 
     /// The last entry that this member has confirmed, as the leader knows it.
@@ -120,7 +124,7 @@ impl Replicas {
     pub fn fault(&self, id: u64, silent_ms: Option<u64>) -> Option<LogFault> {
         let logs = self.lock();
         let replica = logs.replicas.get(&id)?;
-        if let Some(why) = &replica.refusal {
+        if let Some((_, why)) = replica.refusal.as_ref().filter(|(since, _)| since.elapsed() >= REFUSING_AFTER) {
             return Some(LogFault::Refused { why: why.clone() });
         }
         let put_back = replica.put_back.and_then(|(at, lost)| {
@@ -148,5 +152,20 @@ impl Replica {
             self.confirmed = index;
         }
         self.behind_since = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_lasting_refusal_is_a_fault() {
+        let replicas = Replicas::default();
+        replicas.refused(2, "it is shutting down");
+        assert_eq!(replicas.fault(2, Some(0)), None);
+        tokio::time::advance(REFUSING_AFTER).await;
+        replicas.refused(2, "its disk is full");
+        assert_eq!(replicas.fault(2, Some(0)), Some(LogFault::Refused { why: "its disk is full".to_owned() }));
     }
 }
