@@ -1,26 +1,28 @@
 //! Reads one source, as long as it is unchanged and assigned to this member.
 
+mod repository;
+
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use super::changes::OutsideChanges;
 use super::healing::{Healing, with_unhealed};
 use super::loader::Loader;
-use super::manifests::{fetch, roots};
+use super::manifests::roots;
 use super::outcome::is_about_set;
 use super::round::{Round, RoundCause};
 use super::source_set::SourceSet;
-use crate::requests::{set_source_status, source_status};
+use crate::requests::{set_status_and_commit, source_status};
+use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Finding, Generation, Heal, Object};
 use seedbed_service::ServerCore;
-use seedbed_sync::git::{Checkout, GitError};
-use seedbed_sync::round::{RoundState, is_open, retry_delay};
-use seedbed_sync::{Digest, Follower, FollowerEvent, ReadOutcome, Tree, Verdict, WatchTiming};
+use seedbed_sync::round::{RoundState, is_open};
+use seedbed_sync::{Digest, Follower, FollowerEvent, Tree, Verdict, WatchTiming};
 
 /// The pause before a status is written again.
 const RETRY: Duration = Duration::from_secs(1);
@@ -47,6 +49,8 @@ pub struct Reader {
     outside: OutsideChanges,
     /// The warning of the last fetch about a `ref` that is both a branch and a tag.
     ambiguity: Option<Finding>,
+    /// The commit that was read last.
+    last_commit: Option<CommitSummary>,
     /// Why the last repair from the set in force has failed. The same error is logged once.
     repair_error: Option<String>,
 }
@@ -78,6 +82,7 @@ impl Reader {
             rounds,
             outside: OutsideChanges::default(),
             ambiguity: None,
+            last_commit: None,
             repair_error: None,
         }
     }
@@ -159,98 +164,6 @@ impl Reader {
                 FollowerEvent::Unchanged(_) => self.restore().await,
             }
         }
-    }
-
-    async fn follow_git(&mut self, is_known: bool) {
-        let interval = Duration::from_millis(self.spec.interval_ms());
-        let mut evaluated = if is_known { self.status.commit.clone() } else { String::new() };
-        let (mut failures, mut has_drifted) = (0, false);
-        loop {
-            let is_requested = *self.requests.borrow_and_update() > self.status.handled;
-            let is_needed = is_requested || has_drifted || self.needs_round().await;
-            let is_done = match fetch(&self.server, &self.loader, &self.spec, &self.home).await {
-                Ok((_, Some(ambiguity))) if self.spec.is_strict() => {
-                    self.set_state(
-                        self.status.clone(),
-                        SourceState::Stalled,
-                        Reason::SourceMissing,
-                        &ambiguity.message,
-                    )
-                    .await;
-                    true
-                }
-                Ok((checkout, ambiguity))
-                    if checkout.commit == evaluated && ambiguity == self.ambiguity && !is_needed =>
-                {
-                    self.restore().await;
-                    true
-                }
-                Ok((checkout, ambiguity)) => match self.evaluate_commit(&checkout, ambiguity).await {
-                    Some(Verdict::Good | Verdict::Bad) => {
-                        evaluated = checkout.commit;
-                        true
-                    }
-                    Some(Verdict::Later) => false,
-                    None => true,
-                },
-                Err(error) => {
-                    self.fetch_failed(&error).await;
-                    self.healing.check_again();
-                    false
-                }
-            };
-            failures = if is_done { 0 } else { failures + 1 };
-            let wait = if is_done { interval } else { retry_delay(failures, interval) };
-            let wait = self.until_window().filter(|_| is_done).map_or(wait, |left| left.max(RETRY).min(wait));
-            let Some(found) = self.pause(wait).await else { return };
-            has_drifted = found;
-        }
-    }
-
-    /// Waits until the next fetch is due or requested. Returns whether drift has ended the wait; `None` when the source is gone.
-    async fn pause(&mut self, wait: Duration) -> Option<bool> {
-        let until = Instant::now() + wait;
-        loop {
-            tokio::select! {
-                () = sleep_until(until) => return Some(false),
-                changed = self.requests.changed() => return changed.ok().map(|()| false),
-                () = sleep(HEAL_INTERVAL) => {}
-            }
-            if !is_open(&self.status.findings) && self.until_window().is_none() && self.needs_round().await {
-                return Some(true);
-            }
-        }
-    }
-
-    /// Evaluates a commit that was checked out. `None` when there is nothing to evaluate.
-    async fn evaluate_commit(&mut self, checkout: &Checkout, ambiguity: Option<Finding>) -> Option<Verdict> {
-        if let Some(new) = ambiguity.as_ref().filter(|_| self.ambiguity.is_none()) {
-            tracing::warn!(source = %self.name, "{}", new.message);
-        }
-        self.ambiguity = ambiguity;
-        let seen = roots(&self.spec, &checkout.dir).scan().await?;
-        match seen.outcome {
-            ReadOutcome::Whole(tree) => {
-                let tree = tree.shown_below(&checkout.dir);
-                Some(self.evaluate(tree, &checkout.commit, &checkout.dir).await)
-            }
-            // Only this reader writes to the checkout, so a set that keeps changing counts as missing.
-            ReadOutcome::Moving(why) | ReadOutcome::Nothing(why) => {
-                let why = why.replace(&checkout.dir.display().to_string(), &checkout.commit[..12]);
-                self.set_state(self.status.clone(), SourceState::Stalled, Reason::SourceMissing, &why).await;
-                None
-            }
-        }
-    }
-
-    async fn fetch_failed(&mut self, error: &GitError) {
-        let (state, reason) = match error {
-            GitError::Fetch { .. } => (SourceState::Reconciling, Reason::FetchFailed),
-            GitError::Unsigned { .. } => (SourceState::Stalled, Reason::VerifyFailed),
-            GitError::Unusable { .. } => (SourceState::Stalled, Reason::Invalid),
-            GitError::Disk { .. } => (SourceState::Reconciling, Reason::FetchFailed),
-        };
-        self.set_state(self.status.clone(), state, reason, &error.to_string()).await;
     }
 
     async fn evaluate(&mut self, tree: Tree, commit: &str, top: &Path) -> Verdict {
@@ -392,7 +305,9 @@ impl Reader {
         let by = format!("source:{}", self.name);
         // A client may request a round meanwhile: that field belongs to the clients.
         let edit = |now: SourceStatus| SourceStatus { requested: now.requested, ..status.clone() };
-        while let Err(error) = set_source_status(&self.server, &self.name, &by, edit).await {
+        while let Err(error) =
+            set_status_and_commit(&self.server, (&self.name, &by), self.last_commit.as_ref(), edit).await
+        {
             tracing::debug!(source = %self.name, error = %error.message, "the status is not written yet");
             sleep(RETRY).await;
         }

@@ -3,6 +3,7 @@
 use super::push_hook;
 use seedbed_api::ApiError;
 use seedbed_kinds::source::access::HOOK_SECRET;
+use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::{SourceKind, SourceSpec, SourceStatus};
 use seedbed_model::{MemberName, Object, ProjectName, Timestamp};
 use seedbed_service::access::caller::Caller;
@@ -44,6 +45,16 @@ pub async fn set_source_status(
     by: &str,
     edit: impl Fn(SourceStatus) -> SourceStatus + Send + Sync,
 ) -> Result<SourceStatus, ApiError> {
+    set_status_and_commit(server, (name, by), None, edit).await
+}
+
+/// The same, with the summary of the commit that was read last.
+pub async fn set_status_and_commit(
+    server: &ServerCore,
+    (name, by): (&str, &str),
+    read: Option<&CommitSummary>,
+    edit: impl Fn(SourceStatus) -> SourceStatus + Send + Sync,
+) -> Result<SourceStatus, ApiError> {
     let key = SourceStatus::key(name);
     let mut stored = SourceStatus::default();
     commit_changes(server, by, || {
@@ -53,10 +64,14 @@ pub async fn set_source_status(
             None => (SourceStatus::default(), records::absent(&key)),
         };
         stored = edit(before.clone());
-        if object.is_some() && stored == before {
+        let earlier = object.as_ref().map(|object| CommitSummary::stored(&object.spec)).unwrap_or_default();
+        let commits = CommitSummary::kept(earlier.clone(), read, &stored.commit);
+        if object.is_some() && stored == before && commits == earlier {
             return Ok(Changes::default());
         }
-        Ok((vec![expect], vec![records::record(key.clone(), records::spec_of(&stored)?)]))
+        let mut spec = records::spec_of(&stored)?;
+        CommitSummary::store(&commits, &mut spec);
+        Ok((vec![expect], vec![records::record(key.clone(), spec)]))
     })
     .await?;
     Ok(stored)

@@ -2,6 +2,7 @@
 
 pub mod access;
 pub mod address;
+pub mod commits;
 mod status;
 mod trust;
 mod window;

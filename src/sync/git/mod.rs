@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 use super::program::{ProgramError, RunAs};
 pub use access::GitAccess;
 use repository::{FETCH_BYTES_MAX, Repository};
+use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_model::Finding;
 
 /// A branch or tag of a repository.
@@ -142,6 +143,11 @@ pub async fn fetch_with(
         Err(_) => repository.shrink(FETCH_BYTES_MAX / 2).await?,
     }
     fetched.map(|(checkout, _)| (checkout, ambiguity))
+}
+
+/// The summary of a commit that was fetched into `home` by this user; `None` when git cannot read it.
+pub async fn summary(commit: &str, home: &Path, user: Option<RunAs>) -> Option<CommitSummary> {
+    Repository::of(home, user).summary(commit).await
 }
 
 /// Verifies a commit and checks it out. Also returns its size in bytes if it was not checked out before.

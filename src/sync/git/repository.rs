@@ -7,7 +7,8 @@ use std::time::Duration;
 use super::super::program::{OUTPUT_BYTES_MAX, Program, ProgramError, RunAs};
 use super::listing::{ObjectFormat, TreeEntry, ambiguity, entries, resolve};
 use super::{GitError, GitRemote};
-use seedbed_model::Finding;
+use seedbed_kinds::source::commits::CommitSummary;
+use seedbed_model::{Finding, Timestamp, printable};
 
 /// A commit that takes longer to fetch is too large, or its server does not answer.
 const FETCH_LIMIT: Duration = Duration::from_secs(120);
@@ -20,6 +21,8 @@ pub const FETCH_BYTES_MAX: u64 = 512 << 20;
 /// A repository is garbage-collected when it is larger than twice its commit and this.
 const SPARE_BYTES: u64 = 16 << 20;
 const SIZE_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The author and the subject of a commit are cut to this length.
+const SUMMARY_CHARS_MAX: usize = 200;
 
 /// The only reference in the repository: the last fetched commit.
 const HEAD: &str = "refs/seedbed/head";
@@ -129,6 +132,17 @@ impl Repository {
             Err(ProgramError::Silent(..)) => Err(GitError::Unsigned { commit: commit.to_owned(), cause: None }),
             Err(cause) => Err(GitError::Unsigned { commit: commit.to_owned(), cause: Some(cause) }),
         }
+    }
+
+    /// The author, the time and the subject of a commit; `None` when git cannot read it.
+    pub async fn summary(&self, commit: &str) -> Option<CommitSummary> {
+        let args = ["log", "-1", "--no-show-signature", "--format=%ct%n%an%n%s", commit, "--"];
+        let text = self.git(&args, LOCAL_LIMIT).run().await.ok()?;
+        let text = String::from_utf8_lossy(&text);
+        let mut lines = text.lines().map(|line| printable(line).chars().take(SUMMARY_CHARS_MAX).collect::<String>());
+        let at = Timestamp(lines.next()?.parse::<i64>().ok()?.checked_mul(1000)?);
+        let (author, subject) = (lines.next()?, lines.next().unwrap_or_default());
+        Some(CommitSummary { hash: commit.to_owned(), author, subject, at })
     }
 
     async fn size(&self) -> u64 {

@@ -359,3 +359,19 @@ async fn a_submodule_or_a_linked_directory_is_never_read_as_empty() {
         assert_eq!(refusal("site").await, "");
     }
 }
+
+#[tokio::test]
+async fn a_summary_has_the_author_and_a_printable_first_line() {
+    let fixture = Fixture::new();
+    fixture.commit("a: 1", &[]);
+    let message = format!("Größe \u{1b}[2J{}\n\nThe body", "x".repeat(300));
+    fixture.git(&["commit", "--quiet", "--amend", "--author=Renée <r@example.org>", "-m", &message]);
+    let url = format!("file://{}", fixture.repo().display());
+    let remote = GitRemote { url, reference: String::new(), signers: String::new(), user: None };
+    let commit = fetch(&remote, &fixture.home()).await.expect("fetched").commit;
+    let summary = super::summary(&commit, &fixture.home(), None).await.expect("a summary");
+    assert_eq!((summary.author.as_str(), summary.subject.chars().count()), ("Renée", 200));
+    assert!(summary.subject.starts_with("Größe \\u{1b}[2Jx"), "{}", summary.subject);
+    assert_eq!((summary.at.0 / 1000).to_string(), fixture.git(&["log", "-1", "--format=%ct"]));
+    assert_eq!(super::summary(&"0".repeat(40), &fixture.home(), None).await, None);
+}
