@@ -6,6 +6,7 @@
 use http::Method;
 use serde_json::{Value, json};
 
+use super::instances::{instance_key, instance_path};
 use super::links;
 use super::parts::{text, timestamp};
 use super::visit::Visit;
@@ -17,19 +18,25 @@ use seedbed_model::{Generation, Key, Timestamp, read_duration};
 /// How long an instance gets to shut down. It is never killed from the page.
 const STOP_MAX_S: u32 = 30;
 
+/// Stands for the page of the object that the form names.
+const OBJECT: &str = "objects";
+
 /// Each action, the section that is shown after it, and what is said there.
-const OUTCOMES: [(&str, &str, &str); 14] = [
+const OUTCOMES: [(&str, &str, &str); 17] = [
     ("apply", "", "The plan is committed. The members are carrying it out."),
     ("drop", "plans", "The plan is dropped."),
     ("back", "", "The rollback is committed. The members are carrying it out."),
     ("keep", "", "Confirmed: it stays."),
     ("roll-back", "", "The apply is being rolled back."),
-    ("adopt", "drift", "Adopted. Write it into the manifest too, or its next apply puts the old values back."),
+    ("adopt", "drift", "Accepted. Write it into the manifest too, or its next apply puts the old values back."),
     ("put-back", "drift", "The declared values are put back."),
     ("hold-until", "drift", "Held: no source changes it, and its members repair nothing."),
     ("release", "drift", "The hold has ended."),
     ("start", "instances", "The instance is running."),
     ("stop", "instances", "The instance is stopped."),
+    ("restart", OBJECT, "The instance was restarted."),
+    ("snapshot", OBJECT, "The snapshot was taken."),
+    ("release-here", OBJECT, "The hold has ended."),
     ("sync", "sources", "The source is being read."),
     ("suspend", "sources", "The source is suspended."),
     ("resume", "sources", "The source is resumed."),
@@ -61,8 +68,9 @@ pub async fn act(visit: &Visit) -> Result<String, ApiError> {
         "adopt" => resolve(visit, paths::DRIFT_ADOPT).await?,
         "put-back" => resolve(visit, paths::DRIFT_REVERT).await?,
         "hold-until" => begin_hold(visit).await?,
-        "release" => visit.delete(&hold_path(&visit.fields.parsed::<Key>("key")?)).await?,
-        "start" | "stop" => set_power(visit, verb).await?,
+        "release" | "release-here" => visit.delete(&hold_path(&visit.fields.parsed::<Key>("key")?)).await?,
+        "start" | "stop" | "restart" => set_power(visit, verb).await?,
+        "snapshot" => take_snapshot(visit).await?,
         "sync" | "resume" => visit.post(&source, Value::Null).await?,
         "suspend" => {
             let until = until(visit)?;
@@ -70,7 +78,11 @@ pub async fn act(visit: &Visit) -> Result<String, ApiError> {
         }
         _ => return Err(ApiError::not_found("there is no such action")),
     };
-    Ok(format!("{}/{section}?done={verb}", links::HOME))
+    let next = match section {
+        OBJECT => links::item(OBJECT, visit.fields.text("key")),
+        section => format!("{}/{section}", links::HOME),
+    };
+    Ok(format!("{next}?done={verb}"))
 }
 
 /// The file of a saved plan, if it is the one that the page showed.
@@ -116,14 +128,26 @@ async fn resolve(visit: &Visit, path: &str) -> Result<Value, ApiError> {
 }
 
 async fn set_power(visit: &Visit, action: &str) -> Result<Value, ApiError> {
-    let (key, seen) = (visit.fields.parsed::<Key>("key")?, Generation(visit.fields.parsed::<u64>("generation")?));
+    let (key, seen) = (instance_key(visit.fields.text("key"))?, Generation(visit.fields.parsed::<u64>("generation")?));
     if !visit.backend.objects(vec![key.clone()]).await?.objects.iter().any(|it| it.key == key && it.generation == seen)
     {
         return Err(ApiError::new(412, format!("{key} has been changed since: read its page again")));
     }
-    let path = format!("{}/{}/state?project={}", paths::INSTANCES, escape(&key.name), escape(key.project.as_str()));
-    let operation = visit.backend.call(Method::PUT, path, json!({"action": action, "timeout": STOP_MAX_S})).await?;
-    let ended: Value = visit.get(&format!("{}/{}/wait", paths::OPERATIONS, text(&operation, "id"))).await?;
+    // The hold comes first, or the source could undo the action in between.
+    if !visit.fields.text("for").is_empty() {
+        begin_hold(visit).await?;
+    }
+    let request = json!({"action": action, "timeout": STOP_MAX_S});
+    wait(visit, &visit.backend.call(Method::PUT, instance_path(&key, "state"), request).await?).await
+}
+
+async fn take_snapshot(visit: &Visit) -> Result<Value, ApiError> {
+    let path = instance_path(&instance_key(visit.fields.text("key"))?, "snapshots");
+    wait(visit, &visit.post(&path, json!({"name": visit.fields.text("snapshot").trim()})).await?).await
+}
+
+async fn wait(visit: &Visit, operation: &Value) -> Result<Value, ApiError> {
+    let ended: Value = visit.get(&format!("{}/{}/wait", paths::OPERATIONS, text(operation, "id"))).await?;
     match text(&ended, "err") {
         "" => Ok(ended),
         error => Err(ApiError::failed(error)),

@@ -6,6 +6,8 @@ pub fn asset(name: &str) -> Option<(&'static str, &'static str)> {
         "style.css" => Some(("text/css; charset=utf-8", include_str!("assets/style.css"))),
         "live.js" => Some(("text/javascript; charset=utf-8", include_str!("assets/live.js"))),
         "keys.js" => Some(("text/javascript; charset=utf-8", include_str!("assets/keys.js"))),
+        "terminal.js" => Some(("text/javascript; charset=utf-8", include_str!("assets/terminal.js"))),
+        "screen.js" => Some(("text/javascript; charset=utf-8", include_str!("assets/screen.js"))),
         "icon.svg" => Some(("image/svg+xml", include_str!("assets/icon.svg"))),
         _ => None,
     }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::actions::outcome;
 use super::budget::{ROWS_MAX, clipped};
 use super::links;
-use super::parts::{heading, who};
+use super::parts::{heading, prose, who};
 use super::visit::Visit;
 use seedbed_api::ApiError;
 
@@ -156,8 +156,8 @@ pub fn failure(error: &ApiError) -> Page {
         (heading(title, &error.message))
         @for finding in error.findings.iter().take(ROWS_MAX) {
             div class="card note bad" {
-                p { (clipped(&finding.message)) }
-                @for help in &finding.help { p class="muted" { (help) } }
+                p { (prose(&clipped(&finding.message))) }
+                @for help in &finding.help { p class="muted" { (prose(help)) } }
             }
         }
         @if left_out > 0 { p class="rest" { (left_out) " more left out." } }

@@ -10,6 +10,10 @@ pub const SIGN_IN: &str = "/ui/sign-in";
 pub const SIGN_OUT: &str = "/ui/sign-out";
 /// The server-sent events.
 pub const EVENTS: &str = "/ui/events";
+/// Starts a program for a terminal.
+pub const TERMINAL_START: &str = "/ui/terminal-start";
+/// The websockets of a terminal.
+pub const TERMINAL_SOCKET: &str = "/ui/terminal-socket";
 
 /// The page of one item of a section, such as `objects` and `network/br0`.
 pub(super) fn item(section: &str, name: &str) -> String {

@@ -24,10 +24,11 @@ impl Tone {
     /// The tone of a state as the API or the terminal words it. A word that is not known never looks good.
     pub fn of(word: &str) -> Self {
         match word.to_lowercase().as_str() {
-            "ready" | "created" | "online" | "running" | "good" | "done" => Self::Good,
-            "stalled" | "offline" | "errored" | "error" | "failed" | "failing" | "blocked" => Self::Bad,
+            "ready" | "created" | "online" | "running" | "good" | "done" | "healthy" => Self::Good,
+            "stalled" | "offline" | "errored" | "error" | "failed" | "failing" | "blocked" | "unhealthy" => Self::Bad,
             "?" | "unknown" => Self::Unknown,
-            "defined" | "waiting" | "reconciling" | "pending" | "deleting" | "evacuating" | "restoring" => Self::Busy,
+            "defined" | "waiting" | "reconciling" | "pending" | "deleting" | "evacuating" | "restoring"
+            | "progressing" | "starting" => Self::Busy,
             "stopped" | "off" | "frozen" | "used" | "expired" | "evacuated" => Self::Idle,
             _ => Self::Warning,
         }
@@ -58,7 +59,17 @@ pub fn known(visit: &Visit, word: &str) -> String {
 
 /// The heading of a page, with a line below it.
 pub fn heading(title: &str, lead: &str) -> Markup {
-    html! { div class="heading" { h1 { (title) } p { (lead) } } }
+    html! { div class="heading" { h1 { (title) } p { (prose(lead)) } } }
+}
+
+/// A message, in which what stands between backticks is code. An unpaired backtick stays.
+pub fn prose(message: &str) -> Markup {
+    let parts: Vec<&str> = message.split('`').collect();
+    html! {
+        @for (at, part) in parts.iter().enumerate() {
+            @if at % 2 == 0 { (part) } @else if at + 1 < parts.len() { code { (part) } } @else { "`" (part) }
+        }
+    }
 }
 
 /// A table that scrolls sideways by itself on a narrow screen.
@@ -124,6 +135,15 @@ pub fn duration() -> Markup {
     }
 }
 
+/// The reason and the duration of a hold, and the button that begins it.
+pub fn hold_controls(label: &str) -> Markup {
+    html! {
+        input name="reason" aria-label="Reason for the hold" placeholder="Reason" required;
+        (duration())
+        (button(label))
+    }
+}
+
 /// A link to an object.
 pub fn object_link(key: &str) -> Markup {
     let (kind, name) = key.split_once('/').unwrap_or(("", key));
@@ -158,4 +178,19 @@ pub fn who(by: &str) -> &str {
 /// A field that is a text.
 pub fn text<'a>(value: &'a Value, field: &str) -> &'a str {
     value[field].as_str().unwrap_or_default()
+}
+
+/// A size, rounded up.
+pub fn mebibytes(bytes: u64) -> String {
+    format!("{} MiB", bytes.div_ceil(1 << 20))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backticks_become_code_and_nothing_becomes_markup() {
+        assert_eq!(prose("set `<b>` or `x").into_string(), "set <code>&lt;b&gt;</code> or `x");
+    }
 }

@@ -8,6 +8,7 @@ mod events;
 pub mod links;
 mod protection;
 pub mod sessions;
+mod terminal;
 mod visitor;
 
 use std::sync::Arc;
@@ -28,7 +29,7 @@ use backend::RouterBackend;
 use seedbed_api::ApiError;
 use seedbed_service::access::scope::AccessScope;
 use seedbed_status::DisplayTime;
-use seedbed_ui::links::{EVENTS, HOME, SIGN_IN, SIGN_OUT};
+use seedbed_ui::links::{EVENTS, HOME, SIGN_IN, SIGN_OUT, TERMINAL_SOCKET, TERMINAL_START};
 use seedbed_ui::{self as ui, Fields, Page, Visit};
 use visitor::Visitor;
 
@@ -39,6 +40,16 @@ const FORM_TIME_MAX: Duration = Duration::from_secs(10);
 struct Site {
     frontend: Arc<Frontend>,
     api: Router,
+}
+
+impl Site {
+    fn backend(&self, visitor: &Visitor) -> RouterBackend {
+        RouterBackend {
+            server: Arc::clone(&self.frontend.server),
+            api: self.api.clone(),
+            caller: visitor.caller.clone(),
+        }
+    }
 }
 
 /// The API with the page beside it.
@@ -84,7 +95,14 @@ async fn respond(site: &Site, head: &Parts, body: Body) -> Result<Response, ApiE
         return Ok(events::stream(Arc::clone(frontend), visitor));
     }
     let fields = if is_post { form(body).await? } else { query(head) };
-    let visit = visit_of(site, visitor, path, fields);
+    if path == TERMINAL_SOCKET {
+        return terminal::socket(head, &fields, site.backend(&visitor)).await;
+    }
+    let visit = visit_of(site, &visitor, path, fields);
+    if path == TERMINAL_START && is_post {
+        let backend = site.backend(&visitor);
+        return terminal::start(Arc::clone(frontend), &visit, (visitor, backend)).await;
+    }
     Ok(if is_post { act(head, &visit).await } else { show(head, &visit).await })
 }
 
@@ -109,7 +127,7 @@ fn rendered(head: &Parts, visit: &Visit, status: StatusCode, page: Page) -> Resp
     }
 }
 
-fn visit_of(site: &Site, visitor: Visitor, path: &str, fields: Fields) -> Visit {
+fn visit_of(site: &Site, visitor: &Visitor, path: &str, fields: Fields) -> Visit {
     let (replica, scope) = (&site.frontend.server.replica, visitor.caller.scope().clone());
     let below = path.strip_prefix("/ui/").unwrap_or_default();
     Visit {
@@ -126,11 +144,7 @@ fn visit_of(site: &Site, visitor: Visitor, path: &str, fields: Fields) -> Visit 
         display_time: DisplayTime::utc(replica.now()),
         path: percent_decode_str(below).decode_utf8_lossy().into_owned(),
         fields,
-        backend: Box::new(RouterBackend {
-            server: Arc::clone(&site.frontend.server),
-            api: site.api.clone(),
-            caller: visitor.caller,
-        }),
+        backend: Box::new(site.backend(visitor)),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Drift, with what can be done about it: adopt it, put it back, or hold the object.
+//! Drift, with what can be done about it: accept it, put it back, or hold the object.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::budget::{Excerpt, ROWS_MAX, clipped, filter};
 use crate::layout::Page;
-use crate::parts::{action, badge, button, duration, empty, heading, object_link, search, table, time, who};
+use crate::parts::{action, badge, button, empty, heading, hold_controls, object_link, search, table, time, who};
 use crate::visit::{Visit, typed};
 use seedbed_api::{ApiError, DriftItem, DriftReport, paths};
 use seedbed_kinds::hold::{self, HoldSpec};
@@ -100,11 +100,6 @@ fn card(visit: &Visit, drifted: &Drifted) -> Markup {
             }
         }
     };
-    let controls = html! {
-        input name="reason" aria-label="Reason for the hold" placeholder="Reason" required;
-        (duration())
-        (button("Hold"))
-    };
     html! {
         article class="card" id=(paths::escape(key)) {
             div class="bar" { h2 { (object_link(key)) } (badge(if drifted.is_held { "held" } else { "drifted" })) }
@@ -113,12 +108,12 @@ fn card(visit: &Visit, drifted: &Drifted) -> Markup {
             @if !is_edited {
                 p class="muted" { "Members repair their hosts by themselves, unless the object is held or its healing is off." }
             } @else if let Some(name) = &drifted.source {
-                p class="muted" { "The source " (name) " declares it. To adopt the change, make it there." }
+                p class="muted" { "The source " (name) " declares it. To keep the change, make it there." }
             }
             div class="actions" {
                 @if is_edited { (action(visit, "put-back", &seen, &button("Put back"))) }
-                @if is_edited && drifted.source.is_none() { (action(visit, "adopt", &seen, &button("Adopt"))) }
-                @if !drifted.is_held { (action(visit, "hold-until", &[("key", key)], &controls)) }
+                @if is_edited && drifted.source.is_none() { (action(visit, "adopt", &seen, &button("Accept"))) }
+                @if !drifted.is_held { (action(visit, "hold-until", &[("key", key)], &hold_controls("Hold"))) }
             }
         }
     }

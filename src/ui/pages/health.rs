@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use serde::Serialize;
 
 use crate::budget::clipped;
-use crate::parts::Tone;
+use crate::parts::{Tone, prose};
 use seedbed_api::ClusterMember;
 use seedbed_api::maintenance::RestartStatus;
 use seedbed_model::plural;
@@ -71,8 +71,8 @@ impl Concern {
     pub fn html(&self) -> Markup {
         html! {
             div class="card note warning" {
-                p { (self.text) }
-                @for line in &self.advice { p class="advice" { (line) } }
+                p { (prose(&self.text)) }
+                @for line in &self.advice { p class="advice" { (prose(line)) } }
             }
         }
     }

@@ -14,6 +14,7 @@ mod overview;
 mod plans;
 mod replicas;
 mod sources;
+mod terminal;
 mod upgrade;
 mod workloads;
 
@@ -38,7 +39,10 @@ pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
         ("history", "") => history::timeline(visit).await,
         ("history", revision) => history::apply(visit, number(revision)?).await,
         ("back", revision) => plans::back(visit, number(revision)?).await,
-        ("sources", "") => sources::page(visit).await,
+        ("sources", "") => sources::list(visit).await,
+        ("sources", name) => sources::page(visit, name).await,
+        ("terminal", key) => terminal::page(visit, key).await,
+        ("terminal-end", operation) => terminal::end(visit, operation).await,
         ("upgrade", "") => upgrade::page(visit).await,
         _ => Err(ApiError::not_found("there is no such page")),
     }

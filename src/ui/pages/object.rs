@@ -9,7 +9,8 @@ use super::hosts;
 use super::instance::InstancePart;
 use crate::budget::{Excerpt, ROWS_MAX, clipped};
 use crate::layout::Page;
-use crate::parts::{Tone, badge, facts, heading, table, time};
+use crate::links;
+use crate::parts::{Tone, badge, facts, heading, prose, table, time};
 use crate::visit::Visit;
 use seedbed_api::paths::escape;
 use seedbed_api::{ApiError, DriftReport};
@@ -58,7 +59,7 @@ pub async fn page(visit: &Visit, key: &str) -> Result<Page, ApiError> {
     for member in &mut members.items {
         queries.push(measure(visit, &key, member));
     }
-    let (_, instance) = join(join_all(queries), InstancePart::read(visit, object)).await;
+    let (_, instance) = join(join_all(queries), InstancePart::read(visit, (object, row), &view.members)).await;
     Ok(render(visit, (object, row, instance.as_ref()), &members, &report.unwrap_or_default()))
 }
 
@@ -90,7 +91,7 @@ fn render(
     };
     let own = html! { @for member in &members.items { (member_row(visit, member)) } };
     let body = html! {
-        div class="bar" { (heading(&key, &clipped(object.spec.text("description")))) (badge(row.status())) }
+        div class="bar" { (heading(&key, &clipped(object.spec.text("description")))) (badge(instance.map_or(row.status(), |it| it.status(row)))) }
         div class="card" { (details(visit, object)) }
         @if let Some(instance) = instance { (instance.html(visit, object)) }
         @if members.total > 0 {
@@ -110,6 +111,7 @@ fn render(
         @if visit.is_administrator() {
             p class="actions" {
                 a href=(format!("/ui/history?object={}", escape(&key))) { "Its history" }
+                @if let Some(name) = &object.management.source { a href=(links::item("sources", name)) { "Its source" } }
                 @if !report.drift.is_empty() { a href=(format!("/ui/drift?q={}", escape(&key))) { "Resolve its drift" } }
             }
         }
@@ -154,7 +156,7 @@ fn member_row(visit: &Visit, on: &OnMember) -> Markup {
             td {
                 (badge(on.state))
                 @if on.state != State::Unknown.word() { p class="muted" { "since " (time(&visit.display_time, on.since)) } }
-                @if !on.message.is_empty() { p { (on.message) " (" (on.reason) ")" } }
+                @if !on.message.is_empty() { p { (prose(&on.message)) " (" (on.reason) ")" } }
             }
             @if visit.is_administrator() { (own_keys(&on.fields, |field| field.declared.as_deref())) }
             (own_keys(&on.fields, |field| field.stored.as_deref()))

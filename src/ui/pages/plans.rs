@@ -7,7 +7,7 @@ use super::confirmation;
 use crate::budget::Excerpt;
 use crate::layout::Page;
 use crate::links;
-use crate::parts::{action, badge, button, empty, heading, known, table, text, time, timestamp, who};
+use crate::parts::{action, badge, button, empty, heading, known, prose, table, text, time, timestamp, who};
 use crate::visit::{Visit, typed};
 use seedbed_api::{ApiError, PlanRequest, paths};
 use seedbed_kinds::records::confirmation::PendingConfirmation;
@@ -61,7 +61,7 @@ pub async fn saved(visit: &Visit, name: &str) -> Result<Page, ApiError> {
     let body = html! {
         (heading(&title, &plan.headline()))
         (listing(visit, &lines))
-        @if let Some(why) = &obstacle { p class="card note warning" { "It cannot be applied: " (why) } }
+        @if let Some(why) = &obstacle { p class="card note warning" { "It cannot be applied: " (prose(why)) } }
         div class="actions" {
             @if obstacle.is_none() { (action(visit, "apply", &seen, &controls("Apply"))) }
             (action(visit, "drop", &seen, &button("Drop")))

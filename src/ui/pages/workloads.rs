@@ -10,7 +10,7 @@ use super::hosts::addresses;
 use crate::budget::{Excerpt, ROWS_MAX, clipped, filter};
 use crate::layout::Page;
 use crate::links;
-use crate::parts::{Tone, badge, empty, heading, known, search, table, text};
+use crate::parts::{Tone, badge, empty, heading, known, mebibytes, search, table, text};
 use crate::visit::Visit;
 use seedbed_api::{ApiError, ObjectsReply, paths};
 use seedbed_kinds::Resource as _;
@@ -72,7 +72,7 @@ fn instance(visit: &Visit, listed: &Value) -> Workload {
         location: text(listed, "location").to_owned(),
         details: BTreeMap::from([
             ("addresses", addresses(&listed["state"]).join(", ")),
-            ("memory", memory.map(|bytes| format!("{} MiB", bytes.div_ceil(1 << 20))).unwrap_or_default()),
+            ("memory", memory.map(mebibytes).unwrap_or_default()),
             ("snapshots", listed["snapshots"].as_array().map_or(0, Vec::len).to_string()),
         ]),
     }

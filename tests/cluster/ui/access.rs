@@ -77,12 +77,12 @@ fn every_screen_has_a_twin_and_is_closed_to_others(lab: &Lab) {
         assert!(!ask(lab, "", &path, 403).contains("node1"));
         let status = match name {
             "overview" | "hostile" | "instances" | "volumes" => 200,
-            "object" | "edited" => 404,
+            "object" | "edited" | "instance" => 404,
             _ => 403,
         };
         let page = ask(lab, TENANT, &path, status);
         for foreign in ["web-1", "uploads", "/srv/", "fleet", "limits.cpu", "10.93.", "method=\"post\"", "<script>"] {
-            assert!(!page.contains(foreign), "{path} shows {foreign}: {page}");
+            assert!(path.contains(foreign) || !page.contains(foreign), "{path} shows {foreign}: {page}");
         }
     }
     ask(lab, "", "/ui/events", 403);
@@ -99,6 +99,10 @@ fn a_tenant_reads_its_project(lab: &Lab) {
     let form = "-d 'name=database&key=profile/shop:till&generation=1&revision=1&digest=x&at=1&for=1h&reason=x'";
     for verb in "apply drop back keep roll-back adopt put-back hold-until release sync suspend resume".split(' ') {
         assert!(ask(lab, &format!("{TENANT} {OWN} {form}"), &format!("/ui/do/{verb}"), 403).contains("is restricted"));
+    }
+    let form = "-d 'key=instance/web-1&program=cat&width=80&height=24'";
+    for path in ["/ui/do/snapshot", "/ui/terminal-start"] {
+        ask(lab, &format!("{TENANT} {OWN} {form}"), path, 403);
     }
     ask(lab, &format!("{TENANT} -X POST"), "/1.0/seedbed/ui-links", 403);
 }
@@ -119,6 +123,12 @@ fn only_the_page_itself_acts(lab: &Lab, admin: &str) {
     for origin in ["", "null", "https://evil.example", "https://10.93.0.1:8444", "http://10.93.0.1:8443"] {
         ask(lab, &format!("{form} -H 'Origin: {origin}'"), "/ui/do/suspend", 403);
     }
+    let handshake =
+        "-H 'Connection: upgrade' -H 'Upgrade: websocket' -H 'Sec-WebSocket-Version: 13' -H 'Sec-WebSocket-Key: a2V5'";
+    for (origin, status) in [("", 403), ("-H 'Origin: https://evil.example'", 403), (OWN, 404)] {
+        ask(lab, &format!("{ADMIN} {handshake} {origin}"), "/ui/terminal-socket?operation=none&secret=none", status);
+    }
+    ask(lab, ADMIN, "/ui/terminal-start?key=instance/web-1&program=cat&width=80&height=24", 404);
     ask(lab, ADMIN, "/ui/do/suspend?name=fleet&for=1h", 404);
     ask(lab, &format!("{ADMIN} -H 'Sec-Fetch-Site: cross-site' -H 'Sec-Fetch-Dest: image'"), "/ui/drift", 403);
     for (verb, is_suspended) in [("sync", false), ("suspend", true), ("resume", false)] {

@@ -51,11 +51,15 @@ impl Browser {
         browser.call("Runtime.enable", json!({}));
         browser.call("Emulation.setFocusEmulationEnabled", json!({"enabled": true}));
         browser.screen(1200, "light");
-        let link = node.run_ok(&["ui"]).trim().replace(browser.origin.as_str(), "");
-        browser.open(&link);
-        browser.audit();
-        browser.click("Open the cluster");
+        browser.sign_in(node);
         browser
+    }
+
+    pub fn sign_in(&mut self, node: &Node) {
+        let link = node.run_ok(&["ui"]).trim().replace(self.origin.as_str(), "");
+        self.open(&link);
+        self.audit();
+        self.click("Open the cluster");
     }
 
     /// The result of a command; null when it has failed, as it may between two documents.
@@ -79,8 +83,8 @@ impl Browser {
 
     /// The value of an expression in the page.
     pub fn value(&mut self, expression: &str) -> Value {
-        self.call("Runtime.evaluate", json!({"expression": expression, "returnByValue": true}))["result"]["value"]
-            .clone()
+        let request = json!({"expression": expression, "returnByValue": true});
+        self.call("Runtime.evaluate", request)["result"]["value"].clone()
     }
 
     /// Waits until an expression is true, and shows the page when it never is.

@@ -49,6 +49,16 @@ fn every_screen_is_pictured() {
             browser.sees(text);
             picture(browser, name);
         }
+        super::sources::start_shop(lab);
+        super::sources::break_shop(lab);
+        for (name, path, text) in [
+            ("source", "/ui/sources/shop", "1 of 3 failed"),
+            ("instance", "/ui/objects/instance/app-1", "will undo a stop"),
+        ] {
+            browser.open(path);
+            browser.sees(text);
+            picture(browser, name);
+        }
         sh(lab, "seedbed apply --plan database --confirm 2m");
         lab.nodes[2].kill9();
         browser.open("/ui");

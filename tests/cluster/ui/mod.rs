@@ -6,6 +6,8 @@ mod browser;
 mod long;
 mod operator;
 mod outages;
+mod sources;
+mod terminal;
 
 use std::path::Path;
 use std::process::Command;
@@ -74,6 +76,9 @@ fn screens(lab: &Lab) -> Vec<(&'static str, String, &'static str)> {
         ("apply", "/history/FIRST", "10.77.0.1/24"),
         ("back", "/back/FIRST", "Plan back to revision"),
         ("sources", "/sources", "fleet Ready"),
+        ("source", "/sources/fleet", "profile/batch"),
+        ("instance", "/objects/instance/web-1", "It has no snapshots."),
+        ("terminal", "/terminal/instance/web-1", "The program runs as root."),
         ("upgrade", "/upgrade", concat!("node3 ", env!("CARGO_PKG_VERSION"))),
     ];
     all.into_iter().map(|(name, path, text)| (name, format!("/ui{}", path.replace("FIRST", &first)), text)).collect()

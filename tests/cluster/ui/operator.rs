@@ -25,6 +25,8 @@ fn an_operator_reads_acts_and_watches_members_fail() {
         browser.call("Emulation.setScriptExecutionDisabled", json!({"value": false}));
         an_instance_is_stopped_and_started(lab, browser);
         a_plan_is_applied_kept_and_taken_back(lab, browser);
+        super::sources::a_source_shows_its_commit_its_health_and_its_waves(lab, browser);
+        super::terminal::a_terminal_reaches_another_member_and_ends_with_its_session(lab, watcher, browser);
         members_fail(lab, watcher, browser);
     });
 }
@@ -65,7 +67,7 @@ fn drift_is_resolved(lab: &Lab, browser: &mut Browser) {
     assert_eq!(sh(lab, "seedbed profile get web limits.cpu"), "2\n");
     sh(lab, "seedbed profile set web limits.cpu=4 && seedbed profile unset web limits.memory");
     browser.click("Drift");
-    browser.click("Adopt");
+    browser.click("Accept");
     browser.sees("No drift was found.");
     assert_eq!(sh(lab, "seedbed profile get web limits.cpu"), "4\n");
 }
@@ -82,6 +84,16 @@ fn an_instance_is_stopped_and_started(lab: &Lab, browser: &mut Browser) {
     browser.click("Start");
     browser.sees("The instance is running.");
     assert_eq!(status(), "Running");
+    browser.click("web-1");
+    browser.sees("It has no health check.");
+    browser.sees("It has no backup target. It has no replica.");
+    browser.click("Restart");
+    browser.sees("The instance was restarted.");
+    browser.fill("snapshot", "before-upgrade");
+    browser.click("Take a snapshot");
+    browser.wait(r"/before-upgrade\s.*\snever/.test(document.body.innerText)");
+    assert!(lab.nodes[0].get("/1.0/instances/web-1/snapshots/before-upgrade").is_some());
+    browser.audit();
 }
 
 fn a_plan_is_applied_kept_and_taken_back(lab: &Lab, browser: &mut Browser) {

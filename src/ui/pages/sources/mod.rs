@@ -1,0 +1,163 @@
+//! The directories and repositories that the cluster applies by itself, each with its commit and the health of its objects.
+
+mod health;
+mod rollout;
+
+use maud::{Markup, html};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::matrix::matrix;
+use crate::budget::{Excerpt, clipped};
+use crate::layout::Page;
+use crate::links;
+use crate::parts::{Tone, action, badge, button, duration, empty, facts, heading, known, prose, text, time};
+use crate::visit::{Visit, typed};
+use health::SourceHealth;
+use seedbed_api::paths::escape;
+use seedbed_api::{ApiError, ObjectsReply};
+use seedbed_kinds::source::commits::CommitSummary;
+use seedbed_kinds::source::{SourceSpec, SourceStatus};
+use seedbed_model::{Finding, Key, Object, Timestamp};
+use seedbed_status::{Row, StatusView};
+
+const SOURCES_MAX: usize = 25;
+const FINDINGS_MAX: usize = 5;
+
+#[derive(Serialize)]
+struct Shown {
+    name: String,
+    origin: String,
+    /// Whether its manifests are applied.
+    state: String,
+    health: SourceHealth,
+    commits: Vec<CommitSummary>,
+    suspended_until: Option<Timestamp>,
+    findings: Excerpt<Finding>,
+    status: SourceStatus,
+}
+
+impl Shown {
+    /// The worse of its state and the health of its objects.
+    fn word(&self) -> &str {
+        if Tone::of(self.health.state) < Tone::of(&self.state) { self.health.state } else { &self.state }
+    }
+}
+
+/// The objects that sources own, with their status.
+struct Owned {
+    reply: ObjectsReply,
+    view: StatusView,
+}
+
+impl Owned {
+    async fn read(visit: &Visit) -> Result<Self, ApiError> {
+        let reply = visit.backend.objects(Vec::new()).await?;
+        let owned = reply.objects.iter().filter(|it| it.management.source.is_some());
+        let keys: Vec<Key> = owned.map(|it| it.key.clone()).collect();
+        Ok(Self { view: StatusView::of(&reply, &keys), reply })
+    }
+
+    fn by(&self, source: &str) -> Vec<(&Object, &Row)> {
+        let owned = self.reply.objects.iter().filter(|it| it.management.source.as_deref() == Some(source));
+        let owned: std::collections::BTreeMap<&Key, &Object> = owned.map(|it| (&it.key, it)).collect();
+        self.view.rows.iter().filter_map(|row| Some((*owned.get(&row.key)?, row))).collect()
+    }
+}
+
+pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
+    let listed = visit.get::<Vec<Value>>("/1.0/sources?recursion=1").await?;
+    let (owned, mut sources) = (Owned::read(visit).await?, Vec::new());
+    for listed in listed {
+        sources.push(read(visit, listed, &owned).await?);
+    }
+    sources.sort_by_key(|source| Tone::of(source.word()));
+    let sources = Excerpt::paged(sources, &visit.fields, SOURCES_MAX);
+    let body = html! {
+        (heading("Sources", "Directories and repositories that the cluster applies by itself."))
+        section {
+            @if sources.total == 0 { (empty(visit, "There is no source.", "seedbed source add --help")) }
+            @for source in &sources.items {
+                article class="card" id=(format!("source-{}", escape(&source.name))) {
+                    div class="bar" { h2 { a href=(links::item("sources", &source.name)) { (source.name) } } (badge(source.word())) }
+                    (summary(visit, source))
+                }
+            }
+            (sources.pager(&visit.fields, "worst first"))
+        }
+    };
+    Ok(Page::new("Sources", json!({"sources": sources}), body))
+}
+
+pub async fn page(visit: &Visit, name: &str) -> Result<Page, ApiError> {
+    let listed = visit.get::<Value>(&format!("/1.0/sources/{}", escape(name))).await?;
+    let owned = Owned::read(visit).await?;
+    let (source, own) = (read(visit, listed, &owned).await?, owned.by(name));
+    let rollouts = rollout::all(&own);
+    let (table, objects) = matrix(visit, own.iter().map(|(_, row)| *row).collect(), &owned.view.members);
+    let title = format!("source/{name}");
+    let body = html! {
+        div class="bar" { (heading(&title, &source.health.sentence())) (badge(source.word())) }
+        article class="card" { (summary(visit, &source)) }
+        section { @for rollout in &rollouts { (rollout.html(visit)) } }
+        (table)
+    };
+    Ok(Page::new(&title, json!({"source": source, "rollouts": rollouts, "objects": objects}), body))
+}
+
+async fn read(visit: &Visit, listed: Value, owned: &Owned) -> Result<Shown, ApiError> {
+    let name = text(&listed, "name").to_owned();
+    let mut status: SourceStatus = visit.get(&format!("/1.0/sources/{}/status", escape(&name))).await?;
+    let (spec, record): (SourceSpec, Key) = (typed(listed)?, SourceStatus::key(&name));
+    let record = owned.reply.objects.iter().find(|it| it.key == record).filter(|_| !spec.git.is_empty());
+    Ok(Shown {
+        origin: spec.shown(),
+        state: known(visit, &format!("{:?}", status.state)),
+        health: SourceHealth::of(&owned.by(&name)),
+        commits: record.map(|record| CommitSummary::stored(&record.spec)).unwrap_or_default(),
+        suspended_until: spec.suspended_until.filter(|until| !visit.display_time.is_past(*until)),
+        findings: Excerpt::first(std::mem::take(&mut status.findings), FINDINGS_MAX),
+        status,
+        name,
+    })
+}
+
+fn summary(visit: &Visit, source: &Shown) -> Markup {
+    let (status, named) = (&source.status, [("name", source.name.as_str())]);
+    let when = |at: Option<Timestamp>| at.map(|at| visit.display_time.when(at)).unwrap_or_default();
+    let details = facts(&[
+        ("Sync", source.state.clone()),
+        ("Objects", source.health.counts()),
+        ("From", source.origin.clone()),
+        ("Read by", status.reader.clone()),
+        ("Last applied", when(status.last_success)),
+        ("Suspended until", when(source.suspended_until)),
+    ]);
+    let suspend = html! { (duration()) (button("Suspend")) };
+    html! {
+        p { (prose(&clipped(&status.message))) }
+        div class="value" {
+            @for finding in &source.findings.items {
+                p { @if let Some(place) = &finding.place { (place.file) ":" (place.line) ": " } (prose(&clipped(&finding.message))) }
+            }
+        }
+        (source.findings.rest(&format!("seedbed source show {}", source.name)))
+        div { @for commit in &source.commits { (commit_line(visit, commit, commit.hash == status.commit)) } }
+        (details)
+        div class="actions" {
+            @if source.suspended_until.is_some() { (action(visit, "resume", &named, &button("Resume"))) }
+            @else { (action(visit, "sync", &named, &button("Sync now"))) (action(visit, "suspend", &named, &suspend)) }
+        }
+    }
+}
+
+fn commit_line(visit: &Visit, commit: &CommitSummary, is_in_force: bool) -> Markup {
+    html! {
+        p class="commit" {
+            span class="verb" { @if is_in_force { "In force" } @else { "Not in force" } } " "
+            code { (commit.hash.chars().take(12).collect::<String>()) } " "
+            strong { (commit.subject) } " "
+            span class="muted" { "by " (commit.author) ", " (time(&visit.display_time, commit.at)) }
+        }
+    }
+}
