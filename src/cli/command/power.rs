@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::instance::{InProject, operate};
 use crate::session::Session;
-use seedbed_model::read_bool;
+use seedbed_model::{read_bool, read_duration};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -30,8 +30,8 @@ pub struct StopArgs {
     /// Kill the instances instead of shutting them down
     #[arg(short = 'F', long)]
     force: bool,
-    /// How many seconds to wait for a clean shutdown
-    #[arg(long, value_name = "SECONDS", conflicts_with = "force")]
+    /// How long to wait for a clean shutdown: seconds, or a duration such as 2m
+    #[arg(long, value_name = "SECONDS", conflicts_with = "force", value_parser = seconds)]
     timeout: Option<u32>,
 }
 
@@ -106,10 +106,14 @@ pub async fn restart(args: &StopArgs, session: &Session) -> Result<Exit, Failure
 pub async fn delete(args: &DeleteArgs, session: &Session) -> Result<Exit, Failure> {
     let instances = &args.instances;
     each(instances, session, async |name: &str| {
-        let path = instances.place.one(name, "", &[]);
-        let (shown, _) = session.fetch(&path).await?;
+        let (path, option) = (instances.place.one(name, "", &[]), instances.place.option());
+        let (shown, _) = session.fetch(&path).await.map_err(|failure| match name.split_once('/') {
+            Some((instance, snapshot)) => {
+                failure.hint(format!("to delete a snapshot: seedbed snapshot {instance} {snapshot} --delete{option}"))
+            }
+            None => failure,
+        })?;
         let is_up = shown["status"] == "Running" || shown["status"] == "Frozen";
-        let option = instances.place.option();
         if is_up && !args.force {
             return Err(Failure::new(Exit::Refused, format!("{name} is running"))
                 .untouched("Nothing was deleted.")
@@ -156,8 +160,40 @@ async fn each(
         match work(name).await {
             Ok(()) => {}
             Err(failure) if args.names.len() == 1 => return Err(failure),
-            Err(failure) => worst = session.screen.fail(&failure),
+            Err(failure) => worst = session.screen.fail(&naming(name, failure)),
         }
     }
     Ok(worst)
+}
+
+/// The failure with the name of its instance, which LXD's texts lack.
+fn naming(name: &str, failure: Failure) -> Failure {
+    let is_named = failure.message.starts_with(&format!("{name} ")) || failure.message.contains(&format!("`{name}`"));
+    if is_named { failure } else { Failure { message: format!("{name}: {}", failure.message), ..failure } }
+}
+
+fn seconds(text: &str) -> Result<u32, String> {
+    let of_duration = || u32::try_from(read_duration(text)?.as_millis().div_ceil(1000)).ok();
+    text.parse()
+        .ok()
+        .or_else(of_duration)
+        .ok_or_else(|| "write a number of seconds, or a duration such as 2m".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timeout_is_seconds_or_a_duration() {
+        let read = ["30", "30s", "2m", "1ms", "soon", "-1"].map(|text| seconds(text).ok());
+        assert_eq!(read, [Some(30), Some(30), Some(120), Some(1), None, None]);
+    }
+
+    #[test]
+    fn a_failure_among_several_names_its_instance_once() {
+        let named = |message: &str| naming("a", Failure::new(Exit::Failed, message)).message;
+        assert_eq!(named("The instance is already running"), "a: The instance is already running");
+        assert_eq!(named("Instance not found: `a`"), "Instance not found: `a`");
+    }
 }

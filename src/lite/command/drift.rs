@@ -41,7 +41,7 @@ pub struct DriftArgs {
 /// Findings in the manifest, a file of expectations that cannot be read, or an error of the daemon.
 pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     if let Some(key) = &args.adopt {
-        return resolve(paths::DRIFT_ADOPT, key, "is adopted as it is: write that into its manifest too", session)
+        return resolve(paths::DRIFT_ADOPT, key, "is accepted as it is: write that into its manifest too", session)
             .await;
     }
     if let Some(key) = &args.put_back {

@@ -188,7 +188,15 @@ async fn delete(name: &str, place: &InProject, session: &Session) -> Result<(), 
 async fn fingerprint(name: &str, place: &InProject, session: &Session) -> Result<String, Failure> {
     match session.client.get::<ImageAliasEntry>(&alias::path_of(name, place)).await {
         Ok(alias) => Ok(alias.target),
-        Err(error) if error.status() == Some(404) => Ok(name.to_owned()),
+        Err(error) if error.status() == Some(404) && name.bytes().all(|it| it.is_ascii_hexdigit()) => {
+            Ok(name.to_owned())
+        }
+        Err(error) if error.status() == Some(404) => {
+            // The images of a missing project cannot be listed either, and that error names the project.
+            session.fetch(&place.with_query(paths::IMAGES.to_owned(), &[])).await?;
+            let failure = Failure { message: format!("Image not found: `{name}`"), ..failure(error) };
+            Err(failure.hint(format!("to see all: seedbed image list{}", place.option())))
+        }
         Err(error) => Err(failure(error)),
     }
 }
