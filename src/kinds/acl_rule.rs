@@ -30,7 +30,7 @@ pub struct AclRule {
     /// Addresses, ranges, subnets or names of ACLs, separated by commas.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub source: String,
-    /// The same for the destination.
+    /// Where a packet goes: addresses, ranges, subnets or names of ACLs, separated by commas.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub destination: String,
     /// The protocol.
@@ -40,7 +40,7 @@ pub struct AclRule {
     /// Ports and ranges of ports, separated by commas.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub source_port: String,
-    /// The same for the destination.
+    /// The destination ports and ranges of ports, separated by commas.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub destination_port: String,
     /// The number of an ICMP type.

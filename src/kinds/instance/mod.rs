@@ -103,7 +103,7 @@ pub struct Instance;
 /// The key with the cluster group that an instance was made for.
 pub const CLUSTER_GROUP: &str = "volatile.cluster.group";
 
-/// What is stored of an instance.
+/// One instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields, rename = "instance")]
 pub struct InstanceSpec {
@@ -114,7 +114,7 @@ pub struct InstanceSpec {
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "types")]
     pub instance_type: Option<String>,
-    /// The processor that its programs are made for: `x86_64`. That of the image when it is left out.
+    /// The CPU architecture, such as `x86_64`. The default is that of the image.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub architecture: String,
     /// The image that its root begins with: an alias, a fingerprint, or one of another server, as in `images:debian/12`.

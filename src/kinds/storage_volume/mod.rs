@@ -32,7 +32,7 @@ pub use origin::{OtherVolume, VolumeOrigin};
 /// The kind.
 pub struct StorageVolume;
 
-/// What is stored of a volume.
+/// One custom storage volume.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(deny_unknown_fields, rename = "storage-volume")]
 pub struct StorageVolumeSpec {

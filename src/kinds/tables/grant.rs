@@ -194,7 +194,7 @@ mod tests {
     fn page() -> String {
         let mut page = "# What needs `--allow-raw`\n\n\
             <!-- Generated from src/kinds/tables/grant.rs: SEEDBED_BLESS=1 cargo test -p seedbed-kinds grant -->\n\n\
-            A source may declare the following only with [that grant](../gitops.md#what-a-source-may-do). A value that turns the feature off needs none.\n\n\
+            A source may declare the following only with [that grant](../gitops.md#what-a-source-may-do). A value that gives no access, such as `security.privileged: false`, needs none.\n\n\
             | Kind | Key | It |\n|---|---|---|\n"
             .to_owned();
         for Privilege { kind, key, why } in PRIVILEGES {

@@ -76,7 +76,7 @@ pub struct MemberGrammar {
     pub config: Option<Config>,
 }
 
-/// One entry of `certificates`.
+/// One trusted certificate.
 #[derive(JsonSchema)]
 #[expect(dead_code, reason = "only the schema is used")]
 pub struct CertificateGrammar {

@@ -247,7 +247,7 @@ impl SchemaError<'_, '_> {
         let text = self.node().and_then(YamlNode::text).unwrap_or_default();
         let shown =
             if key_table::is_secret_key(step) || text.is_empty() { "this".to_owned() } else { format!("`{text}`") };
-        let finding = Code::InvalidWord.error(format!("{shown} is not a valid {step}")).at(self.place());
+        let finding = Code::InvalidWord.error(format!("{shown} is not a valid value of `{step}`")).at(self.place());
         let finding = match key_table::nearest(text, options.iter().copied()) {
             Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
             None => finding,

@@ -76,7 +76,7 @@ impl Form {
             Some(or) => format!("{one}, or {}", or.wanted()),
             None => one,
         };
-        if self.is_list { format!("a comma-separated list: {either}") } else { either }
+        if self.is_list { format!("a comma-separated list in which each item is {either}") } else { either }
     }
 
     /// A valid value.
