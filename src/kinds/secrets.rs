@@ -21,6 +21,9 @@ pub const SECRET: &str = "secret";
 /// The start of a value that a manifest has written as `{sops: FILE, key: KEY}`, until it is decrypted. No stored value has it.
 pub const ENCRYPTED: &str = "\0sops:";
 
+/// What a certificate of the type `plan` sees, and sends, in place of a secret.
+pub const WITHHELD: &str = "secret-not-compared";
+
 /// Before a value that would be read as a reference, this says that it is none.
 const TEXT: &str = "text:";
 

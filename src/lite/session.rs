@@ -13,6 +13,7 @@ use super::status_view::{DisplayTime, Skew, spoken};
 use crate::remote::REMOTES;
 use seedbed_api::{ClusterTime, paths};
 use seedbed_client::{BufferedResponse, Client, ClientError};
+use seedbed_kinds::certificate::PLAN_TYPE;
 use seedbed_manifest::{self as manifest, Options, Source};
 use seedbed_model::{Outdated, StaleReason};
 use seedbed_remote::info::Info;
@@ -121,6 +122,15 @@ impl Session {
     /// The server, when [`detected`](Self::detected) has found an LXD or an Incus.
     pub fn lxd(&self) -> Option<&LxdTarget> {
         self.lxd.as_deref()
+    }
+
+    /// Whether the cluster reports that the client's certificate has the type `plan`.
+    pub async fn may_only_plan(&self) -> bool {
+        if self.remote.remote_url.is_none() || self.lxd.is_some() {
+            return false;
+        }
+        let answer: Result<Value, _> = self.client.with_timeout(DETECTION_LIMIT).get(paths::SERVER).await;
+        answer.is_ok_and(|server| server["auth_certificate_type"] == PLAN_TYPE)
     }
 
     /// Fails for an option that LXD and Incus cannot serve, if the server is one of them.

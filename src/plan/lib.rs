@@ -43,7 +43,7 @@ mod impact;
 pub mod join;
 pub mod lxd;
 pub mod maintenance;
-mod masked_text;
+pub mod masked_text;
 pub mod membership;
 pub mod projects;
 pub mod read_set;

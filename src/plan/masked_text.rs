@@ -7,6 +7,7 @@ use seedbed_kinds::tables::key_table::SECRET_WORDS;
 
 /// Larger values are not compared, because the time for that grows with the square of their lines.
 pub const COMPARED_LINES_MAX: usize = 5_000;
+/// What stands in place of a secret.
 pub const MASK: &str = "(secret)";
 /// Public keys decide who may log in, so a reviewer has to see them.
 const PUBLIC_WORDS: [&str; 2] = ["ssh_authorized_keys", "ssh-authorized-keys"];

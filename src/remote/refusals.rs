@@ -12,7 +12,7 @@ use crate::records::inventory::declarations;
 use crate::restarts::with_renamed_volume;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
-use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::certificate::{Certificate, is_for_plans};
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{Instance, OciImage, PowerState, power};
 use seedbed_kinds::network::Network;
@@ -79,6 +79,9 @@ pub(crate) fn not_applied(key: &Key, declared: &Declared, snapshot: &ServerSnaps
         }
         Some(api) if api.is(Certificate::KIND) && declared.spec.text("type") == mapping::certificate::OF_MEMBER => {
             refusal("a cluster manages the certificates of its members by itself".to_owned())
+        }
+        Some(_) if is_for_plans(key, &declared.spec) => {
+            refusal(format!("{server} has no certificates of the type `plan`"))
         }
         Some(api) if api.is_on(info) => return None,
         Some(api) if api.needs_cluster && !info.is_clustered => {

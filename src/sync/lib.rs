@@ -27,7 +27,7 @@ mod tree;
 
 pub use follower::{Follower, FollowerEvent, Roots};
 pub use program::RunAs;
-pub use references::reference_notes;
+pub use references::{reference_notes, withhold_references};
 pub use secret::{Exec, Resolver, SecretFiles, SecretNames, resolve as resolve_secrets};
 pub use secret::{fetch as fetch_secret, has_trailing_space, resolve_with as resolve_secrets_with};
 pub use seedbed_manifest::included::{FileStamps, IncludeScope};

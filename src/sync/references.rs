@@ -14,11 +14,10 @@ pub fn reference_notes(desired: &mut Desired) -> Vec<Finding> {
     let mut users: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (key, declared) in &mut desired.objects {
         for (name, value) in secrets::values(&mut declared.spec) {
-            let is_resolved = directives::has(key, directives::SECRETS) && secrets::is_reference(value)
-                || name == server::TRUST_PASSWORD && *key == Key::server();
             let encrypted =
                 || EncryptedValue::of(value).map(|it| format!("the encrypted file {}", printable(&it.sops)));
-            if is_resolved && let Some(origin) = SecretReference::parse(value).map(|it| it.origin()).or_else(encrypted)
+            if is_resolved(key, &name, value)
+                && let Some(origin) = SecretReference::parse(value).map(|it| it.origin()).or_else(encrypted)
             {
                 users.entry(origin).or_default().push(format!("`{name}` of {key}"));
             }
@@ -33,6 +32,28 @@ pub fn reference_notes(desired: &mut Desired) -> Vec<Finding> {
         }
     };
     users.into_iter().map(note).collect()
+}
+
+/// Puts a placeholder in place of each reference, for a plan that does not compare secrets. Nothing is read.
+pub fn withhold_references(desired: &mut Desired) {
+    for (key, declared) in &mut desired.objects {
+        let mut names = Vec::new();
+        for (name, value) in secrets::values(&mut declared.spec) {
+            if is_resolved(key, &name, value) {
+                secrets::WITHHELD.clone_into(value);
+                names.push(name);
+            }
+        }
+        if directives::has(key, directives::SECRETS) {
+            secrets::mark(&mut declared.spec, names);
+        }
+    }
+}
+
+/// Whether a value is replaced by a secret before it is sent.
+fn is_resolved(key: &Key, name: &str, value: &str) -> bool {
+    directives::has(key, directives::SECRETS) && secrets::is_reference(value)
+        || name == server::TRUST_PASSWORD && *key == Key::server() && SecretReference::parse(value).is_some()
 }
 
 /// Adds the files with the secrets of instances and profiles, so that a rotation is noticed.

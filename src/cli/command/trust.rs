@@ -64,8 +64,8 @@ struct AddArgs {
     /// A name for the certificate; the file name by default
     #[arg(long)]
     name: Option<String>,
-    /// What the certificate may do: use the API, or only read the metrics [default: client]
-    #[arg(long = "type", value_name = "TYPE", value_parser = ["client", "metrics"], requires = "file")]
+    /// What the certificate may do: use the API, only read the metrics, or only read and plan without secrets [default: client]
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["client", "metrics", "plan"], requires = "file")]
     usage: Option<String>,
     /// Restrict it to these projects; without any the whole API is open to it
     #[arg(long, value_delimiter = ',', value_name = "PROJECT")]

@@ -66,8 +66,12 @@ fn copied(machine: &Machine, name: &str) -> Pair {
 }
 
 async fn trust(machine: &Machine, pair: &Pair) {
+    trust_as(machine, pair, "client").await;
+}
+
+async fn trust_as(machine: &Machine, pair: &Pair, usage: &str) {
     let key = Key::new("certificate", &fingerprint(&pair.certificate).expect("a fingerprint"));
-    let spec = json!({"name": "x", "type": "client", "certificate": pair.certificate});
+    let spec = json!({"name": "x", "type": usage, "certificate": pair.certificate});
     let record = records::record(key, records::spec_of(&spec).expect("a spec"));
     commit_once(machine.daemon.server(), "test", (Vec::new(), vec![record])).await.expect("stored");
 }
@@ -114,6 +118,31 @@ async fn ask(client: &Client, method: &Method, path: &str) -> u16 {
     let request = Request::builder().method(method).uri(path).header("x-seedbed-on-behalf-of", "unix:0");
     let request = request.body(body(content.into())).expect("a request");
     client.exchange(request).await.expect("an answer").status.as_u16()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_certificate_is_refused_on_every_route_but_its_own() {
+    const READS: [&str; 6] =
+        ["/", "/1.0", "/1.0/openapi.json", "/1.0/seedbed/clock", "/1.0/seedbed/objects", "/1.0/seedbed/problems"];
+    const POSTS: [&str; 2] = ["/1.0/seedbed/objects", "/1.0/seedbed/plan"];
+    let machine = Machine::start().await;
+    machine.bootstrap("node1").await;
+    let pair = certificate::of_machine("planner").expect("a certificate");
+    trust_as(&machine, &pair, "plan").await;
+    let client = showing(Some(&pair), &machine);
+    let own = format!("/1.0/certificates/{}", fingerprint(&pair.certificate).expect("a fingerprint"));
+    let others = [own, "/ui".to_owned(), "/ui/events".to_owned(), "/1.0/seedbed/later".to_owned()];
+    for path in paths(&machine).iter().chain(&others) {
+        for method in [Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE] {
+            let expected = match method {
+                Method::GET if READS.contains(&path.as_str()) => 200,
+                // The body is nonsense.
+                Method::POST if POSTS.contains(&path.as_str()) => 400,
+                _ => 403,
+            };
+            assert_eq!(ask(&client, &method, path).await, expected, "{method} {path}");
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

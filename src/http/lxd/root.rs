@@ -39,7 +39,11 @@ pub async fn show(
     }
     if caller.scope().is_restricted() {
         let (config, environment) = (Some(Map::new()), Some(environment(&server, &query)?));
-        return Ok(ApiResponse::of(&ServerInfo { config, environment, ..info("trusted") })?.into_response());
+        let mut answer = json!(ServerInfo { config, environment, ..info("trusted") });
+        if server.trust.is_planner(&caller) {
+            answer["auth_certificate_type"] = kinds::certificate::PLAN_TYPE.into();
+        }
+        return Ok(ApiResponse::of(&answer)?.into_response());
     }
     let me = server.replica.node().name.clone();
     let target = query.target().unwrap_or_else(|| me.clone());

@@ -16,6 +16,7 @@ use seedbed_service::access::caller::Caller;
 use seedbed_service::blocking;
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::listing;
+use seedbed_service::objects::sight::Sight;
 use seedbed_service::plans::requests::{self, ApplyTimes};
 use seedbed_service::plans::trial;
 use seedbed_service::server::ServerCore;
@@ -33,7 +34,7 @@ pub async fn objects((State(server), Extension(caller), query): CollectionReques
     caller.trusted()?;
     let keys = query.values("key").map(|text| text.parse::<Key>()).collect::<Result<_, _>>();
     let keys: Vec<Key> = keys.map_err(|error| ApiError::bad_request(error.to_string()))?;
-    objects_reply(&server, &query, keys).await
+    objects_reply(&server, &caller, &query, keys).await
 }
 
 /// `POST /1.0/seedbed/objects`: the same for more keys than fit into a URL.
@@ -43,17 +44,17 @@ pub async fn named_objects((State(server), Extension(caller), query): Collection
     if keys.is_empty() {
         return Err(ApiError::bad_request("no keys are given; GET shows all objects"));
     }
-    objects_reply(&server, &query, keys).await
+    objects_reply(&server, &caller, &query, keys).await
 }
 
 /// Responds with the state, whether it has changed or not.
-async fn objects_reply(server: &ServerCore, query: &RequestQuery, keys: Vec<Key>) -> ApiResult {
+async fn objects_reply(server: &ServerCore, caller: &Caller, query: &RequestQuery, keys: Vec<Key>) -> ApiResult {
     let limit = Duration::from_millis(query.number("timeout_ms").unwrap_or(30_000).min(WAIT_MS_MAX));
     let reply = match query.number("after") {
         Some(after) => listing::after(server, &keys, Revision(after), limit).await?,
         None => listing::of_keys(server, &keys, None)?,
     };
-    blocking::block_in_place(|| ApiResponse::of(&reply))
+    blocking::block_in_place(|| ApiResponse::of(&Sight::of(&server.replica, caller)?.listing(reply)))
 }
 
 /// `GET /1.0/seedbed/problems`.
@@ -62,6 +63,7 @@ pub async fn problems(State(server): State<Arc<ServerCore>>, Extension(caller): 
     blocking::block_in_place(|| {
         let mut excerpt = listing::part(&server, &problems::read_set())?;
         problems::remove_healthy(&mut excerpt);
+        let excerpt = Sight::of(&server.replica, &caller)?.listing(excerpt);
         ApiResponse::of(&ProblemsReply { counts: server.replica.store().counts().map_err(store_failed)?, excerpt })
     })
 }
@@ -76,7 +78,10 @@ pub async fn clock(State(server): State<Arc<ServerCore>>, Extension(caller): Ext
 pub async fn plan((State(server), Extension(caller), query): CollectionRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let request = blocking::plan(|| parse(&body)).await?;
-    ApiResponse::of(&requests::shown(&server, request, query.is_set("secrets")).await?)
+    ApiResponse::of(&match Sight::of(&server.replica, &caller)? {
+        Sight::Whole => requests::shown(&server, request, query.is_set("secrets")).await?,
+        sight @ Sight::WithoutSecrets(_) => requests::without_secrets(&server, request, sight).await?,
+    })
 }
 
 /// `POST /1.0/seedbed/apply`.

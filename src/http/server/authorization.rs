@@ -1,4 +1,5 @@
-//! Middleware for authorization: it keeps restricted certificates within their projects, for all routes at once.
+//! Middleware for authorization: it keeps restricted certificates within their projects, and those of the type `plan` to
+//! their routes, for all routes at once.
 //!
 //! A request names projects in its path, in its query, and in its body: the source of a copy, the target of a move. All of
 //! them are checked here, so that no handler can forget one.
@@ -18,7 +19,7 @@ use super::query::RequestQuery;
 use seedbed_api::{ApiError, SourceType};
 use seedbed_kinds::Kind;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::access::permission::{Permission, segments};
+use seedbed_service::access::permission::{Permission, is_open_to_planner, segments};
 use seedbed_service::access::scope::AccessScope;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::projects::policy::ProjectPolicy;
@@ -39,7 +40,9 @@ pub async fn authorize(
     let Some(caller) = request.extensions().get::<Caller>().filter(|caller| caller.is_trusted()).cloned() else {
         return Ok(next.run(request).await);
     };
-    if caller.scope().is_restricted() {
+    if server.trust.is_planner(&caller) {
+        check_planner(&request)?;
+    } else if caller.scope().is_restricted() {
         check_head(&server, caller.scope(), &query, &request)?;
         request = check_body(&server, caller.scope(), request).await?;
     }
@@ -47,6 +50,16 @@ pub async fn authorize(
         check_policy(&server, &caller, &query, request.uri().path())?;
     }
     Ok(next.run(request).await)
+}
+
+fn check_planner(request: &Request) -> Result<(), ApiError> {
+    let (method, path) = (request.method(), request.uri().path());
+    if is_open_to_planner(method, path) {
+        return Ok(());
+    }
+    Err(ApiError::forbidden_because(format!(
+        "this certificate may only read and plan: use a certificate of the type `client` for {method} {path}"
+    )))
 }
 
 fn check_head(

@@ -10,7 +10,7 @@ use super::registry::{
     Export, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem, Prune, Resource, Routes, UnknownFields,
     lenient,
 };
-use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, is_sha256_hex};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec, is_sha256_hex};
 
 /// The kind.
 pub struct Certificate;
@@ -54,9 +54,19 @@ pub enum CertificateUsage {
     Server,
     /// Metrics only.
     Metrics,
+    /// Reading objects and planning, without secrets. Earlier releases cannot read this value, and so do not trust the holder.
+    Plan,
 }
 
-/// Whether manifests declare this kind only for LXD and Incus. There it is pruned, and exported on request.
+/// The `type` of a certificate that may only read and plan.
+pub const PLAN_TYPE: &str = "plan";
+
+/// Whether an object is a certificate that may only read and plan.
+pub fn is_for_plans(key: &Key, spec: &Spec) -> bool {
+    key.kind.as_str() == Certificate::KIND && spec.text("type") == PLAN_TYPE
+}
+
+/// Whether this kind is pruned, and exported on request, only on LXD and Incus.
 pub fn is_declared_only_for_lxd(kind: &str) -> bool {
     kind == Certificate::KIND
 }
@@ -82,11 +92,26 @@ impl Resource for Certificate {
             let text = format!("`{}` is not a fingerprint: 64 hexadecimal digits name a certificate", key.name);
             problems.push(Problem::in_value(Code::InvalidName, &["name"], text));
         }
-        if !spec.projects.is_empty() && !spec.restricted {
+        if spec.usage == CertificateUsage::Plan && (spec.restricted || !spec.projects.is_empty()) {
+            let text = "a certificate of the type `plan` reads all projects, and cannot be restricted";
+            let problem = Problem::in_value(Code::InvalidObject, &["type"], text);
+            problems.push(problem.helping("leave out `restricted` and `projects`"));
+        } else if !spec.projects.is_empty() && !spec.restricted {
             let text = "`projects` has no effect without `restricted: true`";
             problems.push(Problem::in_key(Code::IdleRestriction, &["projects"], text).as_warning());
         }
         problems
+    }
+
+    fn edit(&self, old: &CertificateSpec, new: &CertificateSpec) -> Vec<Problem> {
+        if (old.usage == CertificateUsage::Plan) == (new.usage == CertificateUsage::Plan) {
+            return Vec::new();
+        }
+        let problem = Problem::in_value(Code::ImpossibleChange, &["type"], "it is already trusted with another type");
+        vec![
+            problem
+                .helping("use another certificate, or remove this one first: seedbed config trust remove FINGERPRINT"),
+        ]
     }
 
     fn needs(&self, _: &Key, spec: &CertificateSpec) -> Vec<Need> {
@@ -113,5 +138,18 @@ mod tests {
         assert_eq!(found.iter().map(|problem| problem.code).collect::<Vec<_>>(), ["SB018", "SB023"]);
         let needs = Resource::needs(&Certificate, &Key::new("certificate", "mine"), &spec);
         assert_eq!(needs[0].key.to_string(), "project/web");
+    }
+
+    #[test]
+    fn a_plan_certificate_has_no_projects_and_keeps_its_type() {
+        let (key, client) = (Certificate::key(&"a".repeat(64)), CertificateSpec::default());
+        let plan = CertificateSpec { usage: CertificateUsage::Plan, ..client.clone() };
+        let problems = |spec: &CertificateSpec| Resource::check(&Certificate, &key, spec, &BTreeMap::new()).len();
+        assert_eq!((problems(&plan), problems(&CertificateSpec { restricted: true, ..plan.clone() })), (0, 1));
+        let refusals = |old, new| Resource::edit(&Certificate, old, new).len();
+        assert_eq!([refusals(&plan, &client), refusals(&client, &plan), refusals(&plan, &plan)], [1, 1, 0]);
+        let stored = Spec::of(&plan).expect("a spec");
+        let too_new = |level| crate::tables::level::unavailable(&key, &stored, seedbed_model::Level(level));
+        assert_eq!((too_new(1), too_new(2).len()), (vec![vec!["type".to_owned()]], 0));
     }
 }

@@ -2,6 +2,7 @@
 
 use super::grant;
 use crate::backups;
+use crate::certificate;
 use crate::device::unsupported::filter_key;
 use crate::directives::SPREAD;
 use crate::instance::service::{AFTER, FILES, HEALTH};
@@ -36,6 +37,9 @@ pub fn unavailable(key: &Key, spec: &Spec, level: Level) -> Vec<Vec<String>> {
     let mut paths: Vec<_> = keys.map(|(_, name)| path(&["config", name])).collect();
     if key.kind.as_str() == backups::TARGET_KIND {
         paths.push(path(&["repository"]));
+    }
+    if certificate::is_for_plans(key, spec) {
+        paths.push(path(&["type"]));
     }
     if ["instance", "profile", "storage-volume", "network-forward"].contains(&key.kind.as_str()) {
         let names = spec.0.get("config").and_then(|config| config.as_object()).into_iter().flat_map(|it| it.keys());

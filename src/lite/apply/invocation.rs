@@ -10,8 +10,8 @@ use seedbed_api::PlanRequest;
 use seedbed_kinds::source::DELETES_MAX;
 use seedbed_manifest::Source;
 use seedbed_model::{Canary, Desired, Finding, Revision, Selection, SyncPolicy};
-use seedbed_sync::reference_notes;
 use seedbed_sync::target::SecretsInPlan;
+use seedbed_sync::{reference_notes, withhold_references};
 use seedbed_terminal::failure::Failure;
 
 /// How manifests are applied.
@@ -123,12 +123,15 @@ impl Invocation {
         }
     }
 
-    /// Replaces the references by their secrets.
+    /// Replaces the references by their secrets. With a certificate of the type `plan`, none is read.
     ///
     /// # Errors
     /// The references that cannot be resolved.
     pub async fn resolved(mut self, session: &Session) -> Result<Self, Failure> {
         let reference_notes = reference_notes(&mut self.desired);
+        if !reference_notes.is_empty() && session.may_only_plan().await {
+            withhold_references(&mut self.desired);
+        }
         Ok(Self { desired: resolved(self.desired, session).await?, reference_notes, ..self })
     }
 

@@ -82,7 +82,7 @@ pub struct MemberGrammar {
 pub struct CertificateGrammar {
     /// A display name.
     name: String,
-    /// The permissions of the holder: `client`, `server` or `metrics`.
+    /// The permissions of the holder: `client`, `server` or `metrics`; for Seedbed, `plan`.
     r#type: Option<String>,
     /// Whether the certificate is restricted to the listed projects.
     restricted: Option<bool>,

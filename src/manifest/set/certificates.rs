@@ -1,4 +1,4 @@
-//! The section `certificates`, for LXD and Incus. The fingerprint names an entry: its `name` is only a label.
+//! The section `certificates`. The fingerprint names an entry: its `name` is only a label.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

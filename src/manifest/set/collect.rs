@@ -13,6 +13,7 @@ use crate::schema::json_schema::SCHEMA;
 use crate::schema::section::{self, CERTIFICATES, KindSection, LEGACY_FIELDS};
 use crate::schema::validate::SchemaResult;
 use crate::yaml::dom::{Document, Entry, YamlNode};
+use seedbed_kinds::certificate::PLAN_TYPE;
 use seedbed_kinds::secrets::FILES;
 use seedbed_kinds::storage_pool::FIND;
 use seedbed_kinds::tables::value;
@@ -41,12 +42,16 @@ pub fn gather<'d>(document: &'d Document<'d>, validation: &SchemaResult, dialect
     }
     let Some(entry) = document.root.entry(CERTIFICATES.name).filter(|it| !it.value.items().is_empty()) else { return };
     let reader = Reader { document, validation, section: CERTIFICATES, fields: FIELDS.get(CERTIFICATES.name).copied() };
-    let (is_applied, mut unapplied) = (matches!(dialect, Dialect::Of(_)), ObjectSet::default());
+    let (is_for_lxd, mut unapplied) = (matches!(dialect, Dialect::Of(_)), ObjectSet::default());
     for (index, node) in entry.value.items().iter().enumerate() {
         let path = vec![CERTIFICATES.name.to_owned(), index.to_string()];
-        reader.certificate(path, node, if is_applied { set } else { &mut unapplied });
+        if let Some(field) = plan_type(node).filter(|_| is_for_lxd) {
+            let finding = Code::SeedbedOnly.error("the type `plan` is Seedbed's own: LXD and Incus do not know it");
+            set.findings.push(finding.at(document.place(field.key_span, pointer(&path) + "/type")));
+        }
+        reader.certificate(path, node, if is_for_lxd || plan_type(node).is_some() { set } else { &mut unapplied });
     }
-    if !is_applied {
+    if !is_for_lxd && entry.value.items().iter().any(|node| plan_type(node).is_none()) {
         let message =
             format!("a Seedbed cluster does not apply `{}`: they are for LXD and Incus, with --remote", entry.key);
         set.findings
@@ -54,6 +59,11 @@ pub fn gather<'d>(document: &'d Document<'d>, validation: &SchemaResult, dialect
         let warning = |finding| Finding { severity: Severity::Warning, ..finding };
         set.findings.extend(unapplied.findings.into_vec().into_iter().map(warning));
     }
+}
+
+/// The field `type` of a certificate that may only read and plan. A Seedbed cluster applies no other.
+fn plan_type<'a, 'd>(node: &'a YamlNode<'d>) -> Option<&'a Entry<'d>> {
+    node.entry("type").filter(|field| field.value.text() == Some(PLAN_TYPE))
 }
 
 /// The field of an entry of `certificates` that identifies it.

@@ -36,8 +36,8 @@ macro_rules! frozen_kind {
 
             use schemars::{JsonSchema, Schema, SchemaGenerator};
             use seedbed_kinds::{
-                AnyActuator, Column, Completion, DeclaredObject, Handling, KindNames, Need, OtherObjects, Problem,
-                Requirements, Resource, Scope, Texts,
+                AnyActuator, Column, Completion, DeclaredObject, Handling, KindNames, MemberAddress, Need,
+                ObjectChange, OtherObjects, Problem, Requirements, Resource, Scope, Texts,
             };
             use seedbed_model::{
                 ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp,
@@ -109,6 +109,10 @@ macro_rules! frozen_kind {
                     Current.relocate(stored, &mut current)?;
                     *spec = convert(&current);
                     Ok(())
+                }
+
+                fn cuts_off(&self, change: &ObjectChange<'_>, members: &[MemberAddress<'_>]) -> Vec<String> {
+                    Current.cuts_off(change, members)
                 }
 
                 fn forbidden(&self, project: &Config, spec: &$spec) -> Vec<Problem> {

@@ -14,7 +14,7 @@ old_names!(kinds);
 
 /// Trusted certificates.
 pub mod certificate {
-    pub use seedbed_kinds::certificate::{Certificate, CertificateSpec, CertificateUsage};
+    pub use crate::public::frozen::certificate::{Certificate, CertificateSpec, CertificateUsage};
 }
 
 /// Cluster groups.

@@ -10,7 +10,7 @@ use crate::objects::records;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, Certificate, CertificateAdd};
 use seedbed_client::{der_of, pem_of};
-use seedbed_kinds::certificate::{CertificateSpec, CertificateUsage};
+use seedbed_kinds::certificate::{CertificateSpec, CertificateUsage, PLAN_TYPE};
 use seedbed_model::{Change, Key, Object, Spec};
 
 /// Trusts a certificate, and returns its fingerprint. A stranger needs the trust password or a token.
@@ -28,6 +28,7 @@ pub async fn add(server: &ServerCore, caller: &Caller, mut request: CertificateA
     let usage = match request.kind.as_str() {
         "" | "client" => CertificateUsage::Client,
         "metrics" => CertificateUsage::Metrics,
+        PLAN_TYPE => CertificateUsage::Plan,
         other => return Err(ApiError::bad_request(format!("Unknown request type {other}"))),
     };
     let certificate = requested_certificate(&request, caller)?;

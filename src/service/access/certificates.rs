@@ -10,7 +10,7 @@ use crate::error::store_failed;
 use crate::objects::records;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, Certificate, CertificateAdd};
-use seedbed_kinds::certificate::{CertificateSpec, CertificateUsage};
+use seedbed_kinds::certificate::{CertificateSpec, CertificateUsage, PLAN_TYPE};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{Expect, Object};
@@ -110,6 +110,7 @@ pub fn to_api(object: &Object) -> Result<Certificate, ApiError> {
         CertificateUsage::Client => "client",
         CertificateUsage::Server => "server",
         CertificateUsage::Metrics => "metrics",
+        CertificateUsage::Plan => PLAN_TYPE,
     };
     Ok(Certificate {
         fingerprint: object.key.name.clone(),

@@ -4,6 +4,7 @@
 use hyper::Method;
 use percent_encoding::percent_decode_str;
 
+use seedbed_api::paths;
 use seedbed_kinds::Kind;
 use seedbed_kinds::image::Image;
 use seedbed_kinds::instance::Instance;
@@ -58,6 +59,17 @@ impl Permission {
             }
             _ => Self::Administrator,
         }
+    }
+}
+
+/// Whether a certificate of the type `plan` may send a request. The handlers of these routes withhold secrets from it.
+pub fn is_open_to_planner(method: &Method, path: &str) -> bool {
+    match *method {
+        Method::GET | Method::HEAD => {
+            matches!(path, "/" | paths::SERVER | paths::OPENAPI | paths::CLOCK | paths::OBJECTS | paths::PROBLEMS)
+        }
+        Method::POST => matches!(path, paths::OBJECTS | paths::PLAN),
+        _ => false,
     }
 }
 

@@ -26,6 +26,8 @@ impl AccessScope {
             (CertificateUsage::Client, true) => Some(Self::Projects(spec.projects.iter().cloned().collect())),
             (CertificateUsage::Metrics, false) => Some(Self::Metrics),
             (CertificateUsage::Metrics, true) => Some(Self::ProjectMetrics(spec.projects.iter().cloned().collect())),
+            // This scope opens nothing. Only the requests of `permission::is_open_to_planner` are admitted beside it.
+            (CertificateUsage::Plan, _) => Some(Self::ProjectMetrics(BTreeSet::new())),
             (CertificateUsage::Server, _) => None,
         }
     }

@@ -16,7 +16,7 @@ use crate::replica::{CLUSTER_ID, Replica};
 use seedbed_api::PeerInfo;
 use seedbed_client::{ClientError, der_of, fingerprint};
 use seedbed_kinds::Resource as _;
-use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::certificate::{Certificate, is_for_plans};
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::source::SourceKind;
 use seedbed_model::{Key, MemberId, MemberName, Object, Phase, Revision, Timestamp, is_sha256_hex};
@@ -64,6 +64,8 @@ enum Holder {
         /// The validity period of the stored certificate; `None` when only its fingerprint is stored.
         validity: Option<Validity>,
         scope: AccessScope,
+        /// Whether it has the type `plan`.
+        is_planner: bool,
     },
 }
 
@@ -125,6 +127,14 @@ impl Trust {
             }
             Caller::Joining(_) | Caller::Stranger { .. } => false,
         }
+    }
+
+    /// Whether a caller has connected with a certificate of the type `plan`.
+    #[doc(hidden)]
+    pub fn is_planner(&self, caller: &Caller) -> bool {
+        let Caller::Client { fingerprint, scope } = caller else { return false };
+        scope.is_restricted()
+            && matches!(self.known().stored.holders.get(fingerprint), Some(Holder::Client { is_planner: true, .. }))
     }
 
     /// Notifies of changes of the trusted members and clients.
@@ -221,7 +231,7 @@ impl TrustedCertificates {
         match holder {
             Holder::Member(name) => Some(Caller::Member(name.clone())),
             Holder::Joining(name) => Some(Caller::Joining(name.clone())),
-            Holder::Client { validity, scope } => validity
+            Holder::Client { validity, scope, .. } => validity
                 .is_none_or(|validity| validity.holds(now))
                 .then(|| Caller::Client { fingerprint: fingerprint.to_owned(), scope: scope.clone() }),
         }
@@ -238,7 +248,8 @@ fn read(store: &Store) -> Result<Certificates, StoreError> {
     for client in store.list(Certificate::KIND)? {
         if let Some(scope) = client.spec.read().ok().and_then(|spec| AccessScope::of(&spec)) {
             let validity = der_of(client.spec.text("certificate")).map(|der| Validity::of(&der));
-            trusted.holders.insert(client.key.name.clone(), Holder::Client { validity, scope });
+            let is_planner = is_for_plans(&client.key, &client.spec);
+            trusted.holders.insert(client.key.name.clone(), Holder::Client { validity, scope, is_planner });
         }
     }
     for member in store.list(Key::MEMBER)? {

@@ -8,6 +8,8 @@ pub mod listing;
 pub mod lost_revisions;
 pub mod path;
 pub mod records;
+pub mod sight;
 mod users;
 pub mod view;
 pub mod volume;
+pub mod withholding;

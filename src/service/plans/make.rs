@@ -3,6 +3,7 @@
 use crate::cluster::configure;
 use crate::commit::level_check;
 use crate::error::store_failed;
+use crate::objects::sight::Sight;
 use crate::replica::Replica;
 use crate::rng::SystemRng;
 use crate::server::ServerCore;
@@ -36,11 +37,17 @@ pub async fn hide_secrets(server: &ServerCore, desired: &mut Desired) -> Result<
 }
 
 /// The selected part of a desired state.
-pub fn selected(replica: &Replica, desired: Desired, selection: &Selection, mode: Mode) -> Result<Selected, ApiError> {
+pub fn selected(
+    replica: &Replica,
+    desired: Desired,
+    selection: &Selection,
+    mode: Mode,
+    sight: Sight,
+) -> Result<Selected, ApiError> {
     if selection.is_everything() {
         return Ok(Selected { desired, ..Selected::default() });
     }
-    let state = replica.store().part(&|known| of_selection(&desired, selection, mode, known)).map_err(store_failed)?;
+    let state = sight.part(replica, &|known| of_selection(&desired, selection, mode, known))?;
     select(&desired, selection, mode, &state).map_err(|findings| {
         ApiError::bad_request("these objects cannot be selected: nothing was changed").with_findings(findings)
     })
@@ -57,7 +64,7 @@ pub fn planned(
     options: PlanOptions<'_>,
     seen: Option<&str>,
 ) -> Result<(Plan, ClusterState), ApiError> {
-    let state = state_for(replica, desired, options)?;
+    let state = state_for(replica, desired, options, Sight::Whole)?;
     let (node, liveness) = (replica.node(), replica.liveness());
     let context =
         Context { here: &node.name, liveness: &liveness, mode: options.mode, sync_policy: Some(options.sync_policy) };
@@ -67,8 +74,13 @@ pub fn planned(
 }
 
 /// The same, but findings that prevent the plan are part of it. Such a plan cannot be committed.
-pub fn whole(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> Result<(Plan, ClusterState), ApiError> {
-    let state = state_for(replica, desired, options)?;
+pub fn whole(
+    replica: &Replica,
+    desired: &Desired,
+    options: PlanOptions<'_>,
+    sight: Sight,
+) -> Result<(Plan, ClusterState), ApiError> {
+    let state = state_for(replica, desired, options, sight)?;
     let (node, liveness) = (replica.node(), replica.liveness());
     let context =
         Context { here: &node.name, liveness: &liveness, mode: options.mode, sync_policy: Some(options.sync_policy) };
@@ -77,9 +89,14 @@ pub fn whole(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> 
     Ok((plan, state))
 }
 
-fn state_for(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> Result<ClusterState, ApiError> {
+fn state_for(
+    replica: &Replica,
+    desired: &Desired,
+    options: PlanOptions<'_>,
+    sight: Sight,
+) -> Result<ClusterState, ApiError> {
     let PlanOptions { mode, sync_policy } = options;
-    replica.store().part(&|known| read_set::of_plan(desired, mode, sync_policy, known)).map_err(store_failed)
+    sight.part(replica, &|known| read_set::of_plan(desired, mode, sync_policy, known))
 }
 
 /// The random number generator of the plan with this digest, so that the committed plan is the one that was shown.

@@ -11,6 +11,7 @@ use super::{adoption, confirm, history, moves, sizes};
 use crate::blocking;
 use crate::commit::{settle_applied, stamp};
 use crate::error::store_failed;
+use crate::objects::sight::Sight;
 use crate::peers::request_origin;
 use crate::replica::Replica;
 use crate::server::ServerCore;
@@ -25,7 +26,7 @@ use seedbed_plan::{Mode, Plan, read_set, users};
 /// # Errors
 /// Findings, and failures of the store.
 pub async fn planned(server: &ServerCore, request: PlanRequest, shows_secrets: bool) -> Result<Plan, ApiError> {
-    previewed(server, request, shows_secrets).await.map(|(plan, _)| plan)
+    previewed(server, request, shows_secrets, Sight::Whole).await.map(|(plan, _)| plan)
 }
 
 /// The same for a client, whose apply may follow. The plan is only for display: its write is kept for that apply.
@@ -36,7 +37,7 @@ pub async fn shown(server: &ServerCore, request: PlanRequest, shows_secrets: boo
     let PlanRequest { desired, merge, selection, sync_policy, back_to, whole: _ } = &request;
     let fields = (desired, *merge, selection, sync_policy, *back_to);
     let input = blocking::plan(|| InputDigest::of(fields, &server.replica.liveness())).await;
-    let (mut plan, (mut bare, state)) = previewed(server, request, shows_secrets).await?;
+    let (mut plan, (mut bare, state)) = previewed(server, request, shows_secrets, Sight::Whole).await?;
     if let Some(input) = input.filter(|_| plan.barred.is_empty()) {
         plan.move_write_to(&mut bare);
         blocking::block_in_place(|| server.shown_plan.keep(input, (bare, state)));
@@ -44,14 +45,27 @@ pub async fn shown(server: &ServerCore, request: PlanRequest, shows_secrets: boo
     Ok(plan)
 }
 
+/// The same for a caller without access to secrets. No apply can follow, so nothing is kept.
+///
+/// # Errors
+/// Those of [`planned`], and 403 for the plan of a rollback.
+pub async fn without_secrets(server: &ServerCore, request: PlanRequest, sight: Sight) -> Result<Plan, ApiError> {
+    if request.back_to.is_some() {
+        let text = "the plan of a rollback compares earlier secrets: use a certificate of the type `client` for it";
+        return Err(ApiError::forbidden_because(text));
+    }
+    previewed(server, request, false, sight).await.map(|(plan, _)| plan)
+}
+
 /// The plan for display, and the bare one without its write.
 async fn previewed(
     server: &ServerCore,
     request: PlanRequest,
     shows_secrets: bool,
+    sight: Sight,
 ) -> Result<(Plan, PlanOnState), ApiError> {
     let shows_errors = request.whole;
-    let (mut plan, (bare, state)) = compared(server, request).await?;
+    let (mut plan, (bare, state)) = compared(server, request, sight).await?;
     plan.barred.extend(moves::overfull_pools(server, &plan, &state).await);
     if !shows_errors && !plan.barred.is_empty() {
         return Err(make::barred(plan.barred));
@@ -60,13 +74,13 @@ async fn previewed(
     if shows_secrets {
         plan.reveal(&state);
     }
-    let mut plan = blocking::plan(|| with_users(&server.replica, plan)).await?;
+    let mut plan = blocking::plan(|| with_users(&server.replica, plan, sight)).await?;
     sizes::add(server, &mut plan).await;
     Ok((plan, (bare, state)))
 }
 
 /// The plan with what this member adds to it, and the bare one without its write.
-async fn compared(server: &ServerCore, request: PlanRequest) -> Result<(Plan, PlanOnState), ApiError> {
+async fn compared(server: &ServerCore, request: PlanRequest, sight: Sight) -> Result<(Plan, PlanOnState), ApiError> {
     let PlanRequest { desired, merge, selection, sync_policy, back_to, whole } = request;
     let (replica, sync_policy) = (&server.replica, of_selection(sync_policy, &selection));
     catch_up(replica).await?;
@@ -75,15 +89,19 @@ async fn compared(server: &ServerCore, request: PlanRequest) -> Result<(Plan, Pl
         let bare = plan.without_write();
         return Ok((plan, (bare, state)));
     }
-    let mut selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge))).await?;
-    make::hide_secrets(server, &mut selected.desired).await?;
+    let mut selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge), sight)).await?;
+    let not_compared = match sight {
+        Sight::Whole => make::hide_secrets(server, &mut selected.desired).await.map(|()| None)?,
+        Sight::WithoutSecrets(withholding) => blocking::plan(|| withholding.declared(&mut selected.desired)).await,
+    };
     let options = PlanOptions { mode: mode(merge), sync_policy: &sync_policy };
     blocking::plan(|| {
-        let (mut plan, state) = match whole {
-            true => make::whole(replica, &selected.desired, options)?,
-            false => make::planned(replica, &selected.desired, options, None)?,
+        let (mut plan, state) = match (whole, sight) {
+            (false, Sight::Whole) => make::planned(replica, &selected.desired, options, None)?,
+            (true, _) | (_, Sight::WithoutSecrets(_)) => make::whole(replica, &selected.desired, options, sight)?,
         };
         let bare = plan.without_write();
+        plan.notes.extend(not_compared);
         if let Some(source) = &sync_policy.source {
             plan.notes.extend(adoption::warnings(&plan, &state, source));
         }
@@ -96,13 +114,12 @@ async fn compared(server: &ServerCore, request: PlanRequest) -> Result<(Plan, Pl
     .await
 }
 
-fn with_users(replica: &Replica, plan: Plan) -> Result<Plan, ApiError> {
-    let state = replica.store().part(&|known| {
+fn with_users(replica: &Replica, plan: Plan, sight: Sight) -> Result<Plan, ApiError> {
+    let state = sight.part(replica, &|known| {
         let mut extent = plan.users_read_set(known);
         extent.kinds.insert(Key::MEMBER.into());
         extent
-    });
-    let state = state.map_err(store_failed)?;
+    })?;
     Ok(plan.with_users(&state).with_cut_offs(&state))
 }
 
@@ -146,7 +163,8 @@ pub async fn apply(
         history::apply(server, revision, (options, trial), shown).await?
     } else {
         let sync_policy = of_selection(sync_policy, &selection);
-        let selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge))).await?;
+        let selected =
+            blocking::plan(|| make::selected(replica, desired, &selection, mode(merge), Sight::Whole)).await?;
         let mut desired = selected.desired;
         make::hide_secrets(server, &mut desired).await?;
         let plan = PlanOptions { mode: mode(merge), sync_policy: &sync_policy };

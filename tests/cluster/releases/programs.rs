@@ -129,7 +129,14 @@ fn level_2_is_refused_until_the_upgrade_is_final_and_then_keeps_47866fb4_out() {
         lab.write("new.yaml", "config: {core.strict_api: true}\nprofiles: [{name: new}]");
         lab.sh(0, "seedbed cluster upgrade node1", &[]);
         wait_whole(lab);
-        for command in ["plan new.yaml", "apply new.yaml", "config set core.strict_api=true"] {
+        let planner = rcgen::generate_simple_self_signed(["pr".to_owned()]).expect("a certificate");
+        lab.write("pr.crt", &planner.cert.pem());
+        for command in [
+            "plan new.yaml",
+            "apply new.yaml",
+            "config set core.strict_api=true",
+            "config trust add pr.crt --type plan",
+        ] {
             lab.sh(1, &format!("seedbed {command}"), &["needs level 2", "node2, node3"]);
         }
         page.run_until(lab, "seedbed cluster upgrade --finalize");

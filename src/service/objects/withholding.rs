@@ -1,0 +1,249 @@
+//! Puts placeholders in place of secrets, by the same rules in stored and in declared objects. Pure.
+//!
+//! Two objects that differ only in their secrets are equal afterwards.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Map, Value};
+
+use seedbed_kinds as kinds;
+use seedbed_kinds::directives::{self, SECRETS};
+use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::secrets::{self, FILES, WITHHELD};
+use seedbed_kinds::source::access;
+use seedbed_model::{Code, Config, Desired, Finding, Key, Object, Severity, Spec};
+use seedbed_plan::masked_text::{has_credentials, is_user_data, masked};
+
+/// In place of what members and sources report, which may quote any value.
+const REPORT: &str = "the details are not shown to this certificate";
+
+/// The fields of records with such reports, or with a digest against which a guess could be checked.
+const REPORT_FIELDS: [&str; 3] = ["message", "error", "digest"];
+
+/// So many values are named in the note of a plan.
+const NAMED_MAX: usize = 20;
+
+/// The rules of a cluster.
+#[derive(Clone, Copy, Debug)]
+pub struct Withholding {
+    /// Whether all environment variables are secret.
+    pub(super) masks_environment: bool,
+}
+
+impl Withholding {
+    /// Withholds the secrets of a stored object, and all that is derived from them.
+    pub(super) fn stored(self, object: &mut Object) {
+        let Object { key, spec, applied, management, placements, .. } = object;
+        remove_copies(key, spec);
+        management.waves.iter_mut().flat_map(|it| it.kept.values_mut()).for_each(|kept| *kept = Default::default());
+        let mut pass = self.pass(key, applied.as_ref());
+        [spec].into_iter().chain(applied).for_each(|spec| pass.spec(spec));
+        for placement in placements.values_mut() {
+            pass.config(&mut placement.config);
+            placement.inputs.clear();
+            if !placement.condition.message.is_empty() {
+                REPORT.clone_into(&mut placement.condition.message);
+            }
+        }
+    }
+
+    /// Withholds the secrets of declarations. Returns the note that names them, if there are any.
+    pub(crate) fn declared(self, desired: &mut Desired) -> Option<Finding> {
+        let mut names = Vec::new();
+        for (key, declared) in &mut desired.objects {
+            let mut pass = self.pass(key, Some(&declared.spec));
+            pass.spec(&mut declared.spec);
+            declared.members.values_mut().chain([&mut declared.here]).for_each(|config| pass.config(config));
+            names.extend(pass.withheld.iter().map(|path| format!("`{}` of {key}", path.trim_start_matches("config."))));
+        }
+        let more = names.split_off(names.len().min(NAMED_MAX)).len();
+        names.extend((more > 0).then(|| format!("and {more} more")));
+        let text = format!("secrets are not compared, so a change of those in {} is not shown", names.join(", "));
+        (!names.is_empty()).then(|| Finding { severity: Severity::Note, ..Code::UnreadableSecret.warning(text) })
+    }
+
+    fn pass<'a>(self, key: &'a Key, declaration: Option<&Spec>) -> WithholdingPass<'a> {
+        WithholdingPass { rules: self, key, marked: secrets::paths(declaration), withheld: BTreeSet::new() }
+    }
+}
+
+/// The pass over one object.
+struct WithholdingPass<'a> {
+    rules: Withholding,
+    key: &'a Key,
+    /// The paths that its declaration lists under `secrets`.
+    marked: BTreeSet<String>,
+    /// The paths that have got a placeholder.
+    withheld: BTreeSet<String>,
+}
+
+impl WithholdingPass<'_> {
+    fn spec(&mut self, spec: &mut Spec) {
+        spec.0.iter_mut().for_each(|(name, value)| self.value(name, name, value));
+        if !self.withheld.is_empty() {
+            remove_unusable(self.key, spec);
+        }
+    }
+
+    fn config(&mut self, config: &mut Config) {
+        config.0.iter_mut().for_each(|(name, text)| self.text(name, name, text));
+    }
+
+    fn value(&mut self, path: &str, name: &str, value: &mut Value) {
+        match value {
+            Value::String(text) => self.text(path, name, text),
+            Value::Array(items) => items.iter_mut().for_each(|item| self.value(path, name, item)),
+            Value::Object(map) => map.iter_mut().for_each(|(name, it)| self.value(&format!("{path}.{name}"), name, it)),
+            Value::Null | Value::Bool(_) | Value::Number(_) => {}
+        }
+    }
+
+    fn text(&mut self, path: &str, name: &str, text: &mut String) {
+        if let Some(placeholder) = self.placeholder(path, name, text) {
+            *text = placeholder;
+            self.withheld.insert(path.to_owned());
+        }
+    }
+
+    /// What stands for a text; `None` if no part of it is secret.
+    fn placeholder(&self, path: &str, name: &str, text: &str) -> Option<String> {
+        if text.is_empty() {
+            return None;
+        }
+        let is_workload = directives::has(self.key, SECRETS);
+        let is_secret_variable = path.starts_with("config.environment.")
+            && (self.rules.masks_environment || has_credentials(text) || text.contains('\n'));
+        let is_named = [path, name].iter().any(|it| kinds::is_secret(self.key.kind.as_str(), it));
+        if is_named || is_secret_variable || self.marked.contains(path) {
+            // The token of a source is valid only as a reference.
+            return Some(if name == access::TOKEN && !is_workload {
+                format!("file:/{WITHHELD}")
+            } else {
+                WITHHELD.into()
+            });
+        }
+        if is_workload && (is_user_data(path) || text.trim_end().contains('\n')) {
+            return Some(masked(&text.split('\n').collect::<Vec<_>>()).join("\n")).filter(|shown| shown != text);
+        }
+        let (scheme, rest) = text.split_once("://")?;
+        let after_credentials = rest.rsplit_once('@').map(|(_, after)| after);
+        if path == "url" {
+            // The path of a webhook is often all that its receiver asks for.
+            let authority = rest.split(['/', '?', '#']).next()?;
+            return Some(format!("{scheme}://{}/{WITHHELD}", authority.rsplit('@').next()?));
+        }
+        after_credentials.map(|after| format!("{scheme}://{WITHHELD}@{after}"))
+    }
+}
+
+/// Removes what repeats the values of an object, or of others, where its declaration does not mark them.
+fn remove_copies(key: &Key, spec: &mut Spec) {
+    if kinds::records::is_secret(key.kind.as_str()) {
+        spec.0.clear();
+    } else if kinds::of(key).is_none() {
+        spec.0.remove("findings");
+        let reports = spec.0.iter_mut().filter(|(field, _)| REPORT_FIELDS.contains(&field.as_str()));
+        reports.filter(|(_, it)| it.as_str().is_some_and(|it| !it.is_empty())).for_each(|(_, it)| *it = REPORT.into());
+    }
+    if let Some(turn) = InstanceTurn::of(spec) {
+        InstanceTurn { started_with: None, ..turn }.write(spec);
+    }
+    let snapshots = spec.0.get_mut("snapshots").and_then(Value::as_object_mut).into_iter().flat_map(Map::values_mut);
+    for copy in snapshots.filter_map(|it| it.get_mut("instance")?.as_object_mut()) {
+        copy.retain(|field, _| !["config", "devices", FILES].contains(&field.as_str()));
+    }
+}
+
+/// Removes the keys and devices for which the placeholder is no valid value, such as an address.
+fn remove_unusable(key: &Key, spec: &mut Spec) {
+    let Some(kind) = kinds::of(key) else { return };
+    let is_withheld = |value: &Value| value.as_str() == Some(WITHHELD);
+    let problems = kinds::check(kind, key, spec, &BTreeMap::new(), &Config::default());
+    for problem in problems.iter().filter(|it| it.severity == Severity::Error && it.code != Code::UnknownKey) {
+        let [field, name, ..] = problem.path.as_slice() else { continue };
+        let Some(entries) = spec.0.get_mut(field).and_then(Value::as_object_mut) else { continue };
+        let unusable: Vec<String> = match entries.get(name) {
+            Some(Value::Object(device)) if device.values().any(is_withheld) => {
+                device.keys().map(|key| format!("{field}.{name}.{key}")).collect()
+            }
+            Some(value) if is_withheld(value) => vec![name.clone()],
+            _ => continue,
+        };
+        entries.remove(name);
+        // The last declaration is stored without its empty fields.
+        if entries.is_empty() {
+            spec.0.remove(field);
+        }
+        let kept: Vec<String> = secrets::marked(spec).map(str::to_owned).filter(|it| !unusable.contains(it)).collect();
+        spec.0.remove(SECRETS);
+        secrets::mark(spec, kept);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use seedbed_model::Declared;
+
+    const RULES: Withholding = Withholding { masks_environment: false };
+
+    fn spec(value: &Value) -> Spec {
+        Spec(value.as_object().cloned().expect("an object"))
+    }
+
+    fn stored(kind: &str, value: &Value) -> Object {
+        let (key, spec) = (Key::new(kind, "a"), spec(value));
+        let applied = Some(spec.clone());
+        let mut object = Object { spec: directives::without(&key, spec), applied, ..Object::blank(key) };
+        RULES.stored(&mut object);
+        object
+    }
+
+    fn instance(secret: &str) -> Value {
+        json!({
+            "secrets": ["user.marked"],
+            "config": {
+                "user.marked": secret, "user.db_password": secret, "user.plain": "shown",
+                "environment.DB": format!("pg://app:{secret}@db"), "user.mirror": format!("https://{secret}@mirror"),
+                "cloud-init.user-data": format!("#cloud-config\npassword: {secret}\nlocale: C\n"),
+            },
+            "files": {"/key": {"secret": secret}},
+        })
+    }
+
+    #[test]
+    fn objects_that_differ_in_their_secrets_become_equal() {
+        let with_snapshot = |secret: &str| {
+            let mut value = instance(secret);
+            value["snapshots"] =
+                json!({"s": {"request": 1, "created_at": 1, "instance": {"config": {"user.old": secret}}}});
+            Object { applied: None, ..stored("instance", &value) }
+        };
+        assert_eq!(with_snapshot("one"), with_snapshot("two"));
+        assert_eq!(with_snapshot("one").spec.config().value("user.plain"), Some("shown"));
+        let hook = |secret: &str| json!({"url": format!("https://chat/{secret}"), "config": {"secret": secret}});
+        assert_eq!(stored("webhook", &hook("one")), stored("webhook", &hook("two")));
+        let status = |secret: &str| Object { applied: None, ..stored("source-status", &json!({"digest": secret})) };
+        assert_eq!(status("one"), status("two"));
+    }
+
+    #[test]
+    fn a_declaration_gets_the_placeholders_of_the_stored_object_and_a_note() {
+        let (key, declared) =
+            (Key::new("instance", "a"), Declared { spec: spec(&instance("guess")), ..Declared::default() });
+        let mut desired = Desired { objects: [(key.clone(), declared)].into() };
+        let note = RULES.declared(&mut desired).expect("a note").message;
+        assert!(note.contains("`user.marked` of instance/a") && !note.contains("user.plain"), "{note}");
+        assert_eq!(Some(&desired.objects[&key].spec), stored("instance", &instance("one")).applied.as_ref());
+        assert_eq!(RULES.declared(&mut Desired::default()), None);
+    }
+
+    #[test]
+    fn a_key_that_cannot_take_the_placeholder_is_left_out() {
+        let object = stored("profile", &json!({"secrets": ["limits.memory"], "config": {"limits.memory": "1GiB"}}));
+        assert!(object.spec.config().is_empty(), "{object:?}");
+        assert_eq!(object.applied.iter().flat_map(secrets::marked).count(), 0);
+    }
+}
