@@ -6,6 +6,7 @@ mod commit;
 pub mod from_backups;
 mod interruption;
 mod invocation;
+pub mod markdown;
 mod plan;
 mod refusal;
 pub mod remote_plan;

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::apply::{self, remote_plan, saved};
+use crate::apply::{self, markdown, remote_plan, saved};
 use crate::duration;
+use crate::output::append;
 use crate::session::Session;
 use seedbed_plan::{Action, Plan};
 use seedbed_terminal::exit::Exit;
@@ -28,6 +29,9 @@ pub struct PlanArgs {
     rollback: apply::RollbackArgs,
     #[command(flatten)]
     keep: Keep,
+    /// Append the plan in Markdown to FILE, for a comment on a pull request; it is cut at 60,000 bytes
+    #[arg(long, value_name = "FILE", conflicts_with = "show_secrets")]
+    summary: Option<PathBuf>,
     #[command(flatten)]
     layers: LayerArgs,
 }
@@ -73,6 +77,9 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
         Format::Table | Format::Compact => {
             session.screen.write(&apply::text(&plan, &invocation.title, session.screen))?
         }
+    }
+    if let Some(file) = &args.summary {
+        append(file, &markdown::summary(&plan, &invocation.title))?;
     }
     if let Some(failure) = apply::barred(&plan, &invocation) {
         return Err(failure);

@@ -3,6 +3,7 @@
 mod advisories;
 mod commands;
 mod limits;
+mod planners;
 mod renewal;
 mod sftp;
 mod tenants;

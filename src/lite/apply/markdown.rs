@@ -1,0 +1,81 @@
+//! A plan as Markdown, for a comment on a pull request.
+//!
+//! Whatever a manifest or the cluster has contributed stands in one code block, and begins in its fifth column. There no text
+//! is markup, a mention or a command for the forge, and none can close the block.
+
+use seedbed_model::{Code, Finding, Severity, printable};
+use seedbed_plan::{Plan, RenderOptions};
+
+/// GitHub takes 65,536 characters in a comment. The rest is left for what a pipeline adds.
+const BYTES_MAX: usize = 60_000;
+/// The room for the text around the code block.
+const FRAME_BYTES: usize = 500;
+
+/// The plan with its errors, in at most [`BYTES_MAX`] bytes.
+pub fn summary(plan: &Plan, title: &str) -> String {
+    let verdict = match (plan.barred.is_empty(), plan.is_empty()) {
+        (false, _) => "refused",
+        (true, false) => "changes",
+        (true, true) => "no changes",
+    };
+    let is_about_secrets = |note: &Finding| note.code == Code::UnreadableSecret && note.severity == Severity::Note;
+    let remark = match plan.notes.iter().any(is_about_secrets) {
+        true => "Secrets were not compared: the apply may change them, and restart what uses them.\n\n",
+        false => "",
+    };
+    // Errors come first, so that a cut keeps them.
+    let mut lines: Vec<String> = plan.barred.iter().map(|error| format!("! {error}")).collect();
+    lines.push(plan.render(&RenderOptions::plain(title)));
+    format!("### seedbed plan: {verdict}\n\n{remark}{}", code_block(&lines.join("\n")))
+}
+
+fn code_block(text: &str) -> String {
+    let (text, mut block) = (printable(text), String::new());
+    let mut lines = text.lines().map(indented).peekable();
+    while let Some(line) = lines.next_if(|line| block.len() + line.len() <= BYTES_MAX - FRAME_BYTES) {
+        block.push_str(&line);
+    }
+    let cut = match lines.count() {
+        0 => String::new(),
+        left_out => format!(
+            "\n**This plan is incomplete:** a summary has at most {BYTES_MAX} bytes. Lines left out: {left_out}. \
+             The output of `seedbed plan` has all of them.\n"
+        ),
+    };
+    format!("```diff\n{block}```\n{cut}")
+}
+
+/// A line of the block. The symbol of a change moves to the first column, where it gives the line its colour.
+fn indented(line: &str) -> String {
+    let content = line.trim_start_matches(' ');
+    match content.split_once(' ') {
+        Some((symbol @ ("+" | "-" | "!"), rest)) => {
+            format!("{symbol}   {}  {rest}\n", &line[..line.len() - content.len()])
+        }
+        _ => format!("    {line}\n"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_text_leaves_the_code_block() {
+        let block = code_block("  + profile/a\n```\n@all <img src=x>\r```\n/merge\n- ```\u{2028}~~~");
+        let lines: Vec<&str> = block.split('\n').collect();
+        assert_eq!((lines[0], lines[1]), ("```diff", "+       profile/a"));
+        assert_eq!(lines[lines.len() - 2..], ["```", ""]);
+        assert!(lines[1..lines.len() - 2].iter().all(|line| line[1..].starts_with("   ")), "{block}");
+        assert!(!block.contains(['\r', '\u{2028}']), "{block}");
+    }
+
+    #[test]
+    fn a_long_plan_is_cut_between_lines_and_says_so() {
+        let block = code_block(&"  + profile/é\n".repeat(10_000));
+        let (shown, remark) = block.rsplit_once("```\n").expect("a closed block");
+        let left_out = 10_000 - shown.matches('é').count();
+        assert!(remark.contains(&format!("60000 bytes. Lines left out: {left_out}.")), "{remark}");
+        assert!(block.len() + 200 <= BYTES_MAX, "{}", block.len());
+    }
+}
