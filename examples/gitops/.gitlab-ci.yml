@@ -1,7 +1,15 @@
-# Checks every change. On the default branch it saves a plan, and applies exactly that one when a person says so.
-# The approval guards against mistakes, not against who can push to that branch: the key that plans can do everything.
+# Checks every change, and posts the plan of a merge request. On the default branch it saves a plan, and applies exactly that
+# one when a person says so.
+# The approval guards against mistakes, not against who can push to that branch: CLIENT_KEY can do everything.
 # Variables of the project: PROGRAM_URL, PROGRAM_SHA256, CLUSTER_URL, CLUSTER_CERT, CLIENT_CERT and, protected, CLIENT_KEY.
-# Where the cluster follows the repository, keep only the first job.
+# For merge requests, unprotected: PLAN_CERT and PLAN_KEY, a certificate of the type `plan`, which changes nothing, and
+# COMMENT_TOKEN, an access token of the project with the role Reporter and the scope api.
+# Where the cluster follows the repository, keep the first two jobs.
+workflow:
+  rules:
+  - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+  - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+  - if: $CI_OPEN_MERGE_REQUESTS == null
 stages: [validate, plan, apply]
 default:
   image: buildpack-deps:bookworm-curl
@@ -18,6 +26,21 @@ validate:
   artifacts:
     when: always
     reports: {codequality: gl-code-quality.json, junit: junit.xml}
+
+review:
+  stage: plan
+  rules:
+  - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+  script:
+  # Exit code 2 says that there are changes.
+  - >-
+    CLIENT_CERT="$PLAN_CERT" CLIENT_KEY="$PLAN_KEY"
+    ci/remote plan base --overlay sites/production --canary --summary plan.md || [ $? = 2 ]
+  # A refused plan is posted too.
+  after_script:
+  - >-
+    [ ! -e plan.md ] || curl --fail --silent --show-error --output /dev/null --header "PRIVATE-TOKEN: $COMMENT_TOKEN"
+    --data-urlencode body@plan.md "$CI_API_V4_URL/projects/$CI_MERGE_REQUEST_PROJECT_ID/merge_requests/$CI_MERGE_REQUEST_IID/notes"
 
 plan:
   stage: plan

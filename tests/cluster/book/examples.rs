@@ -19,6 +19,12 @@ export RUNNER_TEMP="$PWD" GITHUB_PATH=path GITHUB_STEP_SUMMARY=summary
 cd checkout
 "#;
 
+/// The job of a pull request has only the key that plans. Functions stand for the calls that post its comment.
+const REVIEW: &str = r#"unset CLIENT_KEY; PLAN_CERT="$(cat ../pr.crt)" PLAN_KEY="$(cat ../pr.key)"
+gh() { echo "$*" | grep -e '--body-file plan.md' && cp plan.md comment; }
+curl() { echo "$*" | grep body@plan.md && cp plan.md comment; }
+"#;
+
 fn yaml(path: &str) -> Value {
     serde_saphyr::from_str(&read(path)).expect(path)
 }
@@ -28,15 +34,18 @@ fn run_pipeline(steps_of: impl Fn(&str) -> Value, report: &str) {
     with_cluster(1, "fake", |lab| {
         let one = &lab.nodes[0];
         certificate(lab, "ci");
-        sh(one, "seedbed config trust add ci.crt");
-        for _ in 0..2 {
+        certificate(lab, "pr");
+        sh(one, "seedbed config trust add ci.crt; seedbed config trust add pr.crt --type plan");
+        for verdict in ["changes", "no changes"] {
             sh(one, "rm -rf checkout; cp -r examples/gitops checkout");
-            for steps in ["validate", "plan", "apply"].map(&steps_of) {
+            for (job, setup) in [("validate", ""), ("review", REVIEW), ("plan", ""), ("apply", "")] {
+                let steps = steps_of(job);
                 let steps = steps.as_array().expect("steps").iter();
                 for script in steps.filter_map(|step| step.as_str().or(step["run"].as_str())) {
-                    sh(one, &format!("{JOB}{script}"));
+                    sh(one, &format!("{JOB}{setup}{script}"));
                 }
             }
+            sh(one, &format!("grep -x '### seedbed plan: {verdict}' checkout/comment"));
             assert_eq!(one.get("/1.0/profiles/web").expect("applied")["config"]["limits.cpu"], "4");
             sh(one, &format!("test -s checkout/{report}"));
         }
@@ -52,7 +61,8 @@ fn the_workflow_for_github_applies_the_production_site() {
 #[test]
 fn the_pipeline_for_gitlab_applies_the_production_site() {
     let file = yaml("examples/gitops/.gitlab-ci.yml");
-    run_pipeline(|job| file[job]["script"].clone(), "gl-code-quality.json");
+    let lines = |job: &str, part: &str| file[job][part].as_array().cloned().unwrap_or_default();
+    run_pipeline(|job| [lines(job, "script"), lines(job, "after_script")].concat().into(), "gl-code-quality.json");
 }
 
 #[test]

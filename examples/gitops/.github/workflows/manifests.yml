@@ -1,7 +1,9 @@
-# Checks every change. On main it saves a plan, and applies exactly that one when a person has approved.
-# The approval guards against mistakes, not against who can push to that branch: the key that plans can do everything.
+# Checks every change, and posts the plan of a pull request. On main it saves a plan, and applies exactly that one when a
+# person has approved.
+# The variable PLAN_CERT and the repository's secret PLAN_KEY are a certificate of the type `plan`: it changes nothing.
+# The approval guards against mistakes, not against who can push to main: CLIENT_KEY can do everything.
 # Make two environments for the branch main only, each with the secret CLIENT_KEY: `plan`, and `production` with required
-# reviewers. Their runners must reach the cluster. Where the cluster follows the repository, keep only the first job.
+# reviewers. Their runners must reach the cluster. Where the cluster follows the repository, keep the first two jobs.
 name: manifests
 on:
   pull_request:
@@ -29,6 +31,24 @@ jobs:
       continue-on-error: true
       if: always() && hashFiles('seedbed.sarif') != ''
       with: {sarif_file: seedbed.sarif}
+  review:
+    # Pull requests from forks get no secrets.
+    if: github.event.pull_request.head.repo.full_name == github.repository
+    needs: validate
+    runs-on: ubuntu-latest
+    permissions: {contents: read, pull-requests: write}
+    steps:
+    - uses: actions/checkout@v4
+    - run: ci/install-seedbed "$RUNNER_TEMP/bin" && echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
+    # Exit code 2 says that there are changes.
+    - run: >-
+        CLIENT_CERT="$PLAN_CERT" CLIENT_KEY="$PLAN_KEY"
+        ci/remote plan base --overlay sites/production --canary --summary plan.md || [ $? = 2 ]
+      env: {PLAN_CERT: "${{ vars.PLAN_CERT }}", PLAN_KEY: "${{ secrets.PLAN_KEY }}"}
+    # A refused plan is posted too.
+    - if: always() && hashFiles('plan.md') != ''
+      run: gh pr comment "$NUMBER" --body-file plan.md
+      env: {GH_TOKEN: "${{ github.token }}", NUMBER: "${{ github.event.number }}"}
   plan:
     if: github.event_name == 'push'
     needs: validate
