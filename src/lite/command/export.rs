@@ -47,7 +47,7 @@ struct Choice {
 /// A kind or an object that does not exist, or an error of the daemon.
 pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> {
     let choices = args.only.iter().map(|word| choice(word, session)).collect::<Result<Vec<_>, _>>()?;
-    let reply = session.target().read(&[]).await.map_err(failure)?;
+    let reply = read_all(session).await?;
     let mut remarks = partly_defined(&reply);
     let unfinished = if session.lxd().is_some() { unfinished(&reply) } else { Vec::new() };
     let owners = owners(&reply);
@@ -101,6 +101,15 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
     session.screen.write_exactly(&text)?;
     warn_if_invalid(&text, session);
     Ok(exit)
+}
+
+/// Applying an export with placeholders would overwrite the values that they stand for.
+async fn read_all(session: &Session) -> Result<ObjectsReply, Failure> {
+    if session.may_only_plan().await {
+        let text = "this certificate may only read and plan: its export would have placeholders in place of secrets";
+        return Err(Failure::new(Exit::Refused, text).hint("use a certificate of the type `client`"));
+    }
+    session.target().read(&[]).await.map_err(failure)
 }
 
 /// The pools and networks that are Pending or Errored. A plan of their declarations would create them.

@@ -74,7 +74,7 @@ fn a_plan_certificate_plans_without_the_secrets_and_cannot_apply() {
         as_planner(lab, 2, "pr plan new.yaml --summary plan.md", &["config.user.plain"]);
         let comment = lab.sh(0, "cat plan.md", &["### seedbed plan: changes", "Secrets were not compared", "@all"]);
         assert_eq!(comment.lines().filter(|line| line.starts_with("```")).count(), 2, "{comment}");
-        for command in ["apply new.yaml", "plan new.yaml --out saved", "config trust add pr.crt", "ui"] {
+        for command in ["apply new.yaml", "plan new.yaml --out saved", "config trust add pr.crt", "ui", "export"] {
             as_planner(lab, 0, &format!("if pr {command}; then exit 1; fi"), &["may only read and plan"]);
         }
         as_planner(lab, 0, "if pr apply --revision 1; then exit 1; fi", &["the plan of a rollback"]);
@@ -97,7 +97,6 @@ fn no_answer_to_a_plan_certificate_has_a_secret() {
         );
         lab.write("renamed.yaml", "instances: [{name: other, renamed_from: web, profiles: [base]}]");
         let script = "for path in /1.0 /1.0/seedbed/objects '/1.0/seedbed/objects?after=1' /1.0/seedbed/problems; do get $path; done
-            pr export
             pr status -f json || true
             for file in bare renamed; do pr plan $file.yaml --show-secrets -f json || true; done";
         let shown = as_planner(lab, 0, script, &["user.plain", "locale: C", "http://10.93.0.1:9/", "\"digest\""]);
