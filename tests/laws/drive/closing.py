@@ -1,15 +1,21 @@
 """The last steps of a history. They check what cannot be checked without changing the cluster."""
 
-from ..checks import data, export, secrets
+from functools import partial
+from pathlib import Path
+
+from ..checks import data, export, secrets, verdict
 from ..observe import api
 from ..observe.plans import Plan
 from .commands import command
 from .faults import mend
 from .judge import outputs
+from .world import draft_of
 
 
 def restore_snapshots(world):
     mend(world)
+    if not world.is_remote:
+        review_drafts(world)
     world.report(secrets.stay_hidden(outputs(world, thorough=True)))
     keep_export(world)
     for name in world.sources:
@@ -23,6 +29,22 @@ def restore_snapshots(world):
                 restore(world, store, stored, name)
     world.look()
     world.report(secrets.stay_hidden(outputs(world)))
+
+
+def review_drafts(world):
+    """Plans each draft with a certificate of the type `plan`. Even its request for secrets must show none."""
+    lab = world.lab
+    lab.must("trust_reviewer")
+    lab.do("reviewer status -f json")
+
+    def disagreements(owner):
+        line = f"reviewer plan {' '.join(draft_of(owner))} --show-secrets -f json"
+        reviewed = world.verdict(lambda: Plan.of(lab.do(line)))
+        return verdict.agrees(world.plan(owner), "the plan of a pull request", reviewed.refusals)
+
+    for draft in sorted(Path("draft").iterdir()):
+        if any(draft.iterdir()):
+            world.eventually(partial(disagreements, draft.name))
 
 
 def restore(world, store, stored, name):

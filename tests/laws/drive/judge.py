@@ -109,7 +109,8 @@ def outputs(world, thorough=False):
             lab.ask("history", "show", str(revision))
     if thorough and not world.is_remote:
         paths = ["/ui", "/ui/drift", "/ui/history", *(f"/ui/history/{it}" for it in revisions)]
-        yield from world.read(lambda: list(api.pages(lab.ask("ui").out.split()[0], paths)))
+        paths += ["/ui/sources", *(f"/ui/sources/{it}" for it in world.sources)]
+        yield from world.read(lambda: list(api.pages(lab.ask("ui").out.split()[0], paths + api.instance_pages())))
         for route in ("/1.0/seedbed/audit", "/1.0/operations?recursion=1", "/1.0/warnings?recursion=1"):
             yield route, str(api.get(route))
     for file in [*Path().glob("*.log"), *Path().glob("*.plan")]:

@@ -72,6 +72,12 @@ def names(stored, collection):
     return [url.partition("?")[0].rpartition("/")[2] for url in get(below(stored, collection))]
 
 
+def instance_pages():
+    instances = get("/1.0/instances?recursion=1&all-projects=true")
+    names = [f"{it['project']}:{it['name']}".removeprefix("default:") for it in instances]
+    return [f"/ui/objects/instance/{name}" for name in names]
+
+
 def pages(link, paths):
     """Signs in with the link of `seedbed ui`, and yields each path with its page."""
     context = ssl.create_default_context(cafile="node1/cluster.crt")
