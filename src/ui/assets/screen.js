@@ -101,6 +101,12 @@ export class Screen {
   }
 
   #print(character) {
+    // Nearly all output is ASCII in the middle of a line.
+    if (character < "\x7f" && !this.inserts && this.x + 1 < this.columns) {
+      this.lines[this.y][this.x++] = { text: character, pen: this.pen, isWide: false };
+      this.last = character;
+      return;
+    }
     if (MARK.test(character)) {
       const [line, x] = [this.lines[this.y], Math.max(0, this.isAtEnd ? this.x : this.x - 1)];
       return void (line[x] = { ...line[x], text: (line[x].text + character).slice(0, MARKS_MAX) });
