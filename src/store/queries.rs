@@ -14,7 +14,24 @@ impl Store {
     /// The objects that `read_set` selects, at one revision, as applied on this member. It is called again with what was
     /// read so far, until it selects nothing new.
     pub fn part(&self, read_set: &dyn Fn(&PartialState) -> ReadSet) -> Result<ClusterState, StoreError> {
-        self.inner.machine.reads().part(read_set)
+        self.part_after(&mut ClusterState::default(), read_set)
+    }
+
+    /// The same after an `earlier` part was read. While its revision is current, objects are moved out of it instead of being
+    /// read again.
+    #[doc(hidden)]
+    pub fn part_after(
+        &self,
+        earlier: &mut ClusterState,
+        read_set: &dyn Fn(&PartialState) -> ReadSet,
+    ) -> Result<ClusterState, StoreError> {
+        self.inner.machine.reads().part(earlier, read_set)
+    }
+
+    /// The spec of one object as JSON. A large one takes much less memory so.
+    #[doc(hidden)]
+    pub fn spec_text(&self, key: &Key) -> Result<Option<String>, StoreError> {
+        self.inner.machine.reads().spec_text(key)
     }
 
     /// The whole state, as applied on this member. The cost grows with the number of objects.

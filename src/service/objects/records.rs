@@ -3,11 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use crate::error::store_failed;
 use seedbed_api::ApiError;
 use seedbed_kinds as kinds;
 use seedbed_model::{
     Change, Config, Expect, Finding, Key, MemberName, Object, Phase, PlacementPolicy, Put, Spec, Stage,
 };
+use seedbed_store::Store;
 
 /// The precondition that an object has not changed since it was read.
 pub fn unchanged(object: &Object) -> Expect {
@@ -90,9 +92,10 @@ pub fn typed<T: serde::de::DeserializeOwned>(object: &Object) -> Result<T, ApiEr
     object.spec.read().map_err(|cause| unreadable(&object.key, &cause))
 }
 
-/// The same without a copy, for a record that may be large.
-pub fn into_typed<T: serde::de::DeserializeOwned>(object: Object) -> Result<T, ApiError> {
-    serde_json::from_value(object.spec.0.into()).map_err(|cause| unreadable(&object.key, &cause))
+/// Reads a record that may be large from the store, directly as its type.
+pub fn read_large<T: serde::de::DeserializeOwned>(store: &Store, key: &Key) -> Result<Option<T>, ApiError> {
+    let text = store.spec_text(key).map_err(store_failed)?;
+    text.map(|text| serde_json::from_str(&text)).transpose().map_err(|cause| unreadable(key, &cause))
 }
 
 fn unreadable(key: &Key, cause: &serde_json::Error) -> ApiError {

@@ -1,5 +1,6 @@
 //! The history of applies, and plans that revert them.
 
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::apply::{ApplyOutcome, ApplyTerms, commit_on_trial};
@@ -11,8 +12,8 @@ use crate::objects::records;
 use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
-use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
-use seedbed_model::{ClusterState, Code, Object, Revision};
+use seedbed_kinds::records::history::{ApplyRecord, PriorObject, PriorObjects};
+use seedbed_model::{ClusterState, Code, Key, Object, Revision};
 use seedbed_plan::{Context, Mode, Plan, PriorState, applies_since, revert};
 
 /// The plan that reverts to a revision, and the state that it was made on. Random choices are those of the plan with
@@ -69,20 +70,31 @@ fn actions(replica: &Replica, records: &[Object]) -> Result<Vec<PriorObjects>, A
     records.sort_by_key(|record| record.uid);
     let mut applies = Vec::new();
     for record in records {
-        let found = replica.store().get(&PriorObjects::key(&record.key.name)).map_err(store_failed)?;
-        let Some(mut found) = found else { continue };
-        let all = found.spec.0.get_mut("objects").and_then(Value::as_array_mut);
-        all.into_iter().flatten().filter_map(Value::as_object_mut).for_each(|was| drop(was.remove("object")));
-        applies.push(records::into_typed(found)?);
+        let found = records::read_large(&replica.store(), &PriorObjects::key(&record.key.name))?;
+        let Some(RecordedActions { objects }) = found else { continue };
+        let bare = |RecordedAction { key, action }| PriorObject { key, action, object: None };
+        applies.push(PriorObjects { objects: objects.into_iter().map(bare).collect() });
     }
     Ok(applies)
 }
 
+/// The part of [`PriorObjects`] that [`actions`] parses.
+#[derive(Deserialize)]
+struct RecordedActions {
+    #[serde(default)]
+    objects: Vec<RecordedAction>,
+}
+
+#[derive(Deserialize)]
+struct RecordedAction {
+    key: Key,
+    action: String,
+}
+
 pub fn before(replica: &Replica, record: &Object) -> Result<PriorObjects, ApiError> {
-    let found = replica.store().get(&PriorObjects::key(&record.key.name)).map_err(store_failed)?;
+    let found = records::read_large(&replica.store(), &PriorObjects::key(&record.key.name))?;
     // Only the newest ones are kept.
-    let object = found.ok_or_else(|| not_remembered(record.uid))?;
-    records::into_typed(object)
+    found.ok_or_else(|| not_remembered(record.uid))
 }
 
 pub fn not_remembered(revision: Revision) -> ApiError {

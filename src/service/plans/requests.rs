@@ -1,5 +1,6 @@
 //! Requests for plans and applies: of all that is declared or of a selection, and back to an earlier revision.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::apply::{self, ApplyOptions, ApplyOutcome};
@@ -18,7 +19,7 @@ use crate::server::ServerCore;
 use seedbed_api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::profile::is_heritable;
 use seedbed_manifest::{self as manifest, Source};
-use seedbed_model::{Desired, Key, Selection, SyncPolicy};
+use seedbed_model::{ClusterState, Desired, Key, PartialState, Selection, SyncPolicy};
 use seedbed_plan::{Mode, Plan, read_set, users};
 
 /// What applying would do, with the users of everything that changes.
@@ -65,7 +66,7 @@ async fn previewed(
     sight: Sight,
 ) -> Result<(Plan, PlanOnState), ApiError> {
     let shows_errors = request.whole;
-    let (mut plan, (bare, state)) = compared(server, request, sight).await?;
+    let (mut plan, (bare, mut state)) = compared(server, request, sight).await?;
     plan.barred.extend(moves::overfull_pools(server, &plan, &state).await);
     if !shows_errors && !plan.barred.is_empty() {
         return Err(make::barred(plan.barred));
@@ -74,7 +75,7 @@ async fn previewed(
     if shows_secrets {
         plan.reveal(&state);
     }
-    let mut plan = blocking::plan(|| with_users(&server.replica, plan, sight)).await?;
+    let mut plan = blocking::plan(|| with_users(&server.replica, plan, &mut state, sight)).await?;
     sizes::add(server, &mut plan).await;
     Ok((plan, (bare, state)))
 }
@@ -114,13 +115,23 @@ async fn compared(server: &ServerCore, request: PlanRequest, sight: Sight) -> Re
     .await
 }
 
-fn with_users(replica: &Replica, plan: Plan, sight: Sight) -> Result<Plan, ApiError> {
-    let state = sight.part(replica, &|known| {
+/// Adds the users to a plan that was made on `state`. Most objects that this reads are borrowed from there.
+fn with_users(replica: &Replica, plan: Plan, state: &mut ClusterState, sight: Sight) -> Result<Plan, ApiError> {
+    let read_set = |known: &PartialState| {
         let mut extent = plan.users_read_set(known);
         extent.kinds.insert(Key::MEMBER.into());
         extent
-    })?;
-    Ok(plan.with_users(&state).with_cut_offs(&state))
+    };
+    let own: BTreeSet<Key> = state.objects.keys().cloned().collect();
+    let used = match sight {
+        Sight::Whole => replica.store().part_after(state, &read_set).map_err(store_failed)?,
+        Sight::WithoutSecrets(_) => sight.part(replica, &read_set)?,
+    };
+    let plan = plan.with_users(&used).with_cut_offs(&used);
+    if used.revision == state.revision {
+        state.objects.extend(used.objects.into_iter().filter(|(key, _)| own.contains(key)));
+    }
+    Ok(plan)
 }
 
 /// The time limits of an apply that its request has in the query.

@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 
 use openraft::EntryPayload;
 
-use crate::machine::apply::transition;
-use crate::machine::audit::{self, Changed};
+use crate::machine::apply::{Changed, packed_transition};
+use crate::machine::audit;
 use crate::machine::format_0::AppliedState;
+use crate::machine::state_view::Packing;
 use crate::raft::codec::{self, ConvertedCommand};
 use crate::raft::types::{LogId, RaftEntry};
 use seedbed_model::{AuditEntry, AuditedAction, ClusterState, Command, Revision, format_0};
@@ -55,11 +56,11 @@ fn add_uids(command: &mut Command, state: &ClusterState) {
 
 /// Applies a command, and returns its audit entry.
 fn replay(state: &mut ClusterState, revision: Revision, command: &Command) -> Option<AuditEntry> {
-    let changed = transition(state, revision, command).objects;
-    let audited = audit::entry(state, command, &changed).map(|entry| in_old_words(entry, state, &changed));
+    let (changed, _) = packed_transition(&Packing(state), revision, command);
+    let audited = audit::entry(&Packing(state), command, &changed).map(|entry| in_old_words(entry, state, &changed));
     for (key, object) in changed {
         match object {
-            Some(object) => state.objects.insert(key, object),
+            Some(object) => state.objects.insert(key, object.unpacked()),
             None => state.objects.remove(&key),
         };
     }

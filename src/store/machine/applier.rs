@@ -11,13 +11,14 @@ use openraft::storage::EntryResponder;
 use rusqlite::{Connection, TransactionBehavior};
 use tokio::sync::oneshot;
 
-use super::apply::{Transition, due_members, transition};
-use super::audit::{self, Changed};
+use super::apply::{Changed, due_members, packed_transition};
+use super::audit;
 use super::chain::{self, ChainEntry, Hash};
 use super::changes;
+use super::packed::PackedObject;
 use super::receipts::{self, Receipts, RequestDigest};
 use super::retention::EntryTexts;
-use super::state_view::{StateView, request, versions};
+use super::state_view::{PackedView, request, versions};
 use super::{AppliedPosition, Watches, rows, snapshot};
 use crate::blocking::Worker;
 use crate::disk;
@@ -25,9 +26,7 @@ use crate::error::StoreError;
 use crate::failure::FatalFailure;
 use crate::raft::codec;
 use crate::raft::types::{Config, LogId, Proposal, RaftEntry, StoredMembership};
-use seedbed_model::{
-    AuditEntry, Command, Key, KindName, Level, MemberName, Object, Reply, Revision, Version, with_causes,
-};
+use seedbed_model::{AuditEntry, Command, Key, KindName, Level, MemberName, Reply, Revision, Version, with_causes};
 
 type Applied = (Option<LogId>, StoredMembership);
 
@@ -265,17 +264,17 @@ impl Batch<'_> {
         &mut self,
         id: LogId,
         command: &Command,
-        audit_entry: impl FnOnce(&dyn StateView, &Command, &Changed) -> Option<AuditEntry>,
+        audit_entry: impl FnOnce(&dyn PackedView, &Command, &Changed) -> Option<AuditEntry>,
     ) -> Result<Reply, String> {
         self.revision = Revision(id.index);
         let request = request(command).map(receipts::digest);
         if let Some(reply) = request.and_then(|request| self.known(&request)) {
             return Ok(reply);
         }
-        let Transition { objects, reply } = transition(&self.tables, self.revision, command);
+        let (objects, reply) = packed_transition(&self.tables, self.revision, command);
         let audited = audit_entry(&self.tables, command, &objects);
         self.tables.check()?;
-        let changed = changes::written(&objects).map_err(|error| error.to_string())?;
+        let changed = changes::written(objects.keys()).map_err(|error| error.to_string())?;
         self.tables.absorb(objects);
         let link = audited.map(|entry| chain::link(&self.head, self.revision, &entry)).transpose();
         let link = link.map_err(|error| error.to_string())?;
@@ -312,9 +311,9 @@ fn command(proposal: &Proposal, speaks: Level) -> Result<Arc<Command>, String> {
 struct Tables<'a> {
     connection: &'a Connection,
     /// Objects as they were before the batch.
-    loaded: RefCell<BTreeMap<Key, Option<Object>>>,
-    changed: BTreeMap<Key, Option<Object>>,
-    /// A [`StateView`] cannot return errors: they are kept here and checked afterwards.
+    loaded: RefCell<BTreeMap<Key, Option<PackedObject>>>,
+    changed: Changed,
+    /// A [`PackedView`] cannot return errors: they are kept here and checked afterwards.
     error: RefCell<Option<String>>,
 }
 
@@ -327,17 +326,17 @@ impl<'a> Tables<'a> {
         self.error.borrow_mut().take().map_or(Ok(()), Err)
     }
 
-    fn absorb(&mut self, objects: BTreeMap<Key, Option<Object>>) {
+    fn absorb(&mut self, objects: Changed) {
         self.changed.extend(objects);
     }
 
     fn flush(&self) -> rusqlite::Result<()> {
         let loaded = self.loaded.borrow();
         for (key, new) in &self.changed {
-            let put = |old: &Option<Object>| rows::put(self.connection, key, old.as_ref(), new.as_ref());
+            let put = |old: &Option<PackedObject>| rows::put(self.connection, key, old.as_ref(), new.as_ref());
             match loaded.get(key) {
                 Some(old) => put(old)?,
-                None => put(&rows::get(self.connection, key)?)?,
+                None => put(&rows::get_packed(self.connection, key)?)?,
             }
         }
         Ok(())
@@ -348,10 +347,11 @@ impl<'a> Tables<'a> {
         let loaded = self.loaded.borrow();
         let mut concerned = BTreeSet::new();
         for (key, new) in &self.changed {
-            let old = loaded.get(key).and_then(Option::as_ref);
-            let is_gone = |member: &&MemberName| !new.as_ref().is_some_and(|it| it.placements.contains_key(*member));
+            let old = loaded.get(key).and_then(Option::as_ref).map(|old| &old.bare);
+            let new = new.as_ref().map(|new| &new.bare);
+            let is_gone = |member: &&MemberName| !new.is_some_and(|it| it.placements.contains_key(*member));
             let gone = old.into_iter().flat_map(|object| object.placements.keys()).filter(is_gone);
-            concerned.extend(gone.chain(new.iter().flat_map(due_members)).cloned());
+            concerned.extend(gone.chain(new.into_iter().flat_map(due_members)).cloned());
         }
         concerned
     }
@@ -363,29 +363,31 @@ impl<'a> Tables<'a> {
         })
     }
 
-    fn read<T>(&self, key: &Key, part: fn(&Object) -> T) -> Option<T> {
+    fn read<T>(&self, key: &Key, part: fn(&PackedObject) -> T) -> Option<T> {
         if let Some(object) = self.changed.get(key) {
             return object.as_ref().map(part);
         }
         let mut loaded = self.loaded.borrow_mut();
-        loaded.entry(key.clone()).or_insert_with(|| self.or_record(rows::get(self.connection, key))).as_ref().map(part)
+        loaded
+            .entry(key.clone())
+            .or_insert_with(|| self.or_record(rows::get_packed(self.connection, key)))
+            .as_ref()
+            .map(part)
     }
 }
 
-impl StateView for Tables<'_> {
-    fn object(&self, key: &Key) -> Option<Object> {
-        self.read(key, Object::clone)
+impl PackedView for Tables<'_> {
+    fn object(&self, key: &Key) -> Option<PackedObject> {
+        self.read(key, PackedObject::clone)
     }
 
     fn versions(&self, key: &Key) -> Option<(Version, Revision)> {
-        self.read(key, versions)
+        self.read(key, |object| versions(&object.bare))
     }
 
-    fn objects_placed_on(&self, member: &MemberName) -> Vec<Object> {
-        let stored = self.or_record(rows::placed_on(self.connection, member.as_str()));
-        let stored = stored.into_iter().map(|object| object.key);
-        let keys: BTreeSet<Key> = stored.chain(self.changed.keys().cloned()).collect();
-        let objects = keys.iter().filter_map(|key| self.object(key));
-        objects.filter(|object| object.placements.contains_key(member)).collect()
+    fn keys_placed_on(&self, member: &MemberName) -> Vec<Key> {
+        let mut keys = self.or_record(rows::placed_on(self.connection, member.as_str()));
+        keys.extend(self.changed.keys().cloned());
+        keys
     }
 }

@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::packed::{PackedObject, SpecText};
 use super::placements::{forget, may_be_created, phase_after, placed, rolled_up};
-use super::state_view::{StateView, versions};
+use super::state_view::{PackedView, Packing, StateView, versions};
 use seedbed_model::{
     Assignment, Change, Command, Expect, FailedPrecondition, Generation, KeptContent, Key, Management, MemberName,
     Object, Phase, Placement, PlacementPhase, PlacementPolicy, PlacementReport, PriorObject, Put, Reply, Revision,
@@ -22,14 +23,24 @@ pub struct Transition {
     pub reply: Reply,
 }
 
+/// The changed objects; `None` where one was removed.
+pub type Changed = BTreeMap<Key, Option<PackedObject>>;
+
 /// Applies `command` as the entry `revision`.
 pub fn transition(view: &dyn StateView, revision: Revision, command: &Command) -> Transition {
+    let (changed, reply) = packed_transition(&Packing(view), revision, command);
+    let objects = changed.into_iter().map(|(key, object)| (key, object.map(PackedObject::unpacked))).collect();
+    Transition { objects, reply }
+}
+
+/// The same on packed objects.
+pub fn packed_transition(view: &dyn PackedView, revision: Revision, command: &Command) -> (Changed, Reply) {
     let mut write_set = WriteSet { view, revision, objects: BTreeMap::new() };
     match command {
         Command::Write(write) => {
             let faults = write_set.faults(write);
             if !faults.is_empty() {
-                return Transition { objects: BTreeMap::new(), reply: Reply::Refused { faults } };
+                return (Changed::new(), Reply::Refused { faults });
             }
             for change in &write.changes {
                 write_set.change(change, write.at);
@@ -38,18 +49,18 @@ pub fn transition(view: &dyn StateView, revision: Revision, command: &Command) -
         }
         Command::Report(report) => report.entries.iter().for_each(|entry| write_set.report(entry)),
     }
-    Transition { objects: write_set.objects, reply: Reply::Applied { revision } }
+    (write_set.objects, Reply::Applied { revision })
 }
 
 /// The changes that a command has made so far to the state before it.
 struct WriteSet<'a> {
-    view: &'a dyn StateView,
+    view: &'a dyn PackedView,
     revision: Revision,
-    objects: BTreeMap<Key, Option<Object>>,
+    objects: Changed,
 }
 
 impl WriteSet<'_> {
-    fn object(&self, key: &Key) -> Option<Object> {
+    fn object(&self, key: &Key) -> Option<PackedObject> {
         match self.objects.get(key) {
             Some(changed) => changed.clone(),
             None => self.view.object(key),
@@ -57,11 +68,14 @@ impl WriteSet<'_> {
     }
 
     fn versions(&self, key: &Key) -> Option<(Version, Revision)> {
-        self.objects.get(key).map_or_else(|| self.view.versions(key), |changed| changed.as_ref().map(versions))
+        match self.objects.get(key) {
+            Some(changed) => changed.as_ref().map(|object| versions(&object.bare)),
+            None => self.view.versions(key),
+        }
     }
 
-    fn set(&mut self, object: Object) {
-        self.objects.insert(object.key.clone(), Some(object));
+    fn set(&mut self, object: PackedObject) {
+        self.objects.insert(object.bare.key.clone(), Some(object));
     }
 
     fn drop(&mut self, key: &Key) {
@@ -69,15 +83,16 @@ impl WriteSet<'_> {
     }
 
     /// Keeps a changed object, unless its removal has just been finished.
-    fn settle(&mut self, mut object: Object) {
+    fn settle(&mut self, mut packed: PackedObject) {
+        let object = &mut packed.bare;
         if object.phase == Phase::Deleting && object.placements.is_empty() {
             return self.drop(&object.key);
         }
-        object.phase = rolled_up(&object);
+        object.phase = rolled_up(object);
         if object.assigned().all(|(_, placement)| placement.has_made(object.generation) && !placement.lacks_health()) {
             object.management.waves = None;
         }
-        self.set(object);
+        self.set(packed);
     }
 
     fn faults(&self, write: &Write) -> Vec<FailedPrecondition> {
@@ -95,7 +110,7 @@ impl WriteSet<'_> {
     fn refer(&mut self, write: &Write) {
         for expected in write.expect.iter().filter(|expected| expected.refers) {
             if let Some(mut object) = self.object(&expected.key) {
-                object.referred = self.revision;
+                object.bare.referred = self.revision;
                 self.set(object);
             }
         }
@@ -103,7 +118,7 @@ impl WriteSet<'_> {
 
     fn change(&mut self, change: &Change, at: Timestamp) {
         match change {
-            Change::Put(put) => self.put(put.clone(), at),
+            Change::Put(put) => self.put(put, SpecText::of(&put.spec), at),
             Change::Delete { key } => self.delete(key, at),
             Change::Forget { key } => {
                 if self.versions(key).is_some() {
@@ -137,68 +152,68 @@ impl WriteSet<'_> {
         moved.iter().for_each(|key| self.drop(key));
     }
 
-    fn put(&mut self, put: Put, at: Timestamp) {
+    /// Stores the object of a put, with `spec` as its spec.
+    fn put(&mut self, put: &Put, spec: SpecText, at: Timestamp) {
         let old = self.object(&put.key);
-        let (uid, generation, referred, created_at) = match &old {
+        let (uid, generation, referred, created_at) = match old.as_ref().map(|old| &old.bare) {
             Some(old) => (old.uid, old.generation.next(), old.referred, old.created_at),
             None => (self.revision, Generation(1), Revision::default(), at),
         };
         let (old_phase, old_spec, old_applied, old_management, mut old_placements) = match old {
-            Some(old) => (Some(old.phase), old.spec, old.applied, old.management, old.placements),
-            None => (None, Spec::default(), None, Management::default(), BTreeMap::new()),
+            Some(PackedObject { bare, spec, applied }) => {
+                (Some(bare.phase), Some(spec), applied, bare.management, bare.placements)
+            }
+            None => (None, None, None, Management::default(), BTreeMap::new()),
         };
         if old_phase == Some(Phase::Deleting) {
             // Members may have removed it already: it is then to be created again, and not lost.
             old_placements.values_mut().for_each(|placement| placement.applied_generation = Generation(0));
         }
-        let held = |member: &MemberName| held(member, &old_management, &old_spec, &old_placements);
-        let management = managed(&put, self.revision, &old_management, held);
-        let (phase, placements) = (phase_after(&put, old_phase), placed(&put, old_phase, old_placements, at));
-        self.settle(Object {
-            key: put.key,
+        let held = |member: &MemberName| held(member, &old_management, old_spec.as_ref(), &old_placements);
+        let management = managed(put, self.revision, &old_management, held);
+        let (phase, placements) = (phase_after(put, old_phase), placed(put, old_phase, old_placements, at));
+        let bare = Object {
+            key: put.key.clone(),
             uid,
             generation,
             phase,
             placement_policy: put.placement_policy,
-            spec: put.spec,
-            applied: put.applied.or(old_applied),
+            spec: Spec::default(),
+            applied: None,
             management,
             referred,
-            references: put.references,
+            references: put.references.clone(),
             created_at,
             updated_at: at,
             placements,
-        });
+        };
+        self.settle(PackedObject { bare, spec, applied: put.applied.as_ref().map(SpecText::of).or(old_applied) });
     }
 
     /// Stores objects as they were before this entry. The record has the form of a spec, so that no kind is needed to
     /// write it.
     fn remember(&mut self, key: &Key, objects: &[(Key, String)], at: Timestamp) {
-        let was = |(key, action): &(Key, String)| PriorObject {
-            key: key.clone(),
-            action: action.clone(),
-            object: self.view.object(key),
+        let was = |(key, action): &(Key, String)| {
+            let object = self.view.object(key).map(PackedObject::unpacked);
+            // A value has its fields in the order of their names. It cannot fail: the structure consists of texts and numbers.
+            let value = serde_json::to_value(PriorObject { key: key.clone(), action: action.clone(), object });
+            SpecText::of(&value.unwrap_or_default())
         };
-        // This cannot fail: the structures consist of texts and numbers.
-        let objects = objects.iter().map(|it| serde_json::to_value(was(it)).unwrap_or_default()).collect();
-        let spec = Spec([("objects".to_owned(), objects)].into_iter().collect());
-        let key = key.clone();
-        let (placement_policy, stage) = (PlacementPolicy::Record, Stage::Live);
-        let (references, placements) = Default::default();
-        self.put(
-            Put { key, placement_policy, stage, spec, applied: None, management: None, references, placements },
-            at,
-        );
+        let text = SpecText::of(&BTreeMap::from([("objects", objects.iter().map(was).collect::<Vec<_>>())]));
+        let (key, placement_policy, stage) = (key.clone(), PlacementPolicy::Record, Stage::Live);
+        let (spec, applied, management, references, placements) = Default::default();
+        self.put(&Put { key, placement_policy, stage, spec, applied, management, references, placements }, text, at);
     }
 
     fn delete(&mut self, key: &Key, at: Timestamp) {
-        let Some(mut object) = self.object(key) else { return };
+        let Some(mut packed) = self.object(key) else { return };
+        let object = &mut packed.bare;
         if object.phase == Phase::Deleting {
             return;
         }
         // No member is left to remove a lost placement.
         object.placements.retain(|_, placement| placement.assignment != Assignment::Lost);
-        if !may_be_created(&object) {
+        if !may_be_created(object) {
             return self.drop(key);
         }
         object.phase = Phase::Deleting;
@@ -206,31 +221,32 @@ impl WriteSet<'_> {
         object.management.waves = None;
         object.generation = object.generation.next();
         object.updated_at = at;
-        self.set(object);
+        self.set(packed);
     }
 
     /// Changes every object that has a placement on `member`, including those that this command has created.
     fn each_placed_on(&mut self, member: &MemberName, mut change: impl FnMut(&mut Object)) {
-        let stored = self.view.objects_placed_on(member).into_iter().map(|object| object.key);
+        let stored = self.view.keys_placed_on(member).into_iter();
         let changed = self.objects.keys().cloned();
         let keys: BTreeSet<Key> = stored.chain(changed).collect();
         for key in keys {
             let Some(mut object) = self.object(&key) else { continue };
-            if object.placements.contains_key(member) {
-                change(&mut object);
+            if object.bare.placements.contains_key(member) {
+                change(&mut object.bare);
                 self.settle(object);
             }
         }
     }
 
     fn report(&mut self, entry: &PlacementReport) {
-        let is_about = |object: &mut Object| is_about(entry, object);
+        let is_about = |object: &mut PackedObject| is_about(entry, &object.bare);
         // One entry has the reports of all members on an object, which is not copied for each of them.
         let found = match self.objects.get_mut(&entry.key) {
             Some(changed) => changed.take_if(is_about),
             None => self.view.object(&entry.key).take_if(is_about),
         };
-        let Some(mut object) = found else { return };
+        let Some(mut packed) = found else { return };
+        let object = &mut packed.bare;
         let Some(placement) = object.placements.get_mut(&entry.member) else { return };
         match entry.phase {
             None => {
@@ -250,7 +266,7 @@ impl WriteSet<'_> {
         if let Some(waves) = &mut object.management.waves {
             waves.kept.remove(&entry.member);
         }
-        self.settle(object);
+        self.settle(packed);
     }
 }
 
@@ -277,14 +293,14 @@ fn managed(put: &Put, revision: Revision, old: &Management, held: impl Fn(&Membe
 fn held(
     member: &MemberName,
     old: &Management,
-    spec: &Spec,
+    spec: Option<&SpecText>,
     placements: &BTreeMap<MemberName, Placement>,
 ) -> KeptContent {
     if let Some(kept) = old.waves.as_ref().and_then(|waves| waves.kept.get(member)) {
         return kept.clone();
     }
     match placements.get(member).filter(|placement| placement.applied_generation > Generation(0)) {
-        Some(placement) => KeptContent { spec: Some(spec.clone()), config: placement.config.clone() },
+        Some(placement) => KeptContent { spec: spec.map(SpecText::parsed), config: placement.config.clone() },
         None => KeptContent::default(),
     }
 }

@@ -4,17 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::state_view::StateView;
+use super::apply::Changed;
+use super::packed::PackedObject;
+use super::state_view::PackedView;
 use seedbed_model::{
     AuditEntry, AuditedAction, AuditedChange, Command, Condition, ConditionState, Key, Object, Phase, PlacementReport,
     ReasonCode, Report, Write,
 };
 
-/// The changed objects; `None` where one was removed.
-pub type Changed = BTreeMap<Key, Option<Object>>;
-
 /// What a command has changed in the state `before`; `None` when it is not worth an entry.
-pub fn entry(before: &dyn StateView, command: &Command, changed: &Changed) -> Option<AuditEntry> {
+pub fn entry(before: &dyn PackedView, command: &Command, changed: &Changed) -> Option<AuditEntry> {
     let entry = match command {
         Command::Write(write) => written(before, write, changed),
         Command::Report(report) => reported(before, report, changed),
@@ -22,20 +21,20 @@ pub fn entry(before: &dyn StateView, command: &Command, changed: &Changed) -> Op
     Some(entry).filter(|entry| !entry.what.is_empty())
 }
 
-fn written(before: &dyn StateView, write: &Write, changed: &Changed) -> AuditEntry {
-    let change = |(key, new): (&Key, &Option<Object>)| {
+fn written(before: &dyn PackedView, write: &Write, changed: &Changed) -> AuditEntry {
+    let change = |(key, new): (&Key, &Option<PackedObject>)| {
         let old = new.as_ref().and_then(|_| before.object(key));
         let (did, names) = match (&old, new) {
             (_, None) => before.versions(key).map(|_| (AuditedAction::Delete, Vec::new()))?,
-            (None, Some(new)) if new.phase == Phase::Pending => (AuditedAction::Define, Vec::new()),
+            (None, Some(new)) if new.bare.phase == Phase::Pending => (AuditedAction::Define, Vec::new()),
             (None, Some(_)) => (AuditedAction::Create, Vec::new()),
-            (Some(old), Some(new)) if new.phase == Phase::Deleting && old.phase != Phase::Deleting => {
+            (Some(old), Some(new)) if new.bare.phase == Phase::Deleting && old.bare.phase != Phase::Deleting => {
                 (AuditedAction::Delete, Vec::new())
             }
             // Another object now refers to it, which is no change of its own.
             (Some(old), Some(new)) if is_only_referred(old, new) => return None,
-            (Some(old), Some(new)) if old.phase == Phase::Pending => (
-                if new.phase == Phase::Pending { AuditedAction::Define } else { AuditedAction::Create },
+            (Some(old), Some(new)) if old.bare.phase == Phase::Pending => (
+                if new.bare.phase == Phase::Pending { AuditedAction::Define } else { AuditedAction::Create },
                 names(old, new),
             ),
             (Some(old), Some(new)) => (AuditedAction::Change, names(old, new)),
@@ -47,19 +46,23 @@ fn written(before: &dyn StateView, write: &Write, changed: &Changed) -> AuditEnt
 }
 
 /// Whether the only change of an object is that another one may now refer to it.
-fn is_only_referred(old: &Object, new: &Object) -> bool {
-    old.referred != new.referred && Object { referred: new.referred, ..old.clone() } == *new
+fn is_only_referred(old: &PackedObject, new: &PackedObject) -> bool {
+    old.bare.referred != new.bare.referred
+        && (&old.spec, &old.applied) == (&new.spec, &new.applied)
+        && Object { referred: new.bare.referred, ..old.bare.clone() } == new.bare
 }
 
 /// The paths at which two versions of an object differ, without the values.
-fn names(old: &Object, new: &Object) -> Vec<String> {
+fn names(old: &PackedObject, new: &PackedObject) -> Vec<String> {
+    let (old_spec, new_spec) = (old.spec.parsed().0, new.spec.parsed().0);
+    let (old, new) = (&old.bare, &new.bare);
     let mut names = Vec::new();
     if old.phase != new.phase {
         names.push("phase".to_owned());
     }
-    let fields: BTreeSet<&String> = old.spec.0.keys().chain(new.spec.0.keys()).collect();
+    let fields: BTreeSet<&String> = old_spec.keys().chain(new_spec.keys()).collect();
     for field in fields {
-        match (old.spec.0.get(field), new.spec.0.get(field)) {
+        match (old_spec.get(field), new_spec.get(field)) {
             (was, is) if was == is => {}
             (Some(Value::Object(was)), Some(Value::Object(is))) => {
                 names.extend(differing(was, is).into_iter().map(|key| format!("{field}.{key}")));
@@ -99,11 +102,11 @@ where
     old.keys().chain(new.keys()).copied().filter(|key| old.get(*key) != new.get(*key)).collect()
 }
 
-fn reported(before: &dyn StateView, report: &Report, changed: &Changed) -> AuditEntry {
-    let old: BTreeMap<&Key, Object> = changed.keys().filter_map(|key| Some((key, before.object(key)?))).collect();
+fn reported(before: &dyn PackedView, report: &Report, changed: &Changed) -> AuditEntry {
+    let old: BTreeMap<&Key, Object> = changed.keys().filter_map(|key| Some((key, before.object(key)?.bare))).collect();
     let change = |entry: &PlacementReport| {
         let was = old.get(&entry.key)?.placements.get(&entry.member)?;
-        let is = changed.get(&entry.key)?.as_ref()?.placements.get(&entry.member)?;
+        let is = changed.get(&entry.key)?.as_ref()?.bare.placements.get(&entry.member)?;
         let did = turned(&was.condition, &is.condition)?;
         Some(AuditedChange { did, key: entry.key.to_string(), member: entry.member.0.clone(), names: Vec::new() })
     };

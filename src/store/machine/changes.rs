@@ -22,8 +22,8 @@ pub struct ChangesSince {
 }
 
 /// The stored form of the objects that an entry has changed: their keys, or `None` when there are none.
-pub(super) fn written(changed: &BTreeMap<Key, Option<Object>>) -> Result<Option<String>, serde_json::Error> {
-    let keys: Vec<&Key> = changed.keys().collect();
+pub(super) fn written<'a>(changed: impl Iterator<Item = &'a Key>) -> Result<Option<String>, serde_json::Error> {
+    let keys: Vec<&Key> = changed.collect();
     (!keys.is_empty()).then(|| serde_json::to_string(&keys)).transpose()
 }
 

@@ -7,6 +7,7 @@ use rusqlite::Connection;
 use rusqlite::types::Type;
 use serde_json::{Value, json};
 
+use super::packed::PackedObject;
 use super::receipts::{self, RequestDigest};
 use super::state_view::request;
 use super::{FILE, FORMAT, offline, rows};
@@ -74,7 +75,8 @@ fn copy(
     let objects = old_objects(&transaction)?;
     for mut object in objects.values().cloned() {
         content(&mut object).map_err(unreadable)?;
-        rows::put(&transaction, &object.key, None, Some(&object))?;
+        let packed = PackedObject::of(object);
+        rows::put(&transaction, &packed.bare.key, None, Some(&packed))?;
     }
     let sql = "SELECT request FROM entries WHERE request IS NOT NULL";
     let requests = transaction.prepare(sql)?.query_map([], |row| row.get(0))?.collect::<rusqlite::Result<_>>()?;

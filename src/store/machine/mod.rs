@@ -8,6 +8,7 @@ mod changes;
 pub mod format_0;
 pub mod memory_state;
 pub mod offline;
+pub mod packed;
 mod placements;
 mod reads;
 mod receipts;

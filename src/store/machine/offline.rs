@@ -6,7 +6,9 @@ use std::path::Path;
 use rusqlite::Connection;
 
 use super::applier::Applier;
-use super::audit::{self, Changed};
+use super::apply::Changed;
+use super::audit;
+use super::state_view::{PackedView as _, Packing};
 use super::{FILE, FORMAT, UNCLEAN, Watches, chain, check_level, rows, snapshot};
 use crate::disk;
 use crate::error::StoreError;
@@ -78,11 +80,12 @@ pub fn set_group(dir: &Path, group: &StoredMembership) -> Result<(), StoreError>
 pub fn rewrite(dir: &Path, old: &ClusterState, new: &ClusterState, id: LogId, write: Write) -> Result<(), StoreError> {
     let keys: BTreeSet<&Key> = old.objects.keys().chain(new.objects.keys()).collect();
     let differing = keys.into_iter().filter(|key| old.get(key) != new.get(key));
-    let changed: Changed = differing.map(|key| (key.clone(), new.get(key).cloned())).collect();
-    let audited = audit::entry(old, &Command::Write(write), &changed);
+    let (old, packed_new) = (Packing(old), Packing(new));
+    let changed: Changed = differing.map(|key| (key.clone(), packed_new.object(key))).collect();
+    let audited = audit::entry(&old, &Command::Write(write), &changed);
     change(dir, |connection| {
         for (key, object) in &changed {
-            rows::put(connection, key, old.get(key), object.as_ref())?;
+            rows::put(connection, key, old.object(key).as_ref(), object.as_ref())?;
         }
         let head = chain::head(connection)?;
         let link = audited.map(|entry| chain::link(&head, new.revision, &entry)).transpose();

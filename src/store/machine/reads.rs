@@ -75,12 +75,31 @@ impl Reads {
         })
     }
 
-    pub(crate) fn part(&self, read_set: &dyn Fn(&PartialState) -> ReadSet) -> Result<ClusterState, StoreError> {
+    pub(crate) fn part(
+        &self,
+        earlier: &mut ClusterState,
+        read_set: &dyn Fn(&PartialState) -> ReadSet,
+    ) -> Result<ClusterState, StoreError> {
         self.query(|connection| {
             let (_, revision) = rows::applied(connection)?;
-            let known = PartialState::gather(read_set, |extent| rows::within(connection, extent))?;
+            let known = PartialState::gather(read_set, |extent| {
+                if earlier.revision != revision || earlier.objects.is_empty() {
+                    return rows::within(connection, extent);
+                }
+                let mut unread = extent.clone();
+                let mut found: Vec<Object> = extent.keys.iter().filter_map(|key| earlier.objects.remove(key)).collect();
+                for object in &found {
+                    unread.keys.remove(&object.key);
+                }
+                found.extend(rows::within(connection, &unread)?);
+                Ok(found)
+            })?;
             Ok(ClusterState { revision, ..known.state })
         })
+    }
+
+    pub(crate) fn spec_text(&self, key: &Key) -> Result<Option<String>, StoreError> {
+        self.query(|connection| Ok(rows::get_packed(connection, key)?.map(|object| object.spec.into_string())))
     }
 
     pub(crate) fn get(&self, key: &Key) -> Result<Option<Object>, StoreError> {

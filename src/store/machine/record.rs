@@ -4,23 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::packed::{PackedObject, SpecText};
 use seedbed_model::{Generation, Key, Management, Object, Phase, PlacementPolicy, Revision, Spec, Timestamp};
 
-/// Everything of an object but its key and its placements.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Record {
+/// Everything of an object but its key and its placements, with specs of the type `S`.
+#[derive(Deserialize)]
+pub(super) struct Record<S> {
     uid: Revision,
     generation: Generation,
     phase: Phase,
     placement_policy: PlacementPolicy,
-    spec: Spec,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    applied: Option<Spec>,
-    #[serde(default, skip_serializing_if = "Management::is_default")]
+    spec: S,
+    applied: Option<S>,
+    #[serde(default)]
     management: Management,
-    #[serde(default, skip_serializing_if = "Revision::is_zero")]
+    #[serde(default)]
     referred: Revision,
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[serde(default)]
     references: BTreeSet<Key>,
     created_at: Timestamp,
     updated_at: Timestamp,
@@ -33,9 +33,9 @@ pub(super) struct RecordRef<'a> {
     generation: Generation,
     phase: Phase,
     placement_policy: PlacementPolicy,
-    spec: &'a Spec,
+    spec: &'a SpecText,
     #[serde(skip_serializing_if = "Option::is_none")]
-    applied: &'a Option<Spec>,
+    applied: &'a Option<SpecText>,
     #[serde(skip_serializing_if = "is_unmanaged")]
     management: &'a Management,
     #[serde(skip_serializing_if = "Revision::is_zero")]
@@ -47,7 +47,7 @@ pub(super) struct RecordRef<'a> {
 }
 
 impl<'a> RecordRef<'a> {
-    pub(super) fn of(object: &'a Object) -> Self {
+    pub(super) fn of(PackedObject { bare, spec, applied }: &'a PackedObject) -> Self {
         // A new field of the object must choose where it is stored.
         let Object {
             key: _,
@@ -55,15 +55,15 @@ impl<'a> RecordRef<'a> {
             generation,
             phase,
             placement_policy,
-            spec,
-            applied,
+            spec: _,
+            applied: _,
             management,
             referred,
             references,
             created_at,
             updated_at,
             placements: _,
-        } = object;
+        } = bare;
         Self {
             uid: *uid,
             generation: *generation,
@@ -80,8 +80,23 @@ impl<'a> RecordRef<'a> {
     }
 }
 
-impl Record {
+impl Record<Spec> {
     pub(super) fn into_object(self, key: Key) -> Object {
+        let (bare, spec, applied) = self.into_parts(key);
+        Object { spec, applied, ..bare }
+    }
+}
+
+impl Record<SpecText> {
+    pub(super) fn into_packed(self, key: Key) -> PackedObject {
+        let (bare, spec, applied) = self.into_parts(key);
+        PackedObject { bare, spec, applied }
+    }
+}
+
+impl<S> Record<S> {
+    /// The object without its specs, its spec, and its declaration.
+    fn into_parts(self, key: Key) -> (Object, S, Option<S>) {
         let Self {
             uid,
             generation,
@@ -95,21 +110,22 @@ impl Record {
             created_at,
             updated_at,
         } = self;
-        Object {
+        let bare = Object {
             key,
             uid,
             generation,
             phase,
             placement_policy,
-            spec,
-            applied,
+            spec: Spec::default(),
+            applied: None,
             management,
             referred,
             references,
             created_at,
             updated_at,
             placements: BTreeMap::new(),
-        }
+        };
+        (bare, spec, applied)
     }
 }
 

@@ -7,11 +7,12 @@ use rusqlite::{Connection, OptionalExtension, Params, Row};
 use serde::{Deserialize, Serialize};
 
 use super::apply::due_members;
+use super::packed::{PackedObject, SpecText};
 use super::record::{Record, RecordRef};
 use crate::block_in_place::{FEW, block_in_place, block_in_place_if};
 use crate::raft::codec;
 use crate::raft::types::{LogId, StoredMembership};
-use seedbed_model::{Key, KindName, MemberName, Object, Phase, Placement, ProjectName, ReadSet, Revision};
+use seedbed_model::{Key, KindName, MemberName, Object, Phase, Placement, ProjectName, ReadSet, Revision, Spec};
 
 fn json_error(column: usize) -> impl FnOnce(serde_json::Error) -> rusqlite::Error {
     move |error| rusqlite::Error::FromSqlConversionFailure(column, Type::Text, Box::new(error))
@@ -47,7 +48,7 @@ fn key_of(row: &Row<'_>) -> rusqlite::Result<Key> {
 fn objects(connection: &Connection, filter: &str, params: impl Params + Clone) -> rusqlite::Result<Vec<Object>> {
     let mut statement = connection.prepare_cached(&select(filter))?;
     let mut rows = statement.query_map(params.clone(), |row| {
-        Ok((row.get::<_, i64>(5)?, from_json::<Record>(row, 4)?.into_object(key_of(row)?)))
+        Ok((row.get::<_, i64>(5)?, from_json::<Record<Spec>>(row, 4)?.into_object(key_of(row)?)))
     })?;
     let mut found = rows.by_ref().take(FEW).collect::<rusqlite::Result<Vec<_>>>()?;
     block_in_place_if(found.len() == FEW, || {
@@ -157,9 +158,10 @@ fn collect_keys(mut rows: impl Iterator<Item = rusqlite::Result<Key>>) -> rusqli
     Ok(keys)
 }
 
-/// All objects that have a placement on a member.
-pub(super) fn placed_on(connection: &Connection, member: &str) -> rusqlite::Result<Vec<Object>> {
-    objects(connection, "WHERE id IN (SELECT object FROM placements WHERE member = ?1)", [member])
+/// The keys of all objects that have a placement on a member.
+pub(super) fn placed_on(connection: &Connection, member: &str) -> rusqlite::Result<Vec<Key>> {
+    let sql = format!("SELECT {KEY} FROM objects WHERE id IN (SELECT object FROM placements WHERE member = ?1)");
+    connection.prepare_cached(&sql)?.query_map([member], key_of)?.collect()
 }
 
 /// All objects whose placement on a member needs action.
@@ -179,17 +181,30 @@ pub(super) fn members_at_work(connection: &Connection) -> rusqlite::Result<u32> 
 
 /// One object.
 pub(super) fn get(connection: &Connection, key: &Key) -> rusqlite::Result<Option<Object>> {
-    let sql = "SELECT record, id FROM objects WHERE kind = ?1 AND project = ?2 AND name = ?3 AND location = ?4";
-    let found = connection
-        .prepare_cached(sql)?
-        .query_row(names(key), |row| Ok((from_json::<Record>(row, 0)?, row.get::<_, i64>(1)?)))
-        .optional()?;
-    let Some((record, id)) = found else { return Ok(None) };
-    let mut object = record.into_object(key.clone());
-    let mut statement = connection.prepare_cached("SELECT member, record FROM placements WHERE object = ?1")?;
-    let rows = statement.query_map([id], |row| Ok((MemberName(row.get(0)?), from_json::<Placement>(row, 1)?)))?;
-    object.placements = rows.collect::<rusqlite::Result<_>>()?;
+    let Some((record, id)) = record::<Spec>(connection, key)? else { return Ok(None) };
+    Ok(Some(Object { placements: placements(connection, id)?, ..record.into_object(key.clone()) }))
+}
+
+/// The same, packed.
+pub(super) fn get_packed(connection: &Connection, key: &Key) -> rusqlite::Result<Option<PackedObject>> {
+    let Some((record, id)) = record::<SpecText>(connection, key)? else { return Ok(None) };
+    let mut object = record.into_packed(key.clone());
+    object.bare.placements = placements(connection, id)?;
     Ok(Some(object))
+}
+
+/// The record of an object, and its row id.
+fn record<S>(connection: &Connection, key: &Key) -> rusqlite::Result<Option<(Record<S>, i64)>>
+where
+    S: for<'a> Deserialize<'a>,
+{
+    let sql = "SELECT record, id FROM objects WHERE kind = ?1 AND project = ?2 AND name = ?3 AND location = ?4";
+    connection.prepare_cached(sql)?.query_row(names(key), |row| Ok((from_json(row, 0)?, row.get(1)?))).optional()
+}
+
+fn placements(connection: &Connection, id: i64) -> rusqlite::Result<BTreeMap<MemberName, Placement>> {
+    let mut statement = connection.prepare_cached("SELECT member, record FROM placements WHERE object = ?1")?;
+    statement.query_map([id], |row| Ok((MemberName(row.get(0)?), from_json(row, 1)?)))?.collect()
 }
 
 // In the order of `KEY`. The location of an object without one is empty, because a unique index allows any number of
@@ -209,8 +224,8 @@ fn id_of(connection: &Connection, key: &Key) -> rusqlite::Result<i64> {
 pub(super) fn put(
     connection: &Connection,
     key: &Key,
-    old: Option<&Object>,
-    new: Option<&Object>,
+    old: Option<&PackedObject>,
+    new: Option<&PackedObject>,
 ) -> rusqlite::Result<()> {
     match (old, new) {
         (None, None) => Ok(()),
@@ -222,11 +237,11 @@ pub(super) fn put(
         (None, Some(new)) => {
             let sql = "INSERT INTO objects (kind, project, name, location, source, created, record)
                  VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)";
-            let ((kind, project, name, location), (source, created)) = (names(key), indexed(new));
+            let ((kind, project, name, location), (source, created)) = (names(key), indexed(&new.bare));
             let row = (kind, project, name, location, source, created, to_json(&RecordRef::of(new))?);
             let id = connection.prepare_cached(sql)?.insert(row)?;
-            put_references(connection, id, new)?;
-            put_placements(connection, id, None, new)
+            put_references(connection, id, &new.bare)?;
+            put_placements(connection, id, None, &new.bare)
         }
         (Some(old), Some(new)) => {
             let id = id_of(connection, key)?;
@@ -236,16 +251,16 @@ pub(super) fn put(
                 connection.prepare_cached(sql)?.execute((id, to_json(&RecordRef::of(new))?))?;
             }
             // Separate statements: SQLite rewrites an index when its columns are named, even if they are unchanged.
-            if indexed(old) != indexed(new) {
-                let (source, created) = indexed(new);
+            if indexed(&old.bare) != indexed(&new.bare) {
+                let (source, created) = indexed(&new.bare);
                 let sql = "UPDATE objects SET source = ?2, created = ?3 WHERE id = ?1";
                 connection.prepare_cached(sql)?.execute((id, source, created))?;
             }
-            if old.references != new.references {
+            if old.bare.references != new.bare.references {
                 connection.prepare_cached("DELETE FROM object_references WHERE object = ?1")?.execute([id])?;
-                put_references(connection, id, new)?;
+                put_references(connection, id, &new.bare)?;
             }
-            put_placements(connection, id, Some(old), new)
+            put_placements(connection, id, Some(&old.bare), &new.bare)
         }
     }
 }

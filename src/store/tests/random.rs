@@ -189,7 +189,7 @@ async fn compare(history: Vec<Command>, sizes: Vec<usize>) {
     let mut counts = BTreeMap::new();
     ledger.state.objects.keys().for_each(|key| *counts.entry(key.kind.clone()).or_default() += 1);
     assert_eq!(machine.reads().counts().expect("it reads"), counts);
-    parts(machine.reads(), &ledger.state);
+    parts(machine.reads(), &ledger.state, &past);
     past.iter().for_each(|before| changes(machine.reads(), before, &ledger.state));
     machine.close();
 }
@@ -207,8 +207,8 @@ fn changes(reads: &Reads, before: &ClusterState, now: &ClusterState) {
     assert_eq!(state, *now, "since {}", before.revision);
 }
 
-/// Read sets: read from the tables, and selected from the whole state.
-fn parts(reads: &Reads, state: &ClusterState) {
+/// Read sets: read from the tables, and selected from the whole state. An earlier part changes no result.
+fn parts(reads: &Reads, state: &ClusterState, past: &[ClusterState]) {
     let nothing = ReadSet::default;
     let keys = [Key::new("network", "x"), Key::new("network", "z")].into();
     for extent in [
@@ -222,8 +222,12 @@ fn parts(reads: &Reads, state: &ClusterState) {
         ReadSet { placed: true, ..nothing() },
         ReadSet { uncreated: true, ..nothing() },
     ] {
-        let read = reads.part(&|_| extent.clone()).expect("it reads");
-        assert_eq!(read, state.part(&|_| extent.clone()), "{extent:?}");
+        for mut earlier in [ClusterState::default(), state.clone()].into_iter().chain(past.iter().cloned()) {
+            let (revision, read) = (earlier.revision, reads.part(&mut earlier, &|_| extent.clone()).expect("it reads"));
+            assert_eq!(read, state.part(&|_| extent.clone()), "{extent:?} after {revision}");
+            let is_moved = extent.keys.iter().all(|key| earlier.get(key).is_none());
+            assert!(is_moved || revision != state.revision, "{extent:?}");
+        }
     }
     // The second query depends on the result of the first one.
     let further = |known: &PartialState| {
@@ -231,7 +235,7 @@ fn parts(reads: &Reads, state: &ClusterState) {
         let kinds = ["network"].into_iter().chain(found.then_some("profile")).map(KindName::from).collect();
         ReadSet { kinds, ..ReadSet::default() }
     };
-    assert_eq!(reads.part(&further).expect("it reads"), state.part(&further));
+    assert_eq!(reads.part(&mut ClusterState::default(), &further).expect("it reads"), state.part(&further));
 }
 
 #[test]
