@@ -6,6 +6,7 @@
 
 use std::sync::LazyLock;
 
+use super::fx_hash::FxHashMap;
 use super::key_table;
 use super::value::read_bool;
 use seedbed_model::Config;
@@ -39,6 +40,13 @@ pub struct Capability {
 
 static TABLE: LazyLock<Vec<Capability>> =
     LazyLock::new(|| include_str!("capabilities.tsv").lines().skip(1).filter_map(Capability::read).collect());
+
+/// The rows of each map, in their order. Every key of every manifest is looked up several times.
+static BY_MAP: LazyLock<FxHashMap<&'static str, Vec<&'static Capability>>> = LazyLock::new(|| {
+    let mut maps: FxHashMap<_, Vec<_>> = FxHashMap::default();
+    TABLE.iter().for_each(|row| maps.entry(row.of).or_default().push(row));
+    maps
+});
 
 impl Capability {
     fn read(line: &'static str) -> Option<Self> {
@@ -87,7 +95,8 @@ impl Capability {
 
 /// The row that decides on a setting; `None` for an empty value, and where the value asks for nothing.
 pub fn of(map: &str, key: &str, value: &str) -> Option<&'static Capability> {
-    TABLE.iter().find(|row| row.of == map && !value.is_empty() && row.names(key) && row.holds_for(value))
+    let rows = BY_MAP.get(map).filter(|_| !value.is_empty())?;
+    rows.iter().copied().find(|row| row.names(key) && row.holds_for(value))
 }
 
 /// The keys of a configuration map that have this support, with their values and rows. Keys that none of `entities` has are

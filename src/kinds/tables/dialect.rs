@@ -137,8 +137,10 @@ pub fn gap_of_key(entity: &str, key: &str) -> Option<Gap> {
 
 /// The products that refuse this value of a key, although the key table accepts it.
 pub fn gap_of_value(entity: &str, key: &str, value: &str) -> Option<Gap> {
-    let info = key_table::lookup(entity, key).filter(|info| info.takes(value))?;
-    let mut gaps = GAPS.values.get(&(info.entity, info.key))?.iter().filter(|narrower| !narrower.takes(value));
+    let info = key_table::lookup(entity, key)?;
+    // Few keys have restrictions, and checking a value costs more than finding them.
+    let restrictions = GAPS.values.get(&(info.entity, info.key)).filter(|_| info.takes(value))?;
+    let mut gaps = restrictions.iter().filter(|narrower| !narrower.takes(value));
     let mut gap = gaps.next()?.gap;
     for other in gaps {
         gap.lacks.iter_mut().zip(other.gap.lacks).for_each(|(one, lacks)| *one |= lacks);
