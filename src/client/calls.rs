@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use hyper::Method;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
-use super::{Client, ClientError};
+use super::{Client, ClientError, json};
 use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::paths;
 use seedbed_api::{
@@ -81,10 +82,10 @@ impl Client {
             parts => format!("{}?{}", paths::OBJECTS, parts.join("&")),
         };
         if keys.len() > LINE_KEYS_MAX {
-            return self.post(&path(&query), &keys).await;
+            return self.send(Method::POST, &path(&query), json(&keys)?).await?.large_metadata();
         }
         query.extend(keys.iter().map(|key| format!("key={}", paths::escape(&key.to_string()))));
-        self.get(&path(&query)).await
+        self.send(Method::GET, &path(&query), Bytes::new()).await?.large_metadata()
     }
 
     /// The long steps of all members.

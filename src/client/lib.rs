@@ -196,17 +196,17 @@ impl Client {
         body: Bytes,
         etag: Option<&str>,
     ) -> Result<BufferedResponse, ClientError> {
-        let mut request = hyper::Request::builder().method(&method).uri(path);
+        let mut request = hyper::Request::builder().method(method).uri(path);
         request = request.header("content-type", "application/json");
         if let Some(etag) = etag {
             request = request.header("if-match", etag);
         }
-        let request = request.body(connection::body(body)).map_err(|cause| ClientError::Protocol {
+        let request = request.body(connection::body(body.clone())).map_err(|cause| ClientError::Protocol {
             target: self.connections.to_string(),
             cause: cause.to_string(),
         })?;
         let answer = self.exchange(request).await?.checked();
-        answer.map_err(|error| if self.names_missing { missing::with_name(error, &method, path) } else { error })
+        answer.map_err(|error| if self.names_missing { missing::with_name(error, path, &body) } else { error })
     }
 
     /// Sends a raw request and returns the complete response, whatever its status.
