@@ -61,6 +61,9 @@ enum SourceVerb {
         /// Follow this branch or tag, as in main or refs/tags/v1; '' for the repository's default
         #[arg(long = "ref", value_name = "NAME")]
         reference: Option<String>,
+        /// How often to poll for changes
+        #[arg(long, value_name = "TIME")]
+        interval: Option<String>,
         #[command(flatten)]
         limits: Box<Limits>,
         #[command(flatten)]
@@ -234,9 +237,10 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
             session.change(Method::DELETE, &path(name), &Value::Null, None).await?;
             session.screen.say(&format!("Source {name} removed; its objects stay, without an owner"));
         }
-        SourceVerb::Set { name, reference, limits, grants, access } => {
+        SourceVerb::Set { name, reference, interval, limits, grants, access } => {
             let mut fields = settings(limits, grants, access)?;
             fields.extend(reference.as_ref().map(|reference| ("ref".to_owned(), json!(reference))));
+            fields.extend(interval.as_ref().map(|interval| ("interval".to_owned(), json!(interval))));
             if fields.is_empty() {
                 return Err(Failure::usage("nothing to change: see seedbed source set --help"));
             }

@@ -36,6 +36,7 @@ fn a_change_is_checked_at_once_and_applied_when_the_window_opens() {
             assert_eq!(one.get(&format!("/1.0/profiles/{name}")), None);
         }
         refused(one, "source set site --window tonight", 1, "is not a window");
+        refused(one, "source set site --interval soon", 1, "interval");
 
         let (soon, opening_ms) = window_in(3);
         for name in ["site", "repo"] {
