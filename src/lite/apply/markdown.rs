@@ -29,6 +29,11 @@ pub fn summary(plan: &Plan, title: &str) -> String {
     format!("### seedbed plan: {verdict}\n\n{remark}{}", code_block(&lines.join("\n")))
 }
 
+/// Why there is no plan. Without this, a comment of an earlier run would seem to be current.
+pub fn failure(message: &str) -> String {
+    format!("### seedbed plan: failed\n\n{}", code_block(&format!("! {message}")))
+}
+
 fn code_block(text: &str) -> String {
     let (text, mut block) = (printable(text), String::new());
     let mut lines = text.lines().map(indented).peekable();

@@ -30,7 +30,7 @@ pub struct PlanArgs {
     #[command(flatten)]
     keep: Keep,
     /// Append the plan in Markdown to FILE, for a comment on a pull request; it is cut at 60,000 bytes
-    #[arg(long, value_name = "FILE", conflicts_with = "show_secrets")]
+    #[arg(long, value_name = "FILE", conflicts_with = "show_secrets", value_parser = summary_file)]
     summary: Option<PathBuf>,
     #[command(flatten)]
     layers: LayerArgs,
@@ -50,11 +50,24 @@ struct Keep {
     expires: Duration,
 }
 
+fn summary_file(text: &str) -> Result<PathBuf, &'static str> {
+    if text == "-" { Err("standard output has the plan itself: name a file") } else { Ok(text.into()) }
+}
+
 /// Shows the plan. There is an exit code for changes.
 ///
 /// # Errors
 /// Findings in the manifest, or an error of the daemon.
 pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
+    let mut summary = None;
+    let shown = show(args, session, &mut summary).await;
+    let summary = summary.or_else(|| shown.as_ref().err().map(|failure| markdown::failure(&failure.message)));
+    let written = args.summary.as_ref().zip(summary).map(|(file, text)| append(file, &text)).transpose();
+    shown.and_then(|exit| written.map(|_| exit))
+}
+
+/// Sets `summary` as soon as there is a plan, if the arguments ask for one.
+async fn show(args: &PlanArgs, session: &Session, summary: &mut Option<String>) -> Result<Exit, Failure> {
     let input = session.read_manifests(&args.paths, &args.layers)?;
     if args.how.prune {
         input.check_prunable()?;
@@ -78,9 +91,7 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
             session.screen.write(&apply::text(&plan, &invocation.title, session.screen))?
         }
     }
-    if let Some(file) = &args.summary {
-        append(file, &markdown::summary(&plan, &invocation.title))?;
-    }
+    *summary = args.summary.is_some().then(|| markdown::summary(&plan, &invocation.title));
     if let Some(failure) = apply::barred(&plan, &invocation) {
         return Err(failure);
     }

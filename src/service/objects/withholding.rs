@@ -58,7 +58,7 @@ impl Withholding {
         }
         let more = names.split_off(names.len().min(NAMED_MAX)).len();
         names.extend((more > 0).then(|| format!("and {more} more")));
-        let text = format!("secrets are not compared, so a change of those in {} is not shown", names.join(", "));
+        let text = format!("secrets are not compared or shown with this certificate: {}", names.join(", "));
         (!names.is_empty()).then(|| Finding { severity: Severity::Note, ..Code::UnreadableSecret.warning(text) })
     }
 
