@@ -8,6 +8,7 @@ pub fn asset(name: &str) -> Option<(&'static str, &'static str)> {
         "keys.js" => Some(("text/javascript; charset=utf-8", include_str!("assets/keys.js"))),
         "terminal.js" => Some(("text/javascript; charset=utf-8", include_str!("assets/terminal.js"))),
         "screen.js" => Some(("text/javascript; charset=utf-8", include_str!("assets/screen.js"))),
+        "backlog.js" => Some(("text/javascript; charset=utf-8", include_str!("assets/backlog.js"))),
         "icon.svg" => Some(("image/svg+xml", include_str!("assets/icon.svg"))),
         _ => None,
     }

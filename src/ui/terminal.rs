@@ -28,8 +28,10 @@ pub struct StartedTerminal {
 /// A form that cannot be read, and the refusals of the API.
 pub async fn start(visit: &Visit) -> Result<StartedTerminal, ApiError> {
     let fields = &visit.fields;
+    let command = shlex::split(fields.text("program")).filter(|words| !words.is_empty());
     let request = InstanceExecPost {
-        command: vec![fields.parsed::<String>("program")?.trim().to_owned()],
+        command: command
+            .ok_or_else(|| ApiError::bad_request("the command is empty, or has a quote without its end"))?,
         wait_for_websocket: true,
         interactive: true,
         environment: [("TERM".to_owned(), TERM.to_owned())].into(),

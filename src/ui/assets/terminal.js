@@ -1,5 +1,6 @@
 // Connects the terminal of the page to a program in an instance. Its output only ever becomes text nodes.
 
+import { Backlog } from "./backlog.js";
 import { Screen } from "./screen.js";
 
 const SCROLLBACK_MAX = 1000;
@@ -100,14 +101,14 @@ async function run() {
   const body = new URLSearchParams([...new FormData(form), ["width", width], ["height", height]]);
   const { operation, data, control } = await json(form.action, { method: "POST", body });
   const open = (secret) => new WebSocket(`wss://${location.host}${form.dataset.socket}?${new URLSearchParams({ operation, secret })}`);
-  const decoder = new TextDecoder();
   sockets = { data: open(data), control: open(control) };
-  screen = new Screen(width, height, send);
-  sockets.data.binaryType = "arraybuffer";
-  sockets.data.onmessage = ({ data: bytes }) => {
-    if (typeof bytes !== "string") screen.write(decoder.decode(bytes, { stream: true }));
+  const own = (screen = new Screen(width, height, send));
+  const backlog = new Backlog((text) => {
+    own.write(text);
     drawSoon();
-  };
+  });
+  sockets.data.binaryType = "arraybuffer";
+  sockets.data.onmessage = ({ data: bytes }) => typeof bytes !== "string" && backlog.add(new Uint8Array(bytes));
   sockets.data.onopen = () => {
     status.textContent = "Connected.";
     keyboard.focus();

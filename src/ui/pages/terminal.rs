@@ -31,7 +31,7 @@ pub async fn page(visit: &Visit, key: &str) -> Result<Page, ApiError> {
         section {
             form id="connect" method="post" action=(links::TERMINAL_START) data-socket=(links::TERMINAL_SOCKET) {
                 input type="hidden" name="key" value=(key);
-                input name="program" value="/bin/sh" aria-label="Program" required;
+                label { "Command " input name="program" value="/bin/sh" autocapitalize="off" spellcheck="false" required; }
                 button class="primary" disabled { "Connect" }
                 span id="terminal-status" role="status" { noscript { "The terminal needs JavaScript." } }
             }

@@ -32,6 +32,11 @@ pub fn a_terminal_reaches_another_member_and_ends_with_its_session(lab: &Lab, wa
     browser.open("/ui/objects/instance/far");
     browser.click("Terminal");
     the_screen_is_that_of_tmux(lab, browser);
+    only_a_flood_is_skipped(browser);
+    connect(browser, "echo 'a");
+    browser.sees("has a quote without its end");
+    connect(browser, "echo 'one'\\ word \"$HOME\"");
+    browser.sees("one word $HOME");
     connect(browser, "missing");
     browser.sees("The program has failed: Command not found");
     connect(browser, "env");
@@ -57,6 +62,23 @@ pub fn a_terminal_reaches_another_member_and_ends_with_its_session(lab: &Lab, wa
 fn connect(browser: &mut Browser, program: &str) {
     browser.fill("program", program);
     browser.wait("(it => it && (it.click(), true))(document.querySelector('#connect button:enabled'))");
+}
+
+/// Each text arrives at once, with a character that two pieces share.
+fn only_a_flood_is_skipped(browser: &mut Browser) {
+    browser.value("import('/ui/backlog.js').then((module) => (window.Backlog = module.Backlog))");
+    browser.wait("window.Backlog");
+    for (count, check) in [
+        (500_000, "shown == sent"),
+        (4_000_000, r"shown[0] == '\x18' && shown.length < 600000 && sent.endsWith(shown.slice(2))"),
+    ] {
+        browser.value(&format!(
+            "window.sent = 'a' + 'é'.repeat({count}) + 'z', window.shown = '', \
+             new Backlog((text) => (shown += text)).add(new TextEncoder().encode(sent)), true"
+        ));
+        browser.wait("shown.endsWith('z')");
+        assert_eq!(browser.value(check), true, "{count}");
+    }
 }
 
 fn the_screen_is_that_of_tmux(lab: &Lab, browser: &mut Browser) {
