@@ -21,6 +21,9 @@ const STOP_MAX_S: u32 = 30;
 /// Stands for the page of the object that the form names.
 const OBJECT: &str = "objects";
 
+/// Stands for the page of the source that the form names.
+const SOURCE: &str = "sources";
+
 /// Each action, the section that is shown after it, and what is said there.
 const OUTCOMES: [(&str, &str, &str); 17] = [
     ("apply", "", "The plan is committed. The members are carrying it out."),
@@ -32,14 +35,14 @@ const OUTCOMES: [(&str, &str, &str); 17] = [
     ("put-back", "drift", "The declared values are put back."),
     ("hold-until", "drift", "Held: no source changes it, and its members repair nothing."),
     ("release", "drift", "The hold has ended."),
-    ("start", "instances", "The instance is running."),
-    ("stop", "instances", "The instance is stopped."),
+    ("start", OBJECT, "The instance is running."),
+    ("stop", OBJECT, "The instance is stopped."),
     ("restart", OBJECT, "The instance was restarted."),
     ("snapshot", OBJECT, "The snapshot was taken."),
     ("release-here", OBJECT, "The hold has ended."),
-    ("sync", "sources", "The source is being read."),
-    ("suspend", "sources", "The source is suspended."),
-    ("resume", "sources", "The source is resumed."),
+    ("sync", SOURCE, "The source is being read."),
+    ("suspend", SOURCE, "The source is suspended."),
+    ("resume", SOURCE, "The source is resumed."),
 ];
 
 /// What is said after an action.
@@ -80,6 +83,7 @@ pub async fn act(visit: &Visit) -> Result<String, ApiError> {
     };
     let next = match section {
         OBJECT => links::item(OBJECT, visit.fields.text("key")),
+        SOURCE => links::item(SOURCE, visit.fields.text("name")),
         section => format!("{}/{section}", links::HOME),
     };
     Ok(format!("{next}?done={verb}"))

@@ -77,14 +77,13 @@ fn an_instance_is_stopped_and_started(lab: &Lab, browser: &mut Browser) {
     browser.open("/ui/objects/instance/web-1");
     browser.sees("web-1 has started");
     browser.click("Stop");
+    browser.sees("The instance is stopped.");
     assert_eq!(status(), "Stopped");
-    browser.click("web-1");
     browser.sees("It is not running. It was stopped on request.");
     browser.audit();
     browser.click("Start");
     browser.sees("The instance is running.");
     assert_eq!(status(), "Running");
-    browser.click("web-1");
     browser.sees("It has no health check.");
     browser.sees("It has no backup target. It has no replica.");
     browser.click("Restart");

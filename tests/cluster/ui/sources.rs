@@ -42,7 +42,8 @@ pub fn a_source_shows_its_commit_its_health_and_its_waves(lab: &Lab, browser: &m
     browser.open("/ui/sources/shop");
     break_shop(lab);
     browser.sees("Move the database to <b>port 5433</b>");
-    browser.sees("1 of 3 failed instance/db 2 of 3 stopped instance/app-1 3 of 3 stopped instance/app-2");
+    browser.sees("1 of 3 failed instance/db 2 of 3 held back instance/app-1 3 of 3 held back instance/app-2");
+    browser.sees("2 held back, 1 failing");
     browser.sees("It owns 3 objects, and 1 is failing.");
     browser.sees("Sync Ready");
     browser.wait(&format!("{BADGE} == 'Degraded'"));
@@ -68,10 +69,12 @@ fn an_action_that_the_source_would_undo_offers_a_hold(lab: &Lab, browser: &mut B
     browser.audit();
     browser.fill("reason", "disk check");
     browser.click("Hold and stop");
+    browser.sees("It is held until");
     sh(lab, "seedbed source sync shop");
     assert!(is("Stopped") && sh(lab, "seedbed hold list").contains("disk check"));
+    browser.click("Its source");
+    browser.sees("2 healthy, 1 on hold");
     browser.open("/ui/objects/instance/app-1");
-    browser.sees("It is held until");
     browser.click("Release");
     wait_for("the source to start it", Duration::from_secs(90), || is("Running"));
     sh(lab, "seedbed source sync shop");

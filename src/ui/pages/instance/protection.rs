@@ -76,6 +76,7 @@ impl Protection {
                     div class="card note warning" { p { (prose(problem)) } p class="advice" { (prose(advice)) } }
                 }
                 @if lacking.iter().any(Option::is_some) {
+                    h2 { "Other copies" }
                     p class="muted" { @for sentence in lacking.iter().flatten() { (sentence) " " } }
                 }
             }

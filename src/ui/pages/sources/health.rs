@@ -1,31 +1,48 @@
 //! The health of a source's objects. A source whose manifests are applied may still have objects that fail.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 
-use seedbed_model::{Object, Phase, plural};
+use seedbed_model::{Key, Object, Phase, plural};
 use seedbed_status::{DEGRADED, Row, State};
 
+/// The state of what a stopped rollout has not reached. "Stopped" would read as the power of an instance.
+pub const HELD_BACK: &str = "held back";
+
 /// How many objects of a source are in which condition.
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 pub struct SourceHealth {
     /// `Healthy`, `Progressing`, `Degraded` or `unknown`.
     pub state: &'static str,
     total: usize,
     failing: usize,
+    held_back: usize,
     progressing: usize,
+    on_hold: usize,
+    healthy: usize,
 }
 
 impl SourceHealth {
-    pub fn of(objects: &[(&Object, &Row)]) -> Self {
-        let failing = objects.iter().filter(|(object, row)| fails(object, row)).count();
-        let progressing = objects.iter().filter(|(object, row)| !row.is_converged && !fails(object, row)).count();
-        let state = match (failing, progressing) {
+    /// `held` has the objects that are on hold, which may differ from their declaration.
+    pub fn of(objects: &[(&Object, &Row)], held: &BTreeSet<Key>) -> Self {
+        let mut health = Self { total: objects.len(), ..Self::default() };
+        for (object, row) in objects {
+            *match row.is_converged {
+                _ if fails(object, row) => &mut health.failing,
+                _ if row.cells.values().any(|cell| cell.state == State::Stopped) => &mut health.held_back,
+                false => &mut health.progressing,
+                true if held.contains(&object.key) => &mut health.on_hold,
+                true => &mut health.healthy,
+            } += 1;
+        }
+        health.state = match (health.failing + health.held_back, health.progressing) {
             _ if objects.iter().any(|(_, row)| !row.is_known) => "unknown",
             (0, 0) => "Healthy",
             (0, _) => "Progressing",
             _ => DEGRADED,
         };
-        Self { state, total: objects.len(), failing, progressing }
+        health
     }
 
     /// Such as `4 healthy, 3 failing`.
@@ -33,8 +50,13 @@ impl SourceHealth {
         if self.state == "unknown" || self.total == 0 {
             return self.total.to_string();
         }
-        let healthy = self.total - self.failing - self.progressing;
-        let all = [(healthy, "healthy"), (self.progressing, "progressing"), (self.failing, "failing")];
+        let all = [
+            (self.healthy, "healthy"),
+            (self.on_hold, "on hold"),
+            (self.progressing, "progressing"),
+            (self.held_back, HELD_BACK),
+            (self.failing, "failing"),
+        ];
         let parts: Vec<String> =
             all.iter().filter(|it| it.0 > 0).map(|(count, word)| format!("{count} {word}")).collect();
         parts.join(", ")
@@ -44,7 +66,7 @@ impl SourceHealth {
         let owned = plural(self.total, "object");
         match self.failing {
             1 if self.state == DEGRADED => format!("It owns {owned}, and 1 is failing."),
-            failing if self.state == DEGRADED => format!("It owns {owned}, and {failing} are failing."),
+            failing @ 2.. if self.state == DEGRADED => format!("It owns {owned}, and {failing} are failing."),
             _ => format!("It owns {owned}."),
         }
     }

@@ -3,6 +3,9 @@
 mod health;
 mod rollout;
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
 use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -16,6 +19,7 @@ use crate::visit::{Visit, typed};
 use health::SourceHealth;
 use seedbed_api::paths::escape;
 use seedbed_api::{ApiError, ObjectsReply};
+use seedbed_kinds::hold;
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::{SourceSpec, SourceStatus};
 use seedbed_model::{Finding, Key, Object, Timestamp};
@@ -48,6 +52,7 @@ impl Shown {
 struct Owned {
     reply: ObjectsReply,
     view: StatusView,
+    held: BTreeSet<Key>,
 }
 
 impl Owned {
@@ -55,12 +60,13 @@ impl Owned {
         let reply = visit.backend.objects(Vec::new()).await?;
         let owned = reply.objects.iter().filter(|it| it.management.source.is_some());
         let keys: Vec<Key> = owned.map(|it| it.key.clone()).collect();
-        Ok(Self { view: StatusView::of(&reply, &keys), reply })
+        let held = hold::held(&reply.objects, visit.display_time.after(Duration::ZERO)).into_keys().collect();
+        Ok(Self { view: StatusView::of(&reply, &keys), held, reply })
     }
 
     fn by(&self, source: &str) -> Vec<(&Object, &Row)> {
         let owned = self.reply.objects.iter().filter(|it| it.management.source.as_deref() == Some(source));
-        let owned: std::collections::BTreeMap<&Key, &Object> = owned.map(|it| (&it.key, it)).collect();
+        let owned: BTreeMap<&Key, &Object> = owned.map(|it| (&it.key, it)).collect();
         self.view.rows.iter().filter_map(|row| Some((*owned.get(&row.key)?, row))).collect()
     }
 }
@@ -113,7 +119,7 @@ async fn read(visit: &Visit, listed: Value, owned: &Owned) -> Result<Shown, ApiE
     Ok(Shown {
         origin: spec.shown(),
         state: known(visit, &format!("{:?}", status.state)),
-        health: SourceHealth::of(&owned.by(&name)),
+        health: SourceHealth::of(&owned.by(&name), &owned.held),
         commits: record.map(|record| CommitSummary::stored(&record.spec)).unwrap_or_default(),
         suspended_until: spec.suspended_until.filter(|until| !visit.display_time.is_past(*until)),
         findings: Excerpt::first(std::mem::take(&mut status.findings), FINDINGS_MAX),
@@ -125,10 +131,13 @@ async fn read(visit: &Visit, listed: Value, owned: &Owned) -> Result<Shown, ApiE
 fn summary(visit: &Visit, source: &Shown) -> Markup {
     let (status, named) = (&source.status, [("name", source.name.as_str())]);
     let when = |at: Option<Timestamp>| at.map(|at| visit.display_time.when(at)).unwrap_or_default();
+    // An earlier release has stored no subject and no author.
+    let is_described = source.commits.iter().any(|commit| commit.hash == status.commit);
     let details = facts(&[
         ("Sync", source.state.clone()),
         ("Objects", source.health.counts()),
         ("From", source.origin.clone()),
+        ("Commit", if is_described { String::new() } else { status.commit.chars().take(12).collect() }),
         ("Read by", status.reader.clone()),
         ("Last applied", when(status.last_success)),
         ("Suspended until", when(source.suspended_until)),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use serde::Serialize;
 
+use super::health::HELD_BACK;
 use crate::budget::{Excerpt, ROWS_MAX};
 use crate::parts::{Tone, badge, known, table};
 use crate::visit::Visit;
@@ -48,7 +49,7 @@ fn member_waves(progress: &WaveProgress) -> ShownRollout {
         let state = match at {
             _ if members.iter().any(|member| progress.failed.contains(member)) => "failed",
             _ if at < progress.wave => "done",
-            _ if progress.is_stopped => "stopped",
+            _ if progress.is_stopped => HELD_BACK,
             _ if at == progress.wave => "progressing",
             _ => "waiting",
         };
@@ -73,7 +74,7 @@ fn turn_state(turn: &InstanceTurn, row: &Row) -> &'static str {
     let has = |state: State| row.cells.values().any(|cell| cell.state == state);
     match turn.is_due {
         _ if has(State::Offline) => "offline",
-        _ if has(State::Stopped) => "stopped",
+        _ if has(State::Stopped) => HELD_BACK,
         true if has(State::Stalled) => "failed",
         true => "progressing",
         false => "waiting",
@@ -112,7 +113,7 @@ mod tests {
         for (wave, failed, is_stopped, expected) in [
             (0, None, false, ["progressing", "waiting", "waiting"]),
             (1, None, false, ["done", "progressing", "waiting"]),
-            (2, Some("b"), true, ["done", "failed", "stopped"]),
+            (2, Some("b"), true, ["done", "failed", HELD_BACK]),
             (1, Some("a"), false, ["failed", "progressing", "waiting"]),
         ] {
             let order = ["a", "b", "c"].map(|member| vec![MemberName::from(member)]).into();
