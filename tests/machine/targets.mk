@@ -5,7 +5,12 @@ MACHINE_TESTS := cd tests/machine && python3 -m unittest --verbose
 
 .PHONY: test-machine test-machine-smoke bench-machine machine-packages machine-smoke-guest machine-guest
 
+# QEMU's packages must be of one release, and the machine may have qemu-utils from the backports.
 machine-packages:
+	@command -v qemu-system-x86_64 >/dev/null || ! dpkg-query -W -f='$${Version}' qemu-utils 2>/dev/null | grep -q '~bpo' || { \
+	    . /etc/os-release && apt-get update -qq && DEBIAN_FRONTEND=noninteractive \
+	        apt-get install -qq -y --no-install-recommends -t "$$VERSION_CODENAME-backports" qemu-system-x86; \
+	}
 	$(MAKE) packages PACKAGES='mmdebstrap qemu-system-x86 squashfs-tools xz-utils openssh-client openssl python3 dpkg-dev busybox-static'
 
 machine-guest: machine-packages
