@@ -74,7 +74,7 @@ impl BufferedResponse {
         serde_json::from_value(envelope.metadata.unwrap_or_default()).map_err(|cause| self.unusable(cause))
     }
 
-    /// The same for a reply that may be large. As a [`serde_json::Value`] it would take thirty times the memory of its text.
+    /// The same for a reply that may be large. As a [`serde_json::Value`] it would take many times the memory of its text.
     pub(super) fn large_metadata<T: DeserializeOwned>(&self) -> Result<T, ClientError> {
         let missing = || self.unusable(serde::de::Error::missing_field("metadata"));
         self.parsed::<Envelope<T>>()?.metadata.ok_or_else(missing)
