@@ -3,7 +3,9 @@
 //! A parsed spec takes about twenty times the memory of its text, and an entry can change ten thousand objects. Most commands
 //! never read a spec: it passes from the command, or from the old row, to the new row.
 
-use serde::de::Error as _;
+use std::fmt;
+
+use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 
@@ -39,7 +41,63 @@ impl PartialEq for SpecText {
 impl<'de> Deserialize<'de> for SpecText {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = Box::<RawValue>::deserialize(deserializer)?;
-        if text.get().starts_with('{') { Ok(Self(text)) } else { Err(D::Error::custom("a spec is not a map")) }
+        if !text.get().starts_with('{') {
+            return Err(D::Error::custom("a spec is not a map"));
+        }
+        serde_json::from_str::<Discarded>(text.get()).map_err(D::Error::custom)?;
+        Ok(Self(text))
+    }
+}
+
+/// A JSON value that is parsed and not kept. `RawValue` and `IgnoredAny` check only the syntax, so they accept text that no
+/// [`Spec`] can hold: a number out of range, half of a surrogate pair, or too deep a nesting.
+struct Discarded;
+
+impl<'de> Deserialize<'de> for Discarded {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(Self)
+    }
+}
+
+impl<'de> Visitor<'de> for Discarded {
+    type Value = Self;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("a JSON value")
+    }
+
+    fn visit_unit<E: Error>(self) -> Result<Self, E> {
+        Ok(self)
+    }
+
+    fn visit_bool<E: Error>(self, _: bool) -> Result<Self, E> {
+        Ok(self)
+    }
+
+    fn visit_i64<E: Error>(self, _: i64) -> Result<Self, E> {
+        Ok(self)
+    }
+
+    fn visit_u64<E: Error>(self, _: u64) -> Result<Self, E> {
+        Ok(self)
+    }
+
+    fn visit_f64<E: Error>(self, _: f64) -> Result<Self, E> {
+        Ok(self)
+    }
+
+    fn visit_str<E: Error>(self, _: &str) -> Result<Self, E> {
+        Ok(self)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self, A::Error> {
+        while items.next_element::<Self>()?.is_some() {}
+        Ok(self)
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Self, A::Error> {
+        while entries.next_entry::<Self, Self>()?.is_some() {}
+        Ok(self)
     }
 }
 
@@ -82,9 +140,15 @@ mod tests {
     }
 
     #[test]
-    fn a_row_whose_spec_is_not_a_map_is_refused() {
-        assert!(serde_json::from_str::<SpecText>(" {}").is_ok());
-        for text in ["[]", "null", "\"{}\"", "{"] {
+    fn a_text_is_accepted_exactly_if_it_parses_as_a_spec() {
+        let nested = |depth| format!(r#"{{"a":{}{}}}"#, "[".repeat(depth), "]".repeat(depth));
+        for text in [" {}", r#"{"a":[1,-2,0.5,null,true,"\n",{}]}"#, &nested(100)] {
+            assert_eq!(serde_json::from_str::<SpecText>(text).unwrap().parsed(), serde_json::from_str(text).unwrap());
+        }
+        for text in
+            ["[]", "null", "\"{}\"", "{", r#"{"a":1e999}"#, r#"{"a":"\ud800"}"#, r#"{"\ud800":1}"#, &nested(200)]
+        {
+            assert!(serde_json::from_str::<Spec>(text).is_err(), "{text}");
             assert!(serde_json::from_str::<SpecText>(text).is_err(), "{text}");
         }
     }
