@@ -34,8 +34,13 @@ impl Plan {
     /// Adds the records that a rollback needs to the entry of the plan. `state` and `records` must be the ones given to
     /// [`Plan::write_remembered`], which made the entry.
     pub fn add_confirmation(&self, write: &mut Write, confirm: &Confirm, state: &ClusterState, records: &[Object]) {
-        let written =
-            AppliedObjects { objects: self.changes.iter().map(|change| self.wrote(&change.key, state)).collect() };
+        let puts = self.planned_write.changes.iter().rev().filter_map(|change| match change {
+            Change::Put(put) => Some((&put.key, put)),
+            _ => None,
+        });
+        let puts: BTreeMap<&Key, &Put> = puts.collect();
+        let objects = self.changes.iter().map(|it| Self::wrote(&it.key, puts.get(&it.key).copied(), state));
+        let written = AppliedObjects { objects: objects.collect() };
         let mut counts = BTreeMap::new();
         self.changes.iter().for_each(|change| *counts.entry(change.action.word()).or_default() += 1);
         let summary = ApplyRecord { counts, ..ApplyRecord::default() }.summary();
@@ -54,11 +59,7 @@ impl Plan {
         write.changes.push(record(AppliedObjects::key(), spec_of(&written)));
     }
 
-    fn wrote(&self, key: &Key, state: &ClusterState) -> AppliedObject {
-        let put = self.planned_write.changes.iter().find_map(|change| match change {
-            Change::Put(put) if put.key == *key => Some(put),
-            _ => None,
-        });
+    fn wrote(key: &Key, put: Option<&Put>, state: &ClusterState) -> AppliedObject {
         let content = put.map(|Put { spec, management, placements, .. }| {
             let before = state.get(key);
             let kept = || before.map(|object| object.management.clone()).unwrap_or_default();

@@ -59,24 +59,48 @@ impl Plan {
         state: &ClusterState,
         records: &[Object],
     ) -> Write {
-        let remembered = self.remembered(&stamp, occasion, state, records);
-        let Stamp { request, at, by } = stamp;
-        let mut changes = self.planned_write.changes.clone();
-        changes.extend(remembered);
-        Write { request, at, by, origin: Default::default(), expect: self.planned_write.expect.clone(), changes }
+        let history = self.remembered(&stamp, occasion, state, records);
+        let mut write = self.envelope(stamp, history);
+        self.copy_changes_into(&mut write);
+        write
     }
 
-    /// The size of that entry as JSON, without earlier records and an occasion. The changes are not copied for it.
+    /// An entry with the preconditions of the plan and these `records`. It lacks the plan's own changes, which are most of its
+    /// size, until they are [moved](Self::move_changes_into) or [copied](Self::copy_changes_into) into it.
+    #[doc(hidden)]
+    pub fn envelope(&self, Stamp { request, at, by }: Stamp, records: Vec<Change>) -> Write {
+        Write { request, at, by, origin: None, expect: self.planned_write.expect.clone(), changes: records }
+    }
+
+    /// Completes an [envelope](Self::envelope), and leaves the plan without changes to write.
+    #[doc(hidden)]
+    pub fn move_changes_into(&mut self, envelope: &mut Write) {
+        envelope.changes.splice(0..0, std::mem::take(&mut self.planned_write.changes));
+    }
+
+    /// Completes an [envelope](Self::envelope).
+    #[doc(hidden)]
+    pub fn copy_changes_into(&self, envelope: &mut Write) {
+        envelope.changes.splice(0..0, self.planned_write.changes.iter().cloned());
+    }
+
+    /// The size as JSON that an [envelope](Self::envelope) has when it is complete; one byte more if it has no records.
+    #[doc(hidden)]
+    pub fn completed_bytes(&self, envelope: &Write) -> usize {
+        // Each change is followed by a comma.
+        json_len(envelope) + self.planned_write.changes.iter().map(|change| json_len(change) + 1).sum::<usize>()
+    }
+
+    /// The size of the plan's entry as JSON, without earlier records and an occasion.
     #[doc(hidden)]
     pub fn write_bytes(&self, stamp: Stamp, state: &ClusterState) -> usize {
-        let changes = self.remembered(&stamp, Occasion::default(), state, &[]);
-        let Stamp { request, at, by } = stamp;
-        let rest = Write { request, at, by, origin: None, expect: self.planned_write.expect.clone(), changes };
-        // Each change is followed by a comma.
-        json_len(&rest) + self.planned_write.changes.iter().map(|change| json_len(change) + 1).sum::<usize>()
+        let history = self.remembered(&stamp, Occasion::default(), state, &[]);
+        self.completed_bytes(&self.envelope(stamp, history))
     }
 
-    fn remembered(
+    /// The changes that record the apply in the history, and remove the records that it outdates.
+    #[doc(hidden)]
+    pub fn remembered(
         &self,
         stamp: &Stamp,
         occasion: Occasion<'_>,

@@ -17,7 +17,7 @@ use crate::server::ServerCore;
 use crate::telemetry::traces::TracedApply;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history;
-use seedbed_model::{ClusterState, Command, Desired, Finding, Key, Revision, Timestamp, Write, json_len};
+use seedbed_model::{ClusterState, Desired, Finding, Key, Revision, Timestamp, Write};
 use seedbed_plan::{Occasion, Plan, PlanPart};
 
 /// The caller and the conditions of an apply.
@@ -148,7 +148,7 @@ impl Decide for PlanCommit<'_> {
     type Output = ApplyOutcome;
 
     async fn decide(&mut self) -> Result<Decision<ApplyOutcome>, ApiError> {
-        let (plan, state) = blocking::plan(self.plan).await?;
+        let (mut plan, state) = blocking::plan(self.plan).await?;
         self.planned = Some(Instant::now());
         if self.options.expect.is_some_and(|expect| expect != plan.digest) {
             return Err(ApiError::new(412, "the cluster has changed since the plan was made: review the plan again"));
@@ -160,31 +160,32 @@ impl Decide for PlanCommit<'_> {
         if plan.is_empty() {
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
-        let (mut write, confirm_until) = plan_entry(self.server, &plan, &state, self.why, self.options).await?;
+        let (mut write, confirm_until) = plan_envelope(self.server, &plan, &state, self.why, self.options).await?;
         if let Some(terms) = self.trial.filter(|_| !plan.leaves_nothing_to_revert(&state)) {
             trial::add(&self.server.replica, (&plan, &mut write), terms, self.options.reason)?;
         }
         let parts = blocking::block_in_place(|| {
-            large::split(&plan, &state, json_len(&write), confirm_until.is_some() || self.trial.is_some())
+            large::split(&plan, &state, plan.completed_bytes(&write), confirm_until.is_some() || self.trial.is_some())
         });
         if let Some(parts) = parts.map_err(|finding| make::barred(vec![*finding]))? {
             self.parts = parts;
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
         let warnings = self.trial.map(|_| plan.rollback_warnings()).unwrap_or_default();
+        plan.move_changes_into(&mut write);
         let (keys, notes) =
             (plan.changes.into_iter().map(|change| change.key).collect(), [plan.notes, warnings].concat());
         Ok(Decision::Write(write, ApplyOutcome { revision: None, keys, notes, confirm_until }))
     }
 }
 
-/// The entry that carries out a plan and records it in the history, and until when it has to be confirmed. `state` is
+/// The [envelope](Plan::envelope) of a plan with its record in the history, and until when it has to be confirmed. `state` is
 /// what the plan was made on.
 ///
 /// # Errors
 /// 400 for a reason that is no short line; 423 while another apply waits to be confirmed;
 /// 409 when a member could not take its part of a removal down.
-pub async fn plan_entry(
+pub(super) async fn plan_envelope(
     server: &ServerCore,
     plan: &Plan,
     state: &ClusterState,
@@ -204,14 +205,12 @@ pub async fn plan_entry(
     moves::require_space(server, plan, state).await?;
     let stamp = stamp(&server.replica, options.by);
     // Retries would push the real applies out of the history.
-    if options.confirm.is_none()
-        && plan.leaves_nothing_to_revert(state)
-        && let Command::Write(write) = plan.write(stamp.request.clone(), stamp.at, stamp.by.clone())
-    {
-        return Ok((write, None));
+    if options.confirm.is_none() && plan.leaves_nothing_to_revert(state) {
+        return Ok((plan.envelope(stamp, Vec::new()), None));
     }
     let records = server.replica.store().list(history::ApplyRecord::KIND).map_err(store_failed)?;
-    let mut write = blocking::block_in_place(|| plan.write_remembered(stamp, occasion, state, &records));
+    let history = blocking::block_in_place(|| plan.remembered(&stamp, occasion, state, &records));
+    let mut write = plan.envelope(stamp, history);
     let confirm_until = confirm::add(plan, &mut write, options.confirm, (state, &records))?;
     Ok((write, confirm_until))
 }

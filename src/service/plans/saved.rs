@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use hyper::body::Bytes;
 use serde_json::{Value, json};
 
-use super::apply::{ApplyOptions, plan_entry};
+use super::apply::{ApplyOptions, plan_envelope};
 use super::confirm;
 use crate::access::secrets::is_same;
 use crate::access::signature;
@@ -99,7 +99,8 @@ async fn submit_once(
     let extent = ReadSet { keys, ..ReadSet::default() };
     let state = server.replica.store().part(&|_| extent.clone()).map_err(store_failed)?;
     let why = format!("saved plan {}", record.key.name);
-    let (mut write, confirm_until) = plan_entry(server, plan, &state, &why, options).await?;
+    let (mut write, confirm_until) = plan_envelope(server, plan, &state, &why, options).await?;
+    plan.copy_changes_into(&mut write);
     let used = Some(Used { at: write.at, by: options.by.to_owned() });
     let spent = SavedPlan { work: None, used, ..saved };
     write.expect.push(records::unchanged(record));
