@@ -14,6 +14,7 @@ use crate::parts::{Tone, badge, facts, heading, prose, table, time};
 use crate::visit::Visit;
 use seedbed_api::paths::escape;
 use seedbed_api::{ApiError, DriftReport};
+use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_model::{Key, MemberName, Object, Timestamp};
 use seedbed_plan::{ComparedField, compared_fields};
 use seedbed_status::{Cell, Row, State, StatusView};
@@ -38,7 +39,11 @@ struct OnMember {
 
 pub async fn page(visit: &Visit, key: &str) -> Result<Page, ApiError> {
     let key = key.parse::<Key>().map_err(|error| ApiError::not_found(error.to_string()))?;
-    let reply = visit.backend.objects(vec![key.clone()]).await?;
+    let mut reply = visit.backend.objects(vec![key.clone()]).await?;
+    // Whether a rollout has stopped depends on its other objects.
+    if reply.objects.iter().any(|it| it.management.waves.is_some() || InstanceTurn::of(&it.spec).is_some()) {
+        reply = visit.backend.objects(Vec::new()).await?;
+    }
     let view = StatusView::of(&reply, std::slice::from_ref(&key));
     let found = reply.objects.iter().find(|it| it.key == key).zip(view.rows.iter().find(|it| it.key == key));
     let (object, row) = found.ok_or_else(|| ApiError::not_found(format!("there is no {key}")))?;

@@ -50,6 +50,8 @@ pub fn a_source_shows_its_commit_its_health_and_its_waves(lab: &Lab, browser: &m
     browser.audit();
     browser.open("/ui/sources");
     browser.sees("shop Degraded");
+    browser.open("/ui/objects/instance/app-2");
+    browser.sees("held back its files are not written, because an instance of an earlier wave is not ready");
     browser.open("/ui/objects/instance/db");
     browser.sees("Unhealthy");
 

@@ -4,11 +4,9 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
+use crate::parts::HELD_BACK;
 use seedbed_model::{Key, Object, Phase, plural};
 use seedbed_status::{DEGRADED, Row, State};
-
-/// The state of what a stopped rollout has not reached. "Stopped" would read as the power of an instance.
-pub const HELD_BACK: &str = "held back";
 
 /// How many objects of a source are in which condition.
 #[derive(Default, Serialize)]

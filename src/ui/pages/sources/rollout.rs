@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use serde::Serialize;
 
-use super::health::HELD_BACK;
 use crate::budget::{Excerpt, ROWS_MAX};
-use crate::parts::{Tone, badge, known, table};
+use crate::parts::{HELD_BACK, Tone, badge, known, table};
 use crate::visit::Visit;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_model::{Object, Revision};
