@@ -164,9 +164,14 @@ impl Session {
     /// # Errors
     /// The findings, when an error is among them.
     pub fn read_manifests(&self, paths: &[String], layers: &LayerArgs) -> Result<Input, Failure> {
+        self.gather_manifests(paths, layers)?.checked(paths, self.screen)
+    }
+
+    /// Reads manifests by the rules of the server, and leaves their findings to the caller.
+    pub(crate) fn gather_manifests(&self, paths: &[String], layers: &LayerArgs) -> Result<Input, Failure> {
         let mut input = Input::gather(paths, layers, &Options::default())?;
         self.adapt(&mut input);
-        input.checked(paths, self.screen)
+        Ok(input)
     }
 
     /// Replaces Seedbed's rules for manifests by those of the server.

@@ -3,6 +3,8 @@
 //! Whatever a manifest or the cluster has contributed stands in one code block, and begins in its fifth column. There no text
 //! is markup, a mention or a command for the forge, and none can close the block.
 
+use std::iter::once;
+
 use seedbed_model::{Code, Finding, Severity, printable};
 use seedbed_plan::{Plan, RenderOptions};
 
@@ -30,8 +32,9 @@ pub fn summary(plan: &Plan, title: &str) -> String {
 }
 
 /// Why there is no plan. Without this, a comment of an earlier run would seem to be current.
-pub fn failure(message: &str) -> String {
-    format!("### seedbed plan: failed\n\n{}", code_block(&format!("! {message}")))
+pub fn failure(message: &str, errors: &[Finding]) -> String {
+    let lines: Vec<String> = once(format!("! {message}")).chain(errors.iter().map(|it| format!("! {it}"))).collect();
+    format!("### seedbed plan: failed\n\n{}", code_block(&lines.join("\n")))
 }
 
 fn code_block(text: &str) -> String {

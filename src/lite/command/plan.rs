@@ -9,6 +9,7 @@ use crate::apply::{self, markdown, remote_plan, saved};
 use crate::duration;
 use crate::output::append;
 use crate::session::Session;
+use seedbed_model::{Finding, Severity};
 use seedbed_plan::{Action, Plan};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -59,16 +60,23 @@ fn summary_file(text: &str) -> Result<PathBuf, &'static str> {
 /// # Errors
 /// Findings in the manifest, or an error of the daemon.
 pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
+    // A file that cannot be written is reported before a plan is saved.
+    args.summary.iter().try_for_each(|file| append(file, ""))?;
     let mut summary = None;
     let shown = show(args, session, &mut summary).await;
-    let summary = summary.or_else(|| shown.as_ref().err().map(|failure| markdown::failure(&failure.message)));
+    let summary = summary.or_else(|| shown.as_ref().err().map(|failure| markdown::failure(&failure.message, &[])));
     let written = args.summary.as_ref().zip(summary).map(|(file, text)| append(file, &text)).transpose();
     shown.and_then(|exit| written.map(|_| exit))
 }
 
-/// Sets `summary` as soon as there is a plan, if the arguments ask for one.
+/// Sets `summary` as soon as there are errors in the manifest or a plan, if the arguments ask for one.
 async fn show(args: &PlanArgs, session: &Session, summary: &mut Option<String>) -> Result<Exit, Failure> {
-    let input = session.read_manifests(&args.paths, &args.layers)?;
+    let input = session.gather_manifests(&args.paths, &args.layers)?;
+    let errors: Vec<Finding> =
+        input.loaded.findings.iter().filter(|it| it.severity == Severity::Error).cloned().collect();
+    let input = input.checked(&args.paths, session.screen).inspect_err(|failure| {
+        *summary = args.summary.is_some().then(|| markdown::failure(&failure.message, &errors));
+    })?;
     if args.how.prune {
         input.check_prunable()?;
     }

@@ -76,6 +76,8 @@ fn a_plan_certificate_plans_without_the_secrets_and_cannot_apply() {
         assert_eq!(comment.lines().filter(|line| line.starts_with("```")).count(), 2, "{comment}");
         lab.write("invalid.yaml", "profiles: 7\n");
         as_planner(lab, 0, "pr plan invalid.yaml --summary failed.md || cat failed.md", &["### seedbed plan: failed"]);
+        lab.sh(0, "cat failed.md", &["the manifest has 1 error", "error[SB", "(invalid.yaml:1:"]);
+        lab.sh(0, "! seedbed plan new.yaml --out kept --summary absent/plan.md && ! test -e kept", &["absent/plan.md"]);
         as_planner(lab, 0, "if pr plan new.yaml --summary -; then exit 1; fi", &["name a file"]);
         for command in ["apply new.yaml", "plan new.yaml --out saved", "config trust add pr.crt", "ui", "export"] {
             as_planner(lab, 0, &format!("if pr {command}; then exit 1; fi"), &["may only read and plan"]);
