@@ -37,6 +37,8 @@ fn a_change_is_checked_at_once_and_applied_when_the_window_opens() {
         }
         refused(one, "source set site --window tonight", 1, "is not a window");
         refused(one, "source set site --interval soon", 1, "interval");
+        one.run_ok(&["source", "set", "repo", "--interval", "2h"]);
+        assert_eq!(one.get("/1.0/sources/repo").expect("the source")["interval"], "2h");
 
         let (soon, opening_ms) = window_in(3);
         for name in ["site", "repo"] {
