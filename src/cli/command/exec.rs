@@ -80,7 +80,8 @@ pub async fn run(args: &ExecArgs, session: &Session) -> Result<Exit, Failure> {
         session.screen.fail(failed);
     }
     match (code, failed) {
-        (Some(0), None) => Ok(Exit::Done),
+        // After an outdated answer, `Done` would become "not converged", although the program has succeeded.
+        (Some(0), None) if session.outdated().is_none() => Ok(Exit::Done),
         // The code is that of the program, and stands in no table of this one.
         (Some(code), _) => std::process::exit(i32::try_from(code).unwrap_or(1)),
         (None, _) => Ok(Exit::Failed),

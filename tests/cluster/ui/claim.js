@@ -1,5 +1,5 @@
 // The first thing that node1 must not show without a leader: an action, or a good state of anything but its own host.
-[...document.querySelectorAll("main :is(.state.good, [method=post])")].find((it) => {
+[...document.querySelectorAll("main :is(.state.good, [method=post]:not(#connect))")].find((it) => {
   const cell = it.closest("td");
   const headers = cell ? [cell.parentElement.cells[0], cell.closest("table").rows[0].cells[cell.cellIndex]] : [];
   return !headers.some((header) => header.textContent === "node1");

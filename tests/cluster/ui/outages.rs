@@ -62,6 +62,7 @@ fn about_silence(screen: &str) -> Option<&'static str> {
 fn no_screen_takes_a_silent_member_or_a_cluster_without_a_leader_for_well() {
     with_site(|lab| {
         sh(lab, "seedbed storage volume create data cache --target node2");
+        sh(lab, "seedbed launch base local --target node1");
         let (browser, all, mut found) = (&mut Browser::signed_in(lab, &lab.nodes[0]), screens(lab), Vec::new());
         lab.cable(2, "down");
         for (name, path, text) in &all {
@@ -85,6 +86,8 @@ fn no_screen_takes_a_silent_member_or_a_cluster_without_a_leader_for_well() {
             }
             browser.audit();
         }
+        // The terminal stays on offer, because a command in an instance needs no log entry.
+        sh(lab, "seedbed exec local -- true");
         browser.load("/ui/plans/database");
         found.extend(violations(browser));
         assert!(found.is_empty(), "{}", found.join("\n"));
