@@ -181,7 +181,7 @@ impl Progress {
             for (member, cell) in row.open() {
                 match self.steps.of(&row.key, member).filter(|_| cell.state.may_progress()) {
                     Some(step) => lines.push(step.line()),
-                    None => others.push(format!("{} on {member}: {}  {}", row.key, cell.state.word(), cell.message)),
+                    None => others.push(format!("{} on {member}: {}  {}", row.key, cell.state.label(), cell.message)),
                 }
             }
         }
@@ -263,7 +263,7 @@ fn line(row: &Row) -> String {
     if row.cells.len() > COLUMNS_MAX {
         return format!("{}  {}  {}", row.key, row.status(), share(row));
     }
-    let members = row.cells.iter().map(|(member, cell)| format!("{member} {}", cell.state.word()));
+    let members = row.cells.iter().map(|(member, cell)| format!("{member} {}", cell.state.label()));
     format!("{}  {}  {}", row.key, row.status(), members.collect::<Vec<_>>().join(" · ")).trim_end().to_owned()
 }
 

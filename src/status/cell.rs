@@ -4,6 +4,9 @@ use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_model::{ConditionState, MemberName, Object, Phase, PlacementPhase, ReasonCode, Timestamp};
 use seedbed_plan::membership::has_only_copy;
 
+/// The state of what a stopped rollout has not reached.
+pub const HELD_BACK: &str = "held back";
+
 /// The status of one object on one member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cell {
@@ -87,6 +90,12 @@ impl State {
             Self::Offline => "offline",
             Self::Unknown => "?",
         }
+    }
+
+    /// The state as people see it. [`State::word`] is for programs, and its `stopped` would read as the power of an instance.
+    #[doc(hidden)]
+    pub fn label(self) -> &'static str {
+        if self == Self::Stopped { HELD_BACK } else { self.word() }
     }
 
     /// Whether the member may be at work on it.

@@ -18,7 +18,7 @@ use seedbed_model::{
 };
 use seedbed_plan::RolloutProgress;
 
-pub use cell::{Cell, State};
+pub use cell::{Cell, HELD_BACK, State};
 pub use notice::StatusNotice;
 pub use time::{DisplayTime, Skew, rfc3339, spoken};
 

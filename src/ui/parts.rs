@@ -20,9 +20,6 @@ pub enum Tone {
     Good,
 }
 
-/// The state of what a stopped rollout has not reached. "Stopped" would read as the power of an instance.
-pub const HELD_BACK: &str = "held back";
-
 impl Tone {
     /// The tone of a state as the API or the terminal words it. A word that is not known never looks good.
     pub fn of(word: &str) -> Self {

@@ -93,14 +93,14 @@ pub fn share(row: &Row) -> String {
     row.cells.iter().for_each(|(member, cell)| by_state.entry(cell.state).or_default().push(member));
     let ready = by_state.remove(&State::Ready).unwrap_or_default().len();
     let exceptions = by_state.into_iter().map(|(state, members)| match members.len() {
-        ..=NAMED_MAX => format!("; {} on {}", state.word(), some_members(members)),
-        count => format!("; {count} {}", state.word()),
+        ..=NAMED_MAX => format!("; {} on {}", state.label(), some_members(members)),
+        count => format!("; {count} {}", state.label()),
     });
     format!("{ready}/{} ready{}", row.cells.len(), exceptions.collect::<String>())
 }
 
 fn paint_state(state: State, palette: Palette) -> String {
-    let word = state.word();
+    let word = state.label();
     match state {
         State::Ready => palette.good(word),
         State::Defined | State::Waiting | State::Reconciling => palette.busy(word),

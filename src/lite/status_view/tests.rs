@@ -157,9 +157,9 @@ fn a_stopped_rollout_says_who_failed_and_how_to_continue() {
     let objects = vec![in_waves("br7", broken, &["node2", "node3"]), in_waves("br8", fine, &["node2", "node3"])];
     assert!(StatusView::of(&reply(objects.clone(), &[]), &[]).is_blocked());
     insta::assert_snapshot!(screen(objects, &[]), @r"
-    OBJECT       STATUS    NODE1        NODE2    NODE3
-    network/br7  Degraded  reconciling  stopped  stopped
-    network/br8  Created   ready        stopped  stopped
+    OBJECT       STATUS    NODE1        NODE2      NODE3
+    network/br7  Degraded  reconciling  held back  held back
+    network/br8  Created   ready        held back  held back
 
     network/br7 on node1: there is no interface `ext9` (NoInterface)
     network/br7, network/br8 stopped after 1 failure on node1; node2, node3 keep what they have.

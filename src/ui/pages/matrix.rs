@@ -32,7 +32,7 @@ pub fn matrix(visit: &Visit, mut rows: Vec<&Row>, members: &[MemberName]) -> (Ma
                 th scope="row" { (object_link(&row.key.to_string())) }
                 td { (badge(row.status())) }
                 @if is_wide {
-                    @for member in members { td { @if let Some(cell) = row.cells.get(member) { (badge(cell.state.word())) } } }
+                    @for member in members { td { @if let Some(cell) = row.cells.get(member) { (badge(cell.state.label())) } } }
                 } @else {
                     td { @for (word, count) in counts(row) { (count) " " (badge(word)) " " } }
                 }
@@ -51,18 +51,19 @@ pub fn matrix(visit: &Visit, mut rows: Vec<&Row>, members: &[MemberName]) -> (Ma
 }
 
 fn worst(row: &Row) -> Tone {
-    row.cells.values().map(|cell| Tone::of(cell.state.word())).fold(Tone::of(row.status()), Ord::min)
+    row.cells.values().map(|cell| Tone::of(cell.state.label())).fold(Tone::of(row.status()), Ord::min)
 }
 
 fn words(row: &Row) -> String {
-    let cells: Vec<String> = row.cells.iter().map(|(member, cell)| format!("{member} {}", cell.state.word())).collect();
+    let cells: Vec<String> =
+        row.cells.iter().map(|(member, cell)| format!("{member} {}", cell.state.label())).collect();
     format!("{} {} {}", row.key, row.status(), cells.join(" "))
 }
 
 fn counts(row: &Row) -> BTreeMap<&'static str, usize> {
     let mut counts = BTreeMap::new();
     for cell in row.cells.values() {
-        *counts.entry(cell.state.word()).or_insert(0) += 1;
+        *counts.entry(cell.state.label()).or_insert(0) += 1;
     }
     counts
 }

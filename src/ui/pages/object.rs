@@ -29,6 +29,8 @@ const DECLARED: &str = "Declared";
 struct OnMember {
     member: MemberName,
     state: &'static str,
+    #[serde(skip)]
+    badge: &'static str,
     reason: String,
     message: String,
     since: Timestamp,
@@ -49,10 +51,11 @@ pub async fn page(visit: &Visit, key: &str) -> Result<Page, ApiError> {
     let (object, row) = found.ok_or_else(|| ApiError::not_found(format!("there is no {key}")))?;
     let report = hosts::drift(visit, &key).await;
     let mut cells: Vec<(&MemberName, &Cell)> = row.cells.iter().collect();
-    cells.sort_by_key(|(_, cell)| Tone::of(cell.state.word()));
+    cells.sort_by_key(|(_, cell)| Tone::of(cell.state.label()));
     let mut members = Excerpt::paged(cells, &visit.fields, MEMBERS_MAX).map(|(member, cell)| OnMember {
         member: member.clone(),
         state: cell.state.word(),
+        badge: cell.state.label(),
         reason: cell.reason.clone(),
         message: clipped(&cell.message),
         since: cell.since,
@@ -159,7 +162,7 @@ fn member_row(visit: &Visit, on: &OnMember) -> Markup {
         tr {
             th scope="row" { (on.member) }
             td {
-                (badge(on.state))
+                (badge(on.badge))
                 @if on.state != State::Unknown.word() { p class="muted" { "since " (time(&visit.display_time, on.since)) } }
                 @if !on.message.is_empty() { p { (prose(&on.message)) " (" (on.reason) ")" } }
             }

@@ -51,7 +51,7 @@ fn render(
         div class=(format!("heading hero {}", tone.class())) { h1 aria-live="polite" { (health) } p { (view.summary()) } }
         section {
             @if count > 0 {
-                h2 { "Needs a person" }
+                h2 { "Needs attention" }
                 @if let Some(pending) = pending { (confirmation::card(visit, pending)) }
                 @for concern in &concerns.items { (concern.html()) }
                 (concerns.rest("seedbed status"))

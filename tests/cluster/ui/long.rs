@@ -50,7 +50,7 @@ fn every_screen_is_pictured() {
             picture(browser, name);
         }
         super::sources::start_shop(lab);
-        super::sources::break_shop(lab);
+        super::sources::commit(lab, "false", "Move the database to port 5433");
         for (name, path, text) in [
             ("source", "/ui/sources/shop", "1 of 3 failed"),
             ("instance", "/ui/objects/instance/app-1", "will undo a stop"),

@@ -11,7 +11,7 @@ const GIT: &str = "git -C shop -c user.name='Shop team' -c user.email=shop@examp
 const BADGE: &str = "document.querySelector('.bar .state').textContent";
 
 /// Commits a database with this health check, and two web servers that come after it. All have a file with the subject.
-fn commit(lab: &Lab, check: &str, subject: &str) {
+pub fn commit(lab: &Lab, check: &str, subject: &str) {
     let shared = format!("image: base, state: running, files: {{/etc/motd: {{content: '{subject}'}}}}");
     let db = format!("{{name: db, {shared}, health: {{exec: ['{check}'], interval: 1s, grace: 1s, failures: 1}}}}");
     let app = format!("{{name: app, count: 2, after: [db], {shared}, health: {{exec: ['true'], interval: 1s}}}}");
@@ -25,10 +25,6 @@ pub fn start_shop(lab: &Lab) {
     sh(lab, "seedbed source add shop --git \"file://$PWD/shop\" --interval 1s && seedbed source sync shop");
 }
 
-pub fn break_shop(lab: &Lab) {
-    commit(lab, "false", "Move the database to <b>port 5433</b>");
-}
-
 pub fn a_source_shows_its_commit_its_health_and_its_waves(lab: &Lab, browser: &mut Browser) {
     start_shop(lab);
     browser.open("/ui/sources");
@@ -40,10 +36,11 @@ pub fn a_source_shows_its_commit_its_health_and_its_waves(lab: &Lab, browser: &m
 
     // From here on the page follows by itself.
     browser.open("/ui/sources/shop");
-    break_shop(lab);
+    commit(lab, "false", "Move the database to <b>port 5433</b>");
     browser.sees("Move the database to <b>port 5433</b>");
     browser.sees("1 of 3 failed instance/db 2 of 3 held back instance/app-1 3 of 3 held back instance/app-2");
     browser.sees("2 held back, 1 failing");
+    browser.sees("instance/app-1 Created held back");
     browser.sees("It owns 3 objects, and 1 is failing.");
     browser.sees("Sync Ready");
     browser.wait(&format!("{BADGE} == 'Degraded'"));

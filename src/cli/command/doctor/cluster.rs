@@ -181,7 +181,7 @@ fn of_object(row: &Row) -> Vec<Diagnosis> {
             State::Ready if !cell.message.is_empty() => (CheckSeverity::Note, details.as_str()),
             _ => return None,
         };
-        let message = if cell.message.is_empty() { cell.state.word() } else { cell.message.as_str() };
+        let message = if cell.message.is_empty() { cell.state.label() } else { cell.message.as_str() };
         Some(severity.of(&format!("{key} on {member}"), message, remedy))
     });
     found.collect()

@@ -72,7 +72,7 @@ pub fn object(row: &Row, facts: &Facts, palette: Palette, width: usize) -> Strin
             State::Offline => [display_time.when(cell.since), String::new(), String::new()],
             _ => [display_time.when(cell.since), cell.reason.clone(), message],
         };
-        table.push([member.to_string(), cell.state.word().to_owned(), since, reason, message]);
+        table.push([member.to_string(), cell.state.label().to_owned(), since, reason, message]);
     }
     format!("{title}\n\n{}", table.aligned_in(palette, width))
 }

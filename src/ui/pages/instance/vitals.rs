@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::super::hosts::addresses;
 use crate::budget::clipped;
-use crate::parts::{HELD_BACK, badge, facts, mebibytes, prose};
+use crate::parts::{badge, facts, mebibytes, prose};
 use seedbed_api::InstanceState;
 use seedbed_kinds::instance::power;
 use seedbed_kinds::instance::service::health::HealthCheck;
@@ -55,8 +55,7 @@ fn health(cell: &Cell, has_check: bool, is_up: bool) -> (Option<&'static str>, &
         State::Offline | State::Unknown => (Some(UNKNOWN), "Its member does not answer."),
         _ if cell.reason == ReasonCode::Unhealthy => (Some("Unhealthy"), &cell.message),
         _ if cell.reason == ReasonCode::Starting => (Some("Starting"), &cell.message),
-        State::Stopped => (Some(HELD_BACK), &cell.message),
-        state if !cell.is_settled || state != State::Ready => (Some(state.word()), &cell.message),
+        state if !cell.is_settled || state != State::Ready => (Some(state.label()), &cell.message),
         _ if !has_check => (None, "It has no health check."),
         _ if !is_up => (None, "Its health check runs only while it is running."),
         _ => (Some("Healthy"), "Its health check passes."),
@@ -91,7 +90,7 @@ mod tests {
             (State::Ready, true, "", false, true, None),
             (State::Ready, true, "", true, false, None),
             (State::Waiting, false, "", true, true, Some("waiting")),
-            (State::Stopped, false, "", true, true, Some(HELD_BACK)),
+            (State::Stopped, false, "", true, true, Some("held back")),
             (State::Stalled, false, unhealthy.as_str(), true, true, Some("Unhealthy")),
             (State::Offline, true, "", true, true, Some(UNKNOWN)),
         ] {

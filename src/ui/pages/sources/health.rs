@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use crate::parts::HELD_BACK;
 use seedbed_model::{Key, Object, Phase, plural};
-use seedbed_status::{DEGRADED, Row, State};
+use seedbed_status::{DEGRADED, HELD_BACK, Row, State};
 
 /// How many objects of a source are in which condition.
 #[derive(Default, Serialize)]

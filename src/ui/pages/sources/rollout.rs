@@ -6,11 +6,11 @@ use maud::{Markup, html};
 use serde::Serialize;
 
 use crate::budget::{Excerpt, ROWS_MAX};
-use crate::parts::{HELD_BACK, Tone, badge, known, table};
+use crate::parts::{Tone, badge, known, table};
 use crate::visit::Visit;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_model::{Object, Revision};
-use seedbed_status::{Row, State, WaveProgress};
+use seedbed_status::{HELD_BACK, Row, State, WaveProgress};
 
 /// So many members or instances of a wave are named.
 const NAMES_MAX: usize = 12;
