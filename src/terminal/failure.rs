@@ -31,9 +31,9 @@ impl Failure {
         Self { exit, message: message.into(), details: Vec::new(), untouched: None, hints: Vec::new(), cause: None }
     }
 
-    /// What was being done, and why it failed, down to the last cause.
+    /// What could not be done, such as `read the plan`, and why, down to the last cause.
     pub fn because(doing: impl Into<String>, cause: &dyn Error) -> Self {
-        Self::new(Exit::Failed, format!("{}: {}", doing.into(), with_causes(cause)))
+        Self::new(Exit::Failed, format!("cannot {}: {}", doing.into(), with_causes(cause)))
     }
 
     /// A wrong command line.

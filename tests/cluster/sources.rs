@@ -379,6 +379,10 @@ fn a_source_that_owns_objects_without_a_whole_set_does_not_claim_that_nothing_is
         lab.write("good.yaml", &profile(1));
         lab.write("site.yaml", "profiles: [{nam: web}]\n");
         lab.sh(0, "seedbed source add site --path site.yaml; seedbed source show site", &["in force: nothing yet"]);
-        lab.sh(0, "seedbed apply good.yaml --source site; seedbed source show site", &["in force: no whole set yet"]);
+        lab.sh(
+            0,
+            "seedbed apply good.yaml --source site; seedbed source show site",
+            &["in force: no complete set of manifests yet"],
+        );
     });
 }

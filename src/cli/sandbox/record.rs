@@ -41,7 +41,7 @@ impl SandboxRecord {
     pub fn read(dir: &Path) -> Result<Self, Failure> {
         let file = dir.join(FILE);
         let text = std::fs::read(&file).map_err(|cause| {
-            Failure::because(format!("there is no sandbox in {}: read {}", dir.display(), file.display()), &cause)
+            Failure::because(format!("find a sandbox in {}: {FILE}", dir.display()), &cause)
                 .exiting(Exit::NoInput)
                 .hint("the directory is the one that `seedbed sandbox --keep` printed")
         })?;

@@ -61,7 +61,8 @@ pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -
         && !is_to_be_pulled(key, &spec.image, state)
         && let Err(missing) = image_of(key, &spec.image, state)
     {
-        let problem = Problem::in_value(Code::UnknownReference, &["image"], missing.to_string()).as_warning();
+        let text = format!("{missing}: `{}`", spec.image);
+        let problem = Problem::in_value(Code::UnknownReference, &["image"], text).as_warning();
         problems.push(problem.helping(format!("import it first: lxc image import FILE --alias {}", spec.image)));
     }
     problems

@@ -38,7 +38,7 @@ pub async fn run(args: &AdoptArgs, session: &Session) -> Result<Exit, Failure> {
         }
     }
     if !args.release {
-        session.screen.say(&format!("Declare them in {source} too: with --prune, it deletes what it does not declare"));
+        session.screen.say(&format!("With --prune, {source} deletes each of its objects that it does not declare"));
     }
     Ok(Exit::Done)
 }

@@ -73,7 +73,7 @@ impl ImageQueue {
 /// Work on the image with this name, with errors as conditions tell them.
 fn for_image<'a, T>(name: &'a str, work: impl Future<Output = Result<T, ApiError>> + Send + 'a) -> HostFuture<'a, T> {
     Box::pin(async move {
-        let doing = format!("update the image `{name}`");
+        let doing = format!("get the image `{name}`");
         work.await.map_err(|error| match error.status {
             404 => HostError::permanent(doing, ReasonCode::ImageMissing, error.message),
             409 | 502..=504 => HostError::transient(doing, ReasonCode::PullFailed, error.message),

@@ -59,7 +59,7 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
     }
     if !spec.verify.is_empty() {
         let signers = spec.verify.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('#')).count();
-        lines.push(format!("  only commits of {signers} signer(s)"));
+        lines.push(format!("  only commits of {}", plural(signers, "signer")));
     }
     if !spec.windows.is_empty() {
         lines.push(format!("  applies only within {} (UTC)", spec.windows.join(" or ")));
@@ -79,8 +79,10 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
         Some(at) => {
             lines.push(format!("  in force: {} at revision {}, {}", in_force(&status), status.applied, rfc3339(at)))
         }
-        None if owned.is_some() => lines
-            .push("  in force: no whole set yet; the objects that it owns stay as they were last applied".to_owned()),
+        None if owned.is_some() => lines.push(
+            "  in force: no complete set of manifests yet; the objects that it owns stay as they were last applied"
+                .to_owned(),
+        ),
         None => lines.push("  in force: nothing yet".to_owned()),
     }
     lines.extend(status.findings.iter().flat_map(finding_lines));
