@@ -10,6 +10,7 @@ pub mod follow;
 pub mod global;
 pub mod migrate;
 mod output;
+mod overwrite;
 mod parallel;
 pub mod remote;
 pub mod schema;

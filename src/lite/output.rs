@@ -129,7 +129,8 @@ impl<'a> Outputs<'a> {
 // All steps of a CI job append to one summary.
 pub fn append(file: &Path, text: &str) -> Result<(), Failure> {
     let open = File::options().create(true).append(true).open(file);
-    open.and_then(|mut file| file.write_all(text.as_bytes())).map_err(|cause| unwritable(file, &cause))
+    open.and_then(|mut file| file.write_all(text.as_bytes()))
+        .map_err(|cause| Failure::because(format!("write the summary {}", file.display()), &cause))
 }
 
 fn unwritable(file: &Path, cause: &std::io::Error) -> Failure {

@@ -7,6 +7,7 @@ use clap::{Args, ValueEnum};
 
 use super::checkout;
 use crate::output::{Outputs, Rendered, ReportOption, append};
+use crate::overwrite;
 use crate::parallel;
 use crate::total::{LeftOut, Total, trimmed};
 use seedbed_kinds::tables::dialect::Product;
@@ -163,6 +164,10 @@ struct Validation<'a> {
 
 impl<'a> Validation<'a> {
     fn begin(args: &'a ValidateArgs, screen: Screen) -> Result<Self, Failure> {
+        let reports = args.report.iter().filter_map(|report| Some(("--report", report.file.as_ref()?)));
+        for (option, file) in reports.chain(args.summary.iter().map(|file| ("--summary", file))) {
+            overwrite::check(option, file, &args.paths, &args.layers)?;
+        }
         let has_reports = args.summary.is_some() || args.report.iter().any(|report| report.format.is_some());
         let total = Total::new(has_reports || screen.format.is_for_programs());
         Ok(Self {

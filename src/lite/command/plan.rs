@@ -8,6 +8,7 @@ use clap::Args;
 use crate::apply::{self, markdown, remote_plan, saved};
 use crate::duration;
 use crate::output::append;
+use crate::overwrite;
 use crate::session::Session;
 use seedbed_model::{Finding, Severity};
 use seedbed_plan::{Action, Plan};
@@ -60,6 +61,9 @@ fn summary_file(text: &str) -> Result<PathBuf, &'static str> {
 /// # Errors
 /// Findings in the manifest, or an error of the daemon.
 pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
+    for (option, file) in [("--out", &args.keep.out), ("--summary", &args.summary)] {
+        file.iter().try_for_each(|file| overwrite::check(option, file, &args.paths, &args.layers))?;
+    }
     // A file that cannot be written is reported before a plan is saved.
     args.summary.iter().try_for_each(|file| append(file, ""))?;
     let mut summary = None;
