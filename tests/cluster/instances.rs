@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::lab::{Lab, exists, with_three};
+use crate::lab::{Lab, exists, wait_for, with_three};
 use crate::lxc::{lxc, ok};
 use seedbed_test_support::skip;
 
@@ -154,6 +154,25 @@ fn lxds_own_client_places_instances_on_groups_of_members() {
         two.run_ok(&["apply", &lab.write("none.yaml", "cluster_groups: [{name: rack1, members: []}]")]);
         let shown = one.run_ok(&["cluster", "group", "show", "rack1"]);
         assert!(shown.contains("node3") && !shown.contains("node1"), "node3 names the group itself: {shown}");
+    });
+}
+
+#[test]
+fn exec_has_the_exit_code_of_its_program_without_a_leader() {
+    if let Some(program) = lacking(&["busybox"]) {
+        return skip(&format!("{program} is needed (Debian package busybox-static)"));
+    }
+    with_three(|lab| {
+        lab.start_imagined();
+        let image = furnish(lab);
+        lab.nodes[0].run_ok(&["image", "import", &image, "--alias", "busybox"]);
+        lab.nodes[0].run_ok(&["launch", "busybox", "c1", "--target", "node1"]);
+        lab.nodes[1].kill9();
+        lab.nodes[2].kill9();
+        let node = &lab.nodes[0];
+        wait_for("the loss of the leader", Duration::from_secs(30), || node.run(&["list"]).status.code() == Some(4));
+        node.run_exit(&["exec", "c1", "--", "true"], 0);
+        node.run_exit(&["exec", "c1", "--", "false"], 1);
     });
 }
 
