@@ -4,6 +4,7 @@ pub mod backups;
 mod cell;
 mod notice;
 pub mod problems;
+pub mod source_health;
 pub mod upgrade;
 mod wire;
 

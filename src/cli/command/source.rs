@@ -61,7 +61,7 @@ enum SourceVerb {
         /// Follow this branch or tag, as in main or refs/tags/v1; '' for the repository's default
         #[arg(long = "ref", value_name = "NAME")]
         reference: Option<String>,
-        /// How often to poll for changes
+        /// How often to poll for changes; less than 1s counts as 1s
         #[arg(long, value_name = "TIME")]
         interval: Option<String>,
         #[command(flatten)]
@@ -120,7 +120,7 @@ struct AddArgs {
     /// The member that has the directory: this one when it is left out
     #[arg(long, value_name = "MEMBER", conflicts_with = "git")]
     member: Option<String>,
-    /// How often to poll for changes
+    /// How often to poll for changes; less than 1s counts as 1s
     #[arg(long, value_name = "TIME", default_value = "30s")]
     interval: String,
     /// Keep the keys that an earlier revision set and a later one does not

@@ -1,6 +1,6 @@
 //! The instances and the custom volumes of all projects that the visitor may see.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use maud::html;
 use serde::Serialize;
@@ -17,13 +17,17 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_model::{Key, Object, ProjectName, plural};
-use seedbed_status::StatusView;
+use seedbed_status::source_health::fails;
+use seedbed_status::{DEGRADED, StatusView};
 
 /// An instance or a volume.
 #[derive(Serialize)]
 struct Workload {
     key: Key,
     status: String,
+    /// `Degraded` for an instance that fails, whatever its power state.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    health: Option<&'static str>,
     location: String,
     /// The further columns, by their names in lower case.
     #[serde(flatten)]
@@ -44,23 +48,26 @@ pub async fn instances(visit: &Visit) -> Result<Page, ApiError> {
             Err(error) => return Err(error),
         }
     }
-    mark_unknown(visit, &mut all).await?;
+    mark_problems(&visit.backend.objects(Vec::new()).await?, &mut all);
     let words = ("Instances", Instance::KIND, "seedbed launch IMAGE NAME");
     Ok(render(visit, words, &["Addresses", "Memory", "Snapshots"], all))
 }
 
-/// LXD's API says `Error` for the instances of a silent member, although they may well be running.
-async fn mark_unknown(visit: &Visit, all: &mut [Workload]) -> Result<(), ApiError> {
-    let keys: Vec<Key> = all.iter().filter(|it| Tone::of(&it.status) == Tone::Bad).map(|it| it.key.clone()).collect();
-    if keys.is_empty() {
-        return Ok(());
+/// LXD's API says `Error` for the instances of a silent member, although they may well be running. It says `Running` for
+/// one that fails its health check.
+fn mark_problems(reply: &ObjectsReply, all: &mut [Workload]) {
+    let keys: Vec<Key> = all.iter().map(|it| it.key.clone()).collect();
+    let view = StatusView::of(reply, &keys);
+    let objects: BTreeMap<&Key, &Object> = reply.objects.iter().map(|it| (&it.key, it)).collect();
+    let failing = view.rows.iter().filter(|row| objects.get(&row.key).is_some_and(|object| fails(object, row)));
+    let failing: BTreeSet<&Key> = failing.map(|row| &row.key).collect();
+    for instance in all {
+        if !view.silent.contains_key(instance.location.as_str()) {
+            instance.health = failing.contains(&instance.key).then_some(DEGRADED).filter(|_| view.outdated.is_none());
+        } else if Tone::of(&instance.status) == Tone::Bad {
+            instance.status = String::from("unknown");
+        }
     }
-    let reply = visit.backend.objects(keys).await?;
-    let view = StatusView::of(&reply, &[]);
-    for instance in all.iter_mut().filter(|it| view.silent.contains_key(it.location.as_str())) {
-        instance.status = String::from("unknown");
-    }
-    Ok(())
 }
 
 fn instance(visit: &Visit, listed: &Value) -> Workload {
@@ -69,6 +76,7 @@ fn instance(visit: &Visit, listed: &Value) -> Workload {
     Workload {
         key: Key::in_project(Instance::KIND, &project, text(listed, "name")),
         status: known(visit, text(listed, "status")),
+        health: None,
         location: text(listed, "location").to_owned(),
         details: BTreeMap::from([
             ("addresses", addresses(&listed["state"]).join(", ")),
@@ -92,6 +100,7 @@ fn volumes_of(reply: &ObjectsReply) -> Vec<Workload> {
         volumes.push(Workload {
             key: object.key.clone(),
             status: placed.map_or(row.status(), |(_, cell)| cell.state.word()).to_owned(),
+            health: None,
             location: placed.map(|(member, _)| member.to_string()).unwrap_or_default(),
             details: BTreeMap::from([
                 ("size", object.spec.config().value("size").unwrap_or_default().to_owned()),
@@ -107,9 +116,10 @@ fn render(visit: &Visit, (title, noun, command): (&str, &str, &str), details: &[
         format!("{} in {} projects.", plural(all.len(), noun), if visit.is_administrator() { "all" } else { "your" });
     filter(&mut all, &visit.fields, |it| {
         let details: Vec<&str> = it.details.values().map(String::as_str).collect();
-        format!("{} {} {} {} {}", it.key.name, it.key.project, it.status, it.location, details.join(" "))
+        let health = it.health.unwrap_or_default();
+        format!("{} {} {} {health} {} {}", it.key.name, it.key.project, it.status, it.location, details.join(" "))
     });
-    all.sort_by_cached_key(|it| Tone::of(&it.status));
+    all.sort_by_cached_key(|it| Tone::of(it.health.unwrap_or(&it.status)));
     let shown = Excerpt::paged(all, &visit.fields, ROWS_MAX);
     let mut columns = vec!["Name", "Status", "Project", "Member"];
     columns.extend_from_slice(details);
@@ -117,7 +127,7 @@ fn render(visit: &Visit, (title, noun, command): (&str, &str, &str), details: &[
         @for it in &shown.items {
             tr {
                 th scope="row" { a href=(links::item("objects", &it.key.to_string())) { (it.key.name) } }
-                td { (badge(&it.status)) }
+                td { (badge(&it.status)) @if let Some(health) = it.health { " " (badge(health)) } }
                 td { (it.key.project) }
                 td { (it.location) }
                 @for name in details { td { @if let Some(value) = it.details.get(name.to_lowercase().as_str()) { (clipped(value)) } } }

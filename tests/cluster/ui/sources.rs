@@ -47,6 +47,14 @@ pub fn a_source_shows_its_commit_its_health_and_its_waves(lab: &Lab, browser: &m
     browser.audit();
     browser.open("/ui/sources");
     browser.sees("shop Degraded");
+    for command in ["seedbed source list", "seedbed source show shop"] {
+        let shown = sh(lab, command);
+        assert!(shown.contains("its objects are degraded (2 held back, 1 failing)"), "{shown}");
+    }
+    assert!(sh(lab, "seedbed source show shop --format json").contains("\"held_back\": 2"));
+    browser.open("/ui/instances");
+    browser.sees("db Running Degraded default");
+    browser.sees("app-1 Running default");
     browser.open("/ui/objects/instance/app-2");
     browser.sees("held back its files are not written, because an instance of an earlier wave is not ready");
     browser.open("/ui/objects/instance/db");
@@ -58,6 +66,7 @@ pub fn a_source_shows_its_commit_its_health_and_its_waves(lab: &Lab, browser: &m
     commit(lab, "true", "Repair the database");
     browser.sees("3 healthy");
     browser.wait(&format!("{BADGE} == 'Ready' && !/Rollout to|A typo/.test(document.body.innerText)"));
+    assert!(!sh(lab, "seedbed source list").contains("degraded"));
 }
 
 fn an_action_that_the_source_would_undo_offers_a_hold(lab: &Lab, browser: &mut Browser) {

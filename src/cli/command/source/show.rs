@@ -1,12 +1,16 @@
 //! Shows sources on a screen.
 
-use serde_json::Value;
+use std::time::Duration;
+
+use serde_json::{Value, json};
 
 use super::{SOURCES, path, status};
 use crate::session::{Session, failure};
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_kinds::source::{SourceSpec, SourceState, SourceStatus};
 use seedbed_model::Finding;
+use seedbed_status::DEGRADED;
+use seedbed_status::source_health::{SourceHealth, SourceObjects};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
 use seedbed_terminal::screen::{Format, Table};
@@ -19,20 +23,25 @@ pub async fn list(session: &Session) -> Result<(), Failure> {
     let screen = session.screen;
     let (objects, _) = session.fetch(&format!("{SOURCES}?recursion=1")).await?;
     let mut table = Table::new(["NAME", "FROM", "READER", "STATE", "IN FORCE", "SINCE", "MESSAGE"]);
-    let mut values = Vec::new();
+    let (mut values, all) = (Vec::new(), source_objects(session).await?);
     for object in objects.as_array().into_iter().flatten() {
         let name = object["name"].as_str().unwrap_or_default();
         let spec = spec(object);
         let status = status(name, session).await?;
-        let state = format!("{:?}", status.state);
+        let (state, health) = (format!("{:?}", status.state), all.health(name));
         let state = match status.state {
+            SourceState::Ready if health.state == DEGRADED => screen.data.warning(&state),
             SourceState::Ready => screen.data.good(&state),
             SourceState::Reconciling | SourceState::Suspended => screen.data.warning(&state),
             SourceState::Stalled => screen.data.error(&state),
         };
         let since = if status.since.0 == 0 { String::new() } else { DisplayTime::here().since(status.since) };
-        table.push([name, &spec.shown(), &status.reader, &state, &in_force(&status), &since, &status.message]);
-        values.push(both(object, &status));
+        let message = match degraded(&health) {
+            Some(degraded) => format!("{}; {degraded}", status.message),
+            None => status.message.clone(),
+        };
+        table.push([name, &spec.shown(), &status.reader, &state, &in_force(&status), &since, &message]);
+        values.push(document(object, &status, &health));
     }
     screen.write_table(&table, &Value::Array(values))
 }
@@ -45,8 +54,10 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
     let screen = session.screen;
     let (object, _) = session.fetch(&path(name)).await?;
     let status = status(name, session).await?;
+    let all = source_objects(session).await?;
+    let health = all.health(name);
     if screen.format != Format::Table {
-        return screen.write_value(&both(&object, &status));
+        return screen.write_value(&document(&object, &status, &health));
     }
     let spec = spec(&object);
     let display_time = DisplayTime::here();
@@ -54,6 +65,7 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
     if status.since.0 != 0 {
         lines.push(format!("  for {}", display_time.since(status.since)));
     }
+    lines.extend(degraded(&health).map(|degraded| format!("  {degraded}; see seedbed status --problems")));
     if !status.reader.is_empty() {
         lines.push(format!("  read by {}, at least every {} s", status.reader, spec.interval_ms() / 1000));
     }
@@ -65,7 +77,7 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
         lines.push(format!("  applies only within {} (UTC)", spec.windows.join(" or ")));
     }
     lines.extend(given(&spec));
-    let owned = owned(name, session).await?;
+    let owned = owned(name, &all);
     lines.extend(owned.clone());
     if let Some(max) = spec.deletes_max() {
         lines.push(format!("  deletes objects that it no longer declares, up to {max} at once"));
@@ -106,15 +118,24 @@ fn given(spec: &SourceSpec) -> Vec<String> {
     [raw, exec, dir, env].into_iter().flatten().map(|line| format!("  {line}")).collect()
 }
 
+async fn source_objects(session: &Session) -> Result<SourceObjects, Failure> {
+    let now = session.skew().await.display_time().after(Duration::ZERO);
+    Ok(SourceObjects::of(session.client.objects(&[]).await.map_err(failure)?, now))
+}
+
+/// The state of a source says only whether its manifests are applied.
+fn degraded(health: &SourceHealth) -> Option<String> {
+    (health.state == DEGRADED).then(|| format!("its objects are degraded ({})", health.counts()))
+}
+
 /// The objects that it owns, in one line.
-async fn owned(name: &str, session: &Session) -> Result<Option<String>, Failure> {
+fn owned(name: &str, all: &SourceObjects) -> Option<String> {
     const NAMED_MAX: usize = 4;
-    let all = session.client.objects(&[]).await.map_err(failure)?.objects;
-    let own = all.iter().filter(|object| object.management.source.as_deref() == Some(name));
+    let own = all.reply.objects.iter().filter(|object| object.management.source.as_deref() == Some(name));
     let keys: Vec<String> = own.map(|object| object.key.to_string()).collect();
     let more = if keys.len() > NAMED_MAX { ", …" } else { "" };
     let named = keys.iter().take(NAMED_MAX).cloned().collect::<Vec<_>>().join(", ");
-    Ok((!keys.is_empty()).then(|| format!("  owns {}: {named}{more}", plural(keys.len(), "object"))))
+    (!keys.is_empty()).then(|| format!("  owns {}: {named}{more}", plural(keys.len(), "object")))
 }
 
 fn spec(object: &Value) -> SourceSpec {
@@ -128,8 +149,9 @@ fn in_force(status: &SourceStatus) -> String {
     text.chars().take(12).collect()
 }
 
-fn both(object: &Value, status: &SourceStatus) -> Value {
+fn document(object: &Value, status: &SourceStatus, health: &SourceHealth) -> Value {
     let mut value = object.clone();
     value["status"] = status.shown();
+    value["health"] = json!(health);
     value
 }

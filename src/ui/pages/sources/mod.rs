@@ -1,9 +1,7 @@
 //! The directories and repositories that the cluster applies by itself, each with its commit and the health of its objects.
 
-mod health;
 mod rollout;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use maud::{Markup, html};
@@ -16,14 +14,12 @@ use crate::layout::Page;
 use crate::links;
 use crate::parts::{Tone, action, badge, button, duration, empty, facts, heading, known, prose, text, time};
 use crate::visit::{Visit, typed};
-use health::SourceHealth;
+use seedbed_api::ApiError;
 use seedbed_api::paths::escape;
-use seedbed_api::{ApiError, ObjectsReply};
-use seedbed_kinds::hold;
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::{SourceSpec, SourceStatus};
-use seedbed_model::{Finding, Key, Object, Timestamp};
-use seedbed_status::{Row, StatusView};
+use seedbed_model::{Finding, Key, Timestamp};
+use seedbed_status::source_health::{SourceHealth, SourceObjects};
 
 const SOURCES_MAX: usize = 25;
 const FINDINGS_MAX: usize = 5;
@@ -48,32 +44,13 @@ impl Shown {
     }
 }
 
-/// The objects that sources own, with their status.
-struct Owned {
-    reply: ObjectsReply,
-    view: StatusView,
-    held: BTreeSet<Key>,
-}
-
-impl Owned {
-    async fn read(visit: &Visit) -> Result<Self, ApiError> {
-        let reply = visit.backend.objects(Vec::new()).await?;
-        let owned = reply.objects.iter().filter(|it| it.management.source.is_some());
-        let keys: Vec<Key> = owned.map(|it| it.key.clone()).collect();
-        let held = hold::held(&reply.objects, visit.display_time.after(Duration::ZERO)).into_keys().collect();
-        Ok(Self { view: StatusView::of(&reply, &keys), held, reply })
-    }
-
-    fn by(&self, source: &str) -> Vec<(&Object, &Row)> {
-        let owned = self.reply.objects.iter().filter(|it| it.management.source.as_deref() == Some(source));
-        let owned: BTreeMap<&Key, &Object> = owned.map(|it| (&it.key, it)).collect();
-        self.view.rows.iter().filter_map(|row| Some((*owned.get(&row.key)?, row))).collect()
-    }
+async fn owned(visit: &Visit) -> Result<SourceObjects, ApiError> {
+    Ok(SourceObjects::of(visit.backend.objects(Vec::new()).await?, visit.display_time.after(Duration::ZERO)))
 }
 
 pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
     let listed = visit.get::<Vec<Value>>("/1.0/sources?recursion=1").await?;
-    let (owned, mut sources) = (Owned::read(visit).await?, Vec::new());
+    let (owned, mut sources) = (owned(visit).await?, Vec::new());
     for listed in listed {
         sources.push(read(visit, listed, &owned).await?);
     }
@@ -97,7 +74,7 @@ pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
 
 pub async fn page(visit: &Visit, name: &str) -> Result<Page, ApiError> {
     let listed = visit.get::<Value>(&format!("/1.0/sources/{}", escape(name))).await?;
-    let owned = Owned::read(visit).await?;
+    let owned = owned(visit).await?;
     let (source, own) = (read(visit, listed, &owned).await?, owned.by(name));
     let rollouts = rollout::all(&own);
     let (table, objects) = matrix(visit, own.iter().map(|(_, row)| *row).collect(), &owned.view.members);
@@ -111,7 +88,7 @@ pub async fn page(visit: &Visit, name: &str) -> Result<Page, ApiError> {
     Ok(Page::new(&title, json!({"source": source, "rollouts": rollouts, "objects": objects}), body))
 }
 
-async fn read(visit: &Visit, listed: Value, owned: &Owned) -> Result<Shown, ApiError> {
+async fn read(visit: &Visit, listed: Value, owned: &SourceObjects) -> Result<Shown, ApiError> {
     let name = text(&listed, "name").to_owned();
     let mut status: SourceStatus = visit.get(&format!("/1.0/sources/{}/status", escape(&name))).await?;
     let (spec, record): (SourceSpec, Key) = (typed(listed)?, SourceStatus::key(&name));
@@ -119,7 +96,7 @@ async fn read(visit: &Visit, listed: Value, owned: &Owned) -> Result<Shown, ApiE
     Ok(Shown {
         origin: spec.shown(),
         state: known(visit, &format!("{:?}", status.state)),
-        health: SourceHealth::of(&owned.by(&name), &owned.held),
+        health: owned.health(&name),
         commits: record.map(|record| CommitSummary::stored(&record.spec)).unwrap_or_default(),
         suspended_until: spec.suspended_until.filter(|until| !visit.display_time.is_past(*until)),
         findings: Excerpt::first(std::mem::take(&mut status.findings), FINDINGS_MAX),

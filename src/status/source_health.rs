@@ -1,11 +1,45 @@
 //! The health of a source's objects. A source whose manifests are applied may still have objects that fail.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use seedbed_model::{Key, Object, Phase, plural};
-use seedbed_status::{DEGRADED, HELD_BACK, Row, State};
+use super::{DEGRADED, HELD_BACK, Row, State, StatusView};
+use seedbed_api::ObjectsReply;
+use seedbed_kinds::hold;
+use seedbed_model::{Key, Object, Phase, Timestamp, plural};
+
+/// The objects that sources own, with their status.
+pub struct SourceObjects {
+    /// All objects of the cluster.
+    pub reply: ObjectsReply,
+    /// The status of those that a source owns.
+    pub view: StatusView,
+    /// The objects that are on hold, which may differ from their declaration.
+    held: BTreeSet<Key>,
+}
+
+impl SourceObjects {
+    /// Selects them from all objects. `now` is the cluster's time, by which holds expire.
+    pub fn of(reply: ObjectsReply, now: Timestamp) -> Self {
+        let owned = reply.objects.iter().filter(|it| it.management.source.is_some());
+        let keys: Vec<Key> = owned.map(|it| it.key.clone()).collect();
+        let held = hold::held(&reply.objects, now).into_keys().collect();
+        Self { view: StatusView::of(&reply, &keys), held, reply }
+    }
+
+    /// The objects of one source.
+    pub fn by(&self, source: &str) -> Vec<(&Object, &Row)> {
+        let owned = self.reply.objects.iter().filter(|it| it.management.source.as_deref() == Some(source));
+        let owned: BTreeMap<&Key, &Object> = owned.map(|it| (&it.key, it)).collect();
+        self.view.rows.iter().filter_map(|row| Some((*owned.get(&row.key)?, row))).collect()
+    }
+
+    /// The health of the objects of one source.
+    pub fn health(&self, source: &str) -> SourceHealth {
+        SourceHealth::of(&self.by(source), &self.held)
+    }
+}
 
 /// How many objects of a source are in which condition.
 #[derive(Default, Serialize)]
@@ -21,8 +55,7 @@ pub struct SourceHealth {
 }
 
 impl SourceHealth {
-    /// `held` has the objects that are on hold, which may differ from their declaration.
-    pub fn of(objects: &[(&Object, &Row)], held: &BTreeSet<Key>) -> Self {
+    fn of(objects: &[(&Object, &Row)], held: &BTreeSet<Key>) -> Self {
         let mut health = Self { total: objects.len(), ..Self::default() };
         for (object, row) in objects {
             *match row.is_converged {
@@ -59,6 +92,7 @@ impl SourceHealth {
         parts.join(", ")
     }
 
+    /// Such as `It owns 7 objects, and 3 are failing.`
     pub fn sentence(&self) -> String {
         let owned = plural(self.total, "object");
         match self.failing {
@@ -69,8 +103,8 @@ impl SourceHealth {
     }
 }
 
-/// An object on a silent member has converged once, but nothing shows that it still works.
-fn fails(object: &Object, row: &Row) -> bool {
+/// Whether an object counts as failing. One on a silent member does: nothing shows that it still works.
+pub fn fails(object: &Object, row: &Row) -> bool {
     object.is_lost()
         || [DEGRADED, Phase::Errored.status()].contains(&row.status())
         || row.cells.values().any(|cell| matches!(cell.state, State::Stalled | State::Offline | State::Drifted))
