@@ -1,5 +1,6 @@
-//! Clusters: the keys of single members, half-made objects, and members that are down.
+//! Clusters: the keys of single members, half-made objects, moves between members, and members that are down.
 
+use crate::moves::{furnish, site};
 use crate::server::{assert_has, eventually, with};
 
 #[test]
@@ -91,5 +92,38 @@ instances: [{name: placed, image: tiny, members: {node1: {}}}, {name: anywhere, 
         server.seedbed(0, "drift site.yaml");
         server.sh("lxc move placed --target node2");
         assert_has(&server.seedbed(2, "drift site.yaml"), &["instance/placed", "members", "node1", "node2"]);
+    });
+}
+
+#[test]
+#[ignore = "needs a cluster: make test-remote"]
+fn an_instance_and_a_volume_move_to_another_member_with_their_data() {
+    with(|server| {
+        let (first, second) = ("members: {node1: {}}", "members: {node2: {}}");
+        furnish(server, "moved", &site("moved", ("one", first), &format!("pool: one, {first}")));
+        server.apply(&site("moved", ("one", second), &format!("pool: one, {first}")), "");
+        assert_eq!(server.get("/1.0/instances/moved")["location"], "node2");
+        assert_has(&server.sh("lxc exec moved -- cat /witness"), &["kept"]);
+
+        server.seedbed(0, "apply --revision 1");
+        assert_eq!(server.get("/1.0/instances/moved")["location"], "node1");
+
+        let both = site("moved", ("one", second), &format!("pool: two, renamed_from: one/v@node1, {second}"));
+        server.write("both.yaml", &both);
+        assert_has(&server.seedbed(1, "plan both.yaml"), &["in one apply"]);
+        let both = both.replace("pool: two, renamed_from", "pool: one, renamed_from");
+        if server.is_incus {
+            server.apply(&both, "");
+            assert_eq!(
+                server.get("/1.0/storage-pools/one/volumes/custom/v?target=node2")["config"]["user.witness"],
+                "kept"
+            );
+            assert!(server.has("/1.0/storage-pools/one/volumes/custom/v/snapshots/s1?target=node2"));
+            assert!(!server.has("/1.0/storage-pools/one/volumes/custom/v?target=node1"));
+        } else {
+            server.write("both.yaml", &both);
+            assert_has(&server.seedbed(1, "plan both.yaml"), &["cannot move a volume to another member"]);
+        }
+        server.seedbed(0, "drift");
     });
 }

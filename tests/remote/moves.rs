@@ -1,8 +1,8 @@
-//! Moves of instances and volumes between pools and members.
+//! Moves of instances and volumes between pools.
 
 use crate::server::{Server, assert_has, with};
 
-fn site(name: &str, (pool, member): (&str, &str), volume: &str) -> String {
+pub fn site(name: &str, (pool, member): (&str, &str), volume: &str) -> String {
     format!(
         "storage_pools: [{{name: one, driver: dir}}, {{name: two, driver: dir}}]
 storage_volumes: [{{name: v, {volume}}}]
@@ -11,7 +11,7 @@ instances: [{{name: {name}, image: tiny, state: running, devices: {{root: {{type
 }
 
 /// Creates the site with a witness in the root, and one in the configuration of the volume.
-fn furnish(server: &Server, name: &str, manifest: &str) {
+pub fn furnish(server: &Server, name: &str, manifest: &str) {
     server.import_image("tiny");
     server.apply(manifest, "");
     server.sh(&format!(
@@ -30,39 +30,6 @@ fn a_root_and_a_volume_move_to_another_pool_with_their_data() {
         assert_eq!(server.sh("lxc storage volume get two v user.witness").trim(), "kept");
         assert!(server.has("/1.0/storage-pools/two/volumes/custom/v/snapshots/s1"));
         assert!(!server.has("/1.0/storage-pools/one/volumes/custom/v"));
-        server.seedbed(0, "drift");
-    });
-}
-
-#[test]
-#[ignore = "needs a cluster: make test-remote"]
-fn an_instance_and_a_volume_move_to_another_member_with_their_data() {
-    with(|server| {
-        let (first, second) = ("members: {node1: {}}", "members: {node2: {}}");
-        furnish(server, "moved", &site("moved", ("one", first), &format!("pool: one, {first}")));
-        server.apply(&site("moved", ("one", second), &format!("pool: one, {first}")), "");
-        assert_eq!(server.get("/1.0/instances/moved")["location"], "node2");
-        assert_has(&server.sh("lxc exec moved -- cat /witness"), &["kept"]);
-
-        server.seedbed(0, "apply --revision 1");
-        assert_eq!(server.get("/1.0/instances/moved")["location"], "node1");
-
-        let both = site("moved", ("one", second), &format!("pool: two, renamed_from: one/v@node1, {second}"));
-        server.write("both.yaml", &both);
-        assert_has(&server.seedbed(1, "plan both.yaml"), &["in one apply"]);
-        let both = both.replace("pool: two, renamed_from", "pool: one, renamed_from");
-        if server.is_incus {
-            server.apply(&both, "");
-            assert_eq!(
-                server.get("/1.0/storage-pools/one/volumes/custom/v?target=node2")["config"]["user.witness"],
-                "kept"
-            );
-            assert!(server.has("/1.0/storage-pools/one/volumes/custom/v/snapshots/s1?target=node2"));
-            assert!(!server.has("/1.0/storage-pools/one/volumes/custom/v?target=node1"));
-        } else {
-            server.write("both.yaml", &both);
-            assert_has(&server.seedbed(1, "plan both.yaml"), &["cannot move a volume to another member"]);
-        }
         server.seedbed(0, "drift");
     });
 }
