@@ -3,7 +3,7 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use seedbed_manifest::read_paths;
+use seedbed_manifest::{Source, read_paths};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
 
@@ -13,22 +13,32 @@ use seedbed_terminal::layers::LayerArgs;
 /// A usage error when the command reads that file, under any name.
 pub fn check(option: &str, file: &Path, paths: &[String], layers: &LayerArgs) -> Result<(), Failure> {
     let Some(output) = identity(file) else { return Ok(()) };
-    let real = file.canonicalize().unwrap_or_default();
-    let may_be_listed = real.extension().is_some_and(|end| end == "yaml" || end == "yml");
-    let mut inputs: Vec<PathBuf> = layers.vars.iter().chain(&layers.env_file).cloned().collect();
-    for path in paths.iter().chain(&layers.overlays) {
-        if may_be_listed && Path::new(path).is_dir() {
-            let listed = read_paths(std::slice::from_ref(path), None).sources;
-            inputs.extend(listed.iter().map(|source| PathBuf::from(&source.path)));
-        } else {
-            inputs.push(path.into());
-        }
-    }
-    match inputs.iter().find(|input| identity(input) == Some(output)) {
+    match inputs(paths, layers, may_be_in_directory(file)).iter().find(|input| identity(input) == Some(output)) {
         Some(input) => Err(Failure::usage(format!("{option} would write to the input {}", input.display()))
             .hint(format!("give {option} another file"))),
         None => Ok(()),
     }
+}
+
+/// Whether a directory can have this file as a manifest. Most outputs spare the reading of large directories.
+fn may_be_in_directory(file: &Path) -> bool {
+    let is_yaml = |path: PathBuf| path.extension().is_some_and(|end| end == "yaml" || end == "yml");
+    file.canonicalize().is_ok_and(is_yaml) || file.metadata().is_ok_and(|it| it.nlink() > 1)
+}
+
+fn inputs(paths: &[String], layers: &LayerArgs, with_directories: bool) -> Vec<PathBuf> {
+    let mut inputs: Vec<PathBuf> = layers.vars.iter().chain(&layers.env_file).cloned().collect();
+    for path in paths.iter().chain(&layers.overlays) {
+        if path == Source::STDIN {
+            inputs.push("/dev/stdin".into());
+        } else if with_directories && Path::new(path).is_dir() {
+            let listed = read_paths(std::slice::from_ref(path), None).sources;
+            inputs.extend(listed.into_iter().map(|source| source.path.into()));
+        } else {
+            inputs.push(path.into());
+        }
+    }
+    inputs
 }
 
 /// The device and the inode of a regular file.

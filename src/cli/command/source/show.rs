@@ -37,7 +37,7 @@ pub async fn list(session: &Session) -> Result<(), Failure> {
         };
         let since = if status.since.0 == 0 { String::new() } else { DisplayTime::here().since(status.since) };
         let message = match degraded(&health) {
-            Some(degraded) => format!("{}; {degraded}", status.message),
+            Some(degraded) => format!("{degraded}; {}", status.message),
             None => status.message.clone(),
         };
         table.push([name, &spec.shown(), &status.reader, &state, &in_force(&status), &since, &message]);
