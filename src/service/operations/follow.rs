@@ -5,6 +5,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::handle::OperationHandle;
+use crate::cluster::configuration::offline_after_ms;
 use crate::commit;
 use crate::peers::connections::Channel;
 use crate::server::ServerCore;
@@ -33,8 +34,10 @@ pub async fn follow(server: &ServerCore, key: &Key, handle: &OperationHandle) ->
     }
 }
 
-/// Shows the progress until the member is offline.
+/// Shows the progress until the member is offline. A member that has begun the work may be silent for up to
+/// `cluster.offline_threshold`, because an error here deletes a new instance or snapshot.
 async fn show(server: &ServerCore, key: &Key, handle: &OperationHandle) -> ApiError {
+    let mut was_reachable = false;
     loop {
         sleep(QUERY_INTERVAL).await;
         let object = server.replica.store().get(key).ok().flatten();
@@ -42,7 +45,10 @@ async fn show(server: &ServerCore, key: &Key, handle: &OperationHandle) -> ApiEr
         let reported = if *member == server.replica.node().name {
             here(server, key)
         } else if server.replica.liveness().is_reachable(member) {
+            was_reachable = true;
             there(server, key, member).await
+        } else if was_reachable && may_return(server, member) {
+            None
         } else {
             return ApiError::unavailable(format!("member {member} has gone offline before it finished with {key}"));
         };
@@ -50,6 +56,12 @@ async fn show(server: &ServerCore, key: &Key, handle: &OperationHandle) -> ApiEr
             handle.show(SHOWN_AS, reported);
         }
     }
+}
+
+/// Whether the member has been silent for less than `cluster.offline_threshold`.
+fn may_return(server: &ServerCore, member: &MemberName) -> bool {
+    let silent_ms = server.replica.liveness().silent_ms(member);
+    silent_ms.zip(offline_after_ms(&server.replica).ok()).is_some_and(|(silent_ms, limit_ms)| silent_ms < limit_ms)
 }
 
 /// How far this member is with a long step for an object: `unpacking the image: 45%`.

@@ -146,6 +146,41 @@ fn a_move_outlives_the_death_of_either_member_and_nothing_runs_until_it_is_over(
 }
 
 #[test]
+fn a_copy_survives_a_short_silence_of_its_member_and_fails_when_that_is_offline() {
+    if let Some(program) = lacking(&["lxc", "busybox"]) {
+        return skip(&format!("{program} is needed (Debian packages lxd-client and busybox-static)"));
+    }
+    with_three(|lab| {
+        lab.start_imagined();
+        furnish(lab);
+        run(lab, &["init --empty c1 --target node1", "config set cluster.offline_threshold=11"]);
+        let [one, _, three] = lab.nodes.as_slice() else { panic!("three nodes") };
+        let slow = json!({"volumes.import c2": 9_000, "volumes.import c3": 600_000});
+        std::fs::write(three.state_dir.join(Faults::SLOW_FILE), slow.to_string()).expect("written");
+        let silence_during_copy = |name: &str| {
+            let copy = one.spawn(&["copy", "c1", name, "--target", "node3"]);
+            let step = format!("object=instance/{name} member=node3 step=root: copy it");
+            wait_for(&step, Duration::from_secs(90), || three.log().contains(&step));
+            // The operation polls its member every 300 ms.
+            std::thread::sleep(Duration::from_secs(1));
+            three.signal("STOP");
+            copy
+        };
+        let copy = silence_during_copy("c2");
+        std::thread::sleep(Duration::from_secs(4));
+        three.signal("CONT");
+        let ended = copy.wait_with_output().expect("its end");
+        assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
+        assert!(run(lab, &[LIST]).contains("c2,STOPPED,node3"));
+
+        let ended = silence_during_copy("c3").wait_with_output().expect("its end");
+        three.signal("CONT");
+        let error = String::from_utf8_lossy(&ended.stderr);
+        assert!(error.contains("member node3 has gone offline before it finished with instance/c3"), "{error}");
+    });
+}
+
+#[test]
 fn what_has_not_arrived_never_costs_the_original() {
     if let Some(program) = lacking(&["lxc", "busybox"]) {
         return skip(&format!("{program} is needed (Debian packages lxd-client and busybox-static)"));
