@@ -7,8 +7,13 @@ from lab import REPOSITORY, GuestTest
 SECONDS_MAX = 3600
 
 # Each member has a sysfs of its own, which lacks the interface of AppArmor.
+# The other two settings keep an emulated member responsive while it sends files: see test_main_job.py.
 PROGRAM = """#!/bin/sh
-[ "$1" != daemon ] || mount -t securityfs none /sys/kernel/security
+if [ "$1" = daemon ]; then
+    mount -t securityfs none /sys/kernel/security
+    echo 4096 16384 16384 >/proc/sys/net/ipv4/tcp_wmem
+    export TOKIO_WORKER_THREADS=4
+fi
 exec seedbed "$@"
 """
 
