@@ -61,7 +61,9 @@ class GuestApi(GuestTest):
         keys = "--config user.a=1 --config cloud-init.user-data=x --config user.meta-data=b:2 --config limits.cpu=1"
         self.launch("busybox", "twin", keys)
         lxc = "LXD_DIR=/var/lib/lxd lxc"
-        self.addCleanup(self.guest.attempt, f"{lxc} delete --force twin; systemctl stop lxd.socket lxd.service")
+        self.addCleanup(self.guest.attempt, "systemctl stop lxd.socket lxd.service")
+        for removal in ["storage delete local", "image delete busybox", "delete --force twin"]:
+            self.addCleanup(self.guest.attempt, f"{lxc} {removal}")
         self.guest.run(f"""
             systemctl start lxd.socket
             {lxc} storage show local >/dev/null 2>&1 || {lxc} storage create local dir
