@@ -107,9 +107,10 @@ impl LinuxContainers {
         let known = lock().get(&id.pool).copied();
         // Where the kernel does not translate, files with the container's own numbers are those of a privileged one.
         let owners = volumes::shifted(&self.state, id).or((known == Some(false)).then_some(IdRange::MACHINE));
+        // A disk is recorded before it is attached, so a running container is among the users of its new volume.
         if known != Some(true)
             && owners.is_some_and(|ids| ids != desired.ids)
-            && let Some(other) = record::users_of(&self.state, id).next()
+            && let Some(other) = record::users_of(&self.state, id).find(|user| *user != desired.name)
         {
             let cause = format!(
                 "the container `{other}` is running with the volume `{id}`, which can belong to one of them only"

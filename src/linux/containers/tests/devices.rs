@@ -57,6 +57,32 @@ async fn a_volume_belongs_to_the_users_of_each_container_that_sees_it() {
     assert_eq!(error.reason, "VolumeInUse");
 }
 
+#[tokio::test]
+async fn without_idmapped_mounts_a_running_container_gets_a_volume_unless_one_with_other_ids_has_it() {
+    let Some(lab) = Lab::with_engine() else { return };
+    lab.pool("data", "dir").await;
+    let id = VolumeId { pool: "data".to_owned(), kind: VolumeKind::Custom, name: "default_v".to_owned() };
+    let volume = DesiredVolume { id: id.clone(), uid: Revision(7), size: None };
+    let make = VolumeStep::Make(VolumeSource::Empty);
+    lab.host.volumes.act(&volume, &make, &StepContext::detached()).await.expect("made");
+    let drivers = Arc::new(Drivers::new(&lab.state(), Arc::new(crate::Tools)));
+    let containers = LinuxContainers::new(&lab.state(), Arc::new(crate::Tools), Arc::default(), drivers);
+    containers.translates.lock().insert("data".to_owned(), false);
+    let attach = async |desired: DesiredContainer| {
+        lab.make(&desired).await;
+        containers.act(&desired, &ContainerStep::Start).await.expect("started");
+        let desired = with(desired, [("v", Device::Disk(disk(DiskSource::Volume(id.clone()), "/srv")))]);
+        containers.act(&desired, &ContainerStep::Plug).await
+    };
+    attach(desired("c1")).await.expect("attached");
+    assert_eq!(lab.sh("c1", "touch /srv/a; stat -c %u /srv /srv/a").await.0, "0\n0\n");
+    let mut other = desired("c2");
+    other.ids.first += 65_536;
+    let error = attach(other).await.expect_err("in use");
+    assert_eq!(error.reason, "VolumeInUse");
+    assert!(error.to_string().contains("the container `c1` is running with the volume"), "{error}");
+}
+
 /// CVE-2026-48749 and its like: the place of a disk as a link, so that the host's own files were mounted over.
 #[tokio::test]
 async fn a_link_in_the_place_of_a_disk_leads_nowhere() {
