@@ -186,7 +186,8 @@ image() {
     import_image "images/$1.tar" "$1"
 }
 
-import_image() { seedbed image import "$1" --alias "$2" --public; }
+# On a slow machine the member can fall behind its leader during the upload. The command then exits with 4.
+import_image() { seedbed image import "$1" --alias "$2" --public || { [ $? = 4 ] && within 90 seedbed image show "$2"; }; }
 
 # write FILE: writes its input to a file below draft/, where no source reads it.
 write() { mkdir -p "$(dirname "draft/$1")" && cat >"draft/$1"; }

@@ -32,7 +32,10 @@ mkdir tools
 cat >tools/zfs <<END
 #!/bin/sh
 [ "\$1" != send ] || echo "\$*" >>$LAB/sent
-case "\$*" in send*/three/*) [ ! -e $LAB/break ] || { $(command -v zfs) "\$@" | head -c 100000; exit 1; } ;; esac
+case "\$*" in send*/three/*)
+    # A short stream must lose its end too, or the standby has the whole snapshot.
+    [ ! -e $LAB/break ] || { $(command -v zfs) "\$@" | head -c -100 | head -c 100000; exit 1; } ;;
+esac
 exec $(command -v zfs) "\$@"
 END
 chmod +x tools/zfs
