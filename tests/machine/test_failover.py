@@ -14,6 +14,10 @@ if [ "$1" = daemon ]; then
     echo 4096 16384 16384 >/proc/sys/net/ipv4/tcp_wmem
     export TOKIO_WORKER_THREADS=4
 fi
+# A member that has just started can fall behind its leader again, and `waitready` then exits with 4.
+if [ "$1" = waitready ]; then
+    for _ in 1 2 3 4 5; do seedbed "$@" && exit; sleep 2; done
+fi
 exec seedbed "$@"
 """
 
