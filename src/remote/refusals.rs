@@ -10,6 +10,7 @@ use crate::mapping::instance::STATE;
 use crate::moves::MoveTarget;
 use crate::records::inventory::declarations;
 use crate::restarts::with_renamed_volume;
+use crate::snapshot::access::CLUSTER_TARGET;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
 use seedbed_kinds::certificate::{Certificate, is_for_plans};
@@ -151,7 +152,9 @@ pub(crate) fn of_changes(
     let finding = |change: &PlannedChange| {
         let finding = match change.action {
             Action::Adopt | Action::Delete | Action::Recreate | Action::Refused => None,
-            _ => unsupported(change, state, snapshot).or_else(|| dangling(change, desired, state)),
+            _ => unsupported(change, state, snapshot)
+                .or_else(|| dangling(change, desired, state))
+                .or_else(|| blocked_target(change, state, snapshot)),
         };
         Some(Finding { place: change.at.clone(), ..finding? })
     };
@@ -229,6 +232,24 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         return None;
     };
     Some(Code::NotAppliedToLxd.error(format!("{key}: {text}")))
+}
+
+/// The creation and the move of an instance in a cluster name its member, because the plan has chosen it.
+fn blocked_target(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSnapshot) -> Option<Finding> {
+    let (key, project) = (&change.key, &change.key.project);
+    if key.kind.as_str() != Instance::KIND || !snapshot.info.is_clustered || snapshot.access.may_target(project) {
+        return None;
+    }
+    let is_placed =
+        state.get(&change.stored_key()).is_none_or(|stored| MoveTarget::of(change, stored).member.is_some());
+    let client = if snapshot.info.product == "incus" { "incus" } else { "lxc" };
+    is_placed.then(|| {
+        Code::NotAppliedToLxd
+            .error(format!(
+                "{key}: Seedbed chooses its member, and the project {project} does not allow that to this client"
+            ))
+            .helping(format!("an administrator can allow it: {client} project set {project} {CLUSTER_TARGET}=allow"))
+    })
 }
 
 /// Incus updates such an instance inside a transaction, and so blocks its own database until that times out.

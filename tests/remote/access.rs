@@ -128,6 +128,11 @@ instances: [{name: tenant1, project: shop, image: tiny, state: running, delete: 
         let tenant = |code, command: &str, parts: &[&str]| {
             fails(server, &format!("seedbed --remote tenant {command}"), code, parts)
         };
+        if server.is_clustered() {
+            let allow = "project set shop restricted.cluster.target=allow";
+            tenant(1, "apply shop.yaml --source shop --prune", &[allow, "nothing was changed"]);
+            server.sh(&format!("lxc {allow}"));
+        }
         tenant(0, "apply shop.yaml --source shop --prune", &[]);
         assert_eq!(server.sh("lxc exec tenant1 --project shop -- cat /a"), "b");
         for command in ["plan shop.yaml --source shop", "drift", "status", "watch shop.yaml --source shop --once"] {

@@ -12,6 +12,14 @@ fn manifest(cpu: u32) -> String {
     format!("profiles:\n- {{name: web, config: {{limits.cpu: {cpu}}}}}\n")
 }
 
+/// Creates the pool `data` by hand.
+fn create_pool(server: &Server) {
+    for member in (1..=server.members()).filter(|_| server.is_clustered()) {
+        server.sh(&format!("lxc storage create data dir --target node{member}"));
+    }
+    server.sh("lxc storage create data dir");
+}
+
 #[test]
 fn a_controller_follows_its_directory_repairs_drift_and_prunes() {
     with(|server| {
@@ -50,7 +58,8 @@ fn a_controller_follows_its_directory_repairs_drift_and_prunes() {
 fn a_controller_reads_the_profiles_that_events_name_and_all_of_them_at_its_interval() {
     with(|server| {
         let others: String = (10..30).map(|n| format!("- {{name: p{n}, config: {{user.n: n{n}}}}}\n")).collect();
-        server.sh("mkdir site; lxc storage create data dir; lxc profile device add default root disk path=/ pool=data");
+        create_pool(server);
+        server.sh("mkdir site; lxc profile device add default root disk path=/ pool=data");
         server.write("site/a.yaml", &(manifest(1) + &others));
         let watch = server.spawn("watch.log", "watch site --source site --prune --interval 1h");
         let count = |text: &str| server.read("watch.log").matches(text).count();
@@ -155,7 +164,8 @@ fn a_controller_reads_secrets_again_and_its_repairs_neither_prune_nor_interrupt(
 fn objects_that_keep_failing_or_ending_are_backed_off_and_the_others_are_repaired() {
     with(|server| {
         server.import_image("tiny");
-        server.sh("mkdir site; lxc storage create data dir; lxc profile device add default root disk path=/ pool=data");
+        create_pool(server);
+        server.sh("mkdir site; lxc profile device add default root disk path=/ pool=data");
         server.write("site/a.yaml", &(manifest(1) + "instances: [{name: steady, image: tiny, state: running}]\n"));
         let _watch = server.spawn("watch.log", "watch site --interval 1h --listen 127.0.0.1:9100");
         let count = |text: &str| server.read("watch.log").matches(text).count();

@@ -17,6 +17,8 @@ use seedbed_kinds::{self as kinds, Resource as _, Scope};
 use seedbed_model::{Config, Key, ProjectName, read_bool};
 
 const PROFILES: &str = "features.profiles";
+/// The key with which a restricted project lets its clients choose the member of an instance.
+pub const CLUSTER_TARGET: &str = "restricted.cluster.target";
 
 /// The access of one client.
 #[derive(Clone, Debug, Default)]
@@ -55,6 +57,12 @@ impl ClientAccess {
         let Some(projects) = &self.projects else { return true };
         let is_of_project = kinds::of(key).is_some_and(|kind| kind.scope() != Scope::Cluster);
         is_of_project && projects.contains_key(&kinds::effective_key(key, |name| projects.get(name).cloned()).project)
+    }
+
+    /// Whether it may choose the member of an instance in this project.
+    pub fn may_target(&self, project: &ProjectName) -> bool {
+        let config = self.projects.as_ref().and_then(|projects| projects.get(project));
+        config.is_none_or(|config| !has(config, "restricted") || config.value(CLUSTER_TARGET) == Some("allow"))
     }
 
     /// The answer that stands for a default project which the client does not see.
