@@ -163,10 +163,12 @@ test-remote: PACKAGES += python3 ovn-central openvswitch-switch
 test-remote: export SEEDBED_REQUIRE_ROOT = 1
 test-remote: packages toolchain lxd incus incus7
 	tests/remote/install-incus
-	for server in lxd-1 incus-1; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored --skip members:: || exit 1; done
-	for server in lxd-3 incus-2; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored --skip stand_in:: || exit 1; done
-	SEEDBED_REMOTE=incus7-1 cargo test --test remote -- --skip members:: --skip ovn:: --skip stand_in::
 	cargo test --test cluster the_client_of_incus -- --ignored
+	failed=; on() { server=$$1; shift; SEEDBED_REMOTE=$$server cargo test --test remote -- "$$@" || failed="$$failed $$server"; }; \
+	for server in lxd-1 incus-1; do on $$server --include-ignored --skip members::; done; \
+	for server in lxd-3 incus-2; do on $$server --include-ignored --skip stand_in::; done; \
+	on incus7-1 --skip members:: --skip ovn:: --skip stand_in::; \
+	[ -z "$$failed" ] || { echo "Tests FAILED on:$$failed" >&2; exit 1; }
 
 # Profiles on a real LXD, beside the bare API calls, a loop of `lxc` and Ansible. Needs root and some minutes.
 bench-remote: PACKAGES += ansible python3 time
