@@ -148,6 +148,12 @@ class Zfs(Volumes, GuestTest):
     pool, create = "tank", "zfs source=/dev/vdb"
     listing = "zfs list -H -t all -o name -r tank | grep -E 'containers/|custom/|deleted/.*/' || true"
 
+    def fits(self, name, path, mebibytes):
+        """ZFS counts a removed file until it has committed a transaction group, which `sync` does not wait for."""
+        fitted = super().fits(name, path, mebibytes)
+        self.guest.run("zpool sync tank; zpool sync tank")
+        return fitted
+
     def test_a_container_is_a_clone_of_its_image(self):
         self.guest.run("lxc init busybox c1 --storage tank")
         self.assertRegex(
