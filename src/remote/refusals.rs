@@ -22,7 +22,7 @@ use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity, read_bool};
-use seedbed_plan::{Action, FieldChange, Plan, PlannedChange};
+use seedbed_plan::{Action, FieldChange, Plan, PlannedChange, effective};
 use seedbed_sync::TargetError;
 
 /// The key with which a server refuses to delete an instance.
@@ -237,7 +237,7 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
 /// The creation and the move of an instance in a cluster name its member, because the plan has chosen it.
 fn blocked_target(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSnapshot) -> Option<Finding> {
     let (key, project) = (&change.key, &change.key.project);
-    if key.kind.as_str() != Instance::KIND || !snapshot.info.is_clustered || snapshot.access.may_target(project) {
+    if !effective::is_instance(key) || !snapshot.info.is_clustered || snapshot.access.may_target(project) {
         return None;
     }
     let is_placed =
