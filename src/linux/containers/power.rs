@@ -116,7 +116,14 @@ pub async fn freeze(runner: &dyn Runner, folder: &Folder, still: bool, doing: &s
     }
     let program = if still { "lxc-freeze" } else { "lxc-unfreeze" };
     let command = ToolCommand::new(program, ["-P", &*folder.home.to_string_lossy(), "-n", &folder.name]);
-    runner.run(command).await?.checked(doing).map(|_| ())
+    runner.run(command).await?.checked(doing)?;
+    // `lxc-unfreeze` succeeds without effect unless liblxc has recorded the container as frozen. It has not when a daemon was
+    // killed in the middle of a freeze, or while another `lxc-unfreeze` is at work.
+    if let Some(running) = folder.running().filter(|_| !still) {
+        leases::must_hold(folder, doing)?;
+        Cgroups::new(Path::new("/")).set_frozen(running.init.pid, false);
+    }
+    Ok(())
 }
 
 /// Whether a container that runs is frozen.

@@ -106,6 +106,21 @@ async fn one_that_does_not_end_in_time_goes_on_and_a_frozen_one_ends_too() {
     }
 }
 
+/// A daemon that is killed before it runs `lxc-freeze` leaves a container in this state.
+#[tokio::test]
+async fn a_container_is_resumed_although_liblxc_has_not_frozen_it() {
+    let Some(lab) = Lab::with_engine() else { return };
+    let desired = lab.launch("c1").await;
+    let running = Folder::of(&lab.state(), "c1").expect("a name").running().expect("it runs");
+    let cgroups = Cgroups::new(Path::new("/"));
+    cgroups.set_frozen(running.init.pid, true);
+    while !cgroups.is_frozen(running.init.pid) {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    lab.act(&desired, ContainerStep::Unfreeze).await;
+    assert_eq!(observed(&lab, &desired).await.power, Power::Running);
+}
+
 #[tokio::test]
 async fn the_power_state_alone_agrees_with_the_full_state() {
     let Some(lab) = Lab::with_engine() else { return };
