@@ -20,6 +20,16 @@ pub fn check(option: &str, file: &Path, paths: &[String], layers: &LayerArgs) ->
     }
 }
 
+/// Whether two outputs name one file, which need not exist yet.
+pub fn is_same(first: &Path, second: &Path) -> bool {
+    let entry = |path: &Path| {
+        let path = std::path::absolute(path).ok()?;
+        Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
+    };
+    identity(first).is_some_and(|it| identity(second) == Some(it))
+        || entry(first).is_some_and(|it| entry(second) == Some(it))
+}
+
 /// Whether a directory can have this file as a manifest. Most outputs spare the reading of large directories.
 fn may_be_in_directory(file: &Path) -> bool {
     let is_yaml = |path: PathBuf| path.extension().is_some_and(|end| end == "yaml" || end == "yml");

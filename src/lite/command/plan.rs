@@ -61,7 +61,8 @@ fn summary_file(text: &str) -> Result<PathBuf, &'static str> {
 /// # Errors
 /// Findings in the manifest, or an error of the daemon.
 pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
-    if args.summary.is_some() && args.summary == args.keep.out {
+    if args.summary.as_ref().zip(args.keep.out.as_ref()).is_some_and(|(summary, out)| overwrite::is_same(summary, out))
+    {
         return Err(Failure::usage("--out and --summary name the same file").hint("give each its own file"));
     }
     for (option, file) in [("--out", &args.keep.out), ("--summary", &args.summary)] {
