@@ -62,5 +62,7 @@ form() {
         at "$member" preseed <<<"cluster: {enabled: true, server_address: '10.87.0.${member#node}:8443', cluster_token: $token}" ||
             return
     done
+    # The server creates the subvolume of a pool itself, and refuses a directory in its place.
+    if [ "$DRIVER" = btrfs ]; then for member; do rmdir "disks/$member/"{one,three}; done; fi
     storage "$@" >cluster.yaml && seedbed apply cluster.yaml
 }
