@@ -18,6 +18,17 @@ fi
 if [ "$1" = waitready ]; then
     for _ in 1 2 3 4 5; do seedbed "$@" && exit; sleep 2; done
 fi
+# It can also be silent for some seconds while it catches up, and a request for its kept data is then refused.
+if [ "$1" = kept ]; then
+    for _ in 1 2 3 4 5; do
+        seedbed "$@" 2>kept.errors
+        code=$?
+        grep -q 'silent for [0-9] s' kept.errors || break
+        sleep 2
+    done
+    cat kept.errors >&2
+    exit $code
+fi
 exec seedbed "$@"
 """
 
