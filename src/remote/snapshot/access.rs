@@ -13,6 +13,7 @@ use seedbed_kinds::instance::Instance;
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::tables::restricted;
 use seedbed_kinds::{self as kinds, Resource as _, Scope};
 use seedbed_model::{Config, Key, ProjectName, read_bool};
 
@@ -62,7 +63,7 @@ impl ClientAccess {
     /// Whether it may choose the member of an instance in this project.
     pub fn may_target(&self, project: &ProjectName) -> bool {
         let config = self.projects.as_ref().and_then(|projects| projects.get(project));
-        config.is_none_or(|config| !has(config, "restricted") || config.value(CLUSTER_TARGET) == Some("allow"))
+        config.is_none_or(|config| !restricted::is_restricted(config) || config.value(CLUSTER_TARGET) == Some("allow"))
     }
 
     /// The answer that stands for a default project which the client does not see.
