@@ -9,7 +9,7 @@ use crate::info::Info;
 use crate::mapping::instance::STATE;
 use crate::moves::MoveTarget;
 use crate::records::inventory::declarations;
-use crate::restarts::with_renamed_volume;
+use crate::restarts::{users_of_renamed_volume, with_renamed_volume};
 use crate::snapshot::access::CLUSTER_TARGET;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
@@ -224,7 +224,7 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         format!("{server} would store the new `size`, and leave the pool as it is: declare the old one")
     } else if let Some(user) = blocks_rename(change, state, &snapshot.info) {
         format!(
-            "{server} cannot rename a volume that is a device of {user} itself, or move it to another pool: remove the device in one apply, and add it again with the rename"
+            "{server} cannot rename a volume that is a device of {user}, or move it to another pool: remove the device in one apply, and add it again with the rename"
         )
     } else if old != *key && key.kind.as_str() == Network::KIND && (is_used || snapshot.info.is_clustered) {
         format!("{server} renames no network that is in use or in a cluster")
@@ -246,20 +246,24 @@ fn blocked_target(change: &PlannedChange, state: &ClusterState, snapshot: &Serve
     is_placed.then(|| {
         Code::NotAppliedToLxd
             .error(format!(
-                "{key}: Seedbed chooses its member, and the project {project} does not allow that to this client"
+                "{key}: the plan has to choose its member, but restricted clients may not do so in the project {project}"
             ))
             .helping(format!("an administrator can allow it: {client} project set {project} {CLUSTER_TARGET}=allow"))
     })
 }
 
-/// Incus updates such an instance inside a transaction, and so blocks its own database until that times out.
-fn blocks_rename<'a>(change: &PlannedChange, state: &'a ClusterState, info: &Info) -> Option<&'a Key> {
-    let users = with_renamed_volume(change, state, |user| user.spec.read().unwrap_or_default());
-    users
-        .first()
-        .copied()
-        .filter(|_| info.product == "incus" && change.stored_key().name != change.key.name)
-        .map(|user| &user.key)
+/// The user of a volume because of which Incus fails to rename it.
+fn blocks_rename(change: &PlannedChange, state: &ClusterState, info: &Info) -> Option<String> {
+    if info.product != "incus" || change.stored_key().name == change.key.name {
+        return None;
+    }
+    // Incus updates such an instance inside a transaction, and so blocks its own database until that times out.
+    if let Some(user) = with_renamed_volume(change, state, |user| user.spec.read().unwrap_or_default()).first() {
+        return Some(format!("{} itself", user.key));
+    }
+    // This release first gives a profile the new name, and then refuses that because its instances find no such volume.
+    let user = users_of_renamed_volume(change, state).into_iter().next().filter(|_| info.version == "7.0.2")?;
+    Some(format!("a profile of {}", user.key))
 }
 
 fn resizes_pool(change: &PlannedChange) -> bool {

@@ -40,8 +40,13 @@ pub fn name_needed(plan: &mut Plan, state: &ClusterState) {
 
 /// The running instances that have the volume which a change renames. A server renames none that is mounted.
 pub fn stopped_for<'a>(change: &PlannedChange, state: &'a ClusterState) -> Vec<&'a Object> {
+    users_of_renamed_volume(change, state).into_iter().filter(|user| power::is_up(user)).collect()
+}
+
+/// The instances that have the volume which a change renames, as their own device or through a profile.
+pub fn users_of_renamed_volume<'a>(change: &PlannedChange, state: &'a ClusterState) -> Vec<&'a Object> {
     let all = |user: &Object| user.spec.read().map(|spec| expanded(&user.key, &spec, state)).unwrap_or_default();
-    with_renamed_volume(change, state, all).into_iter().filter(|user| power::is_up(user)).collect()
+    with_renamed_volume(change, state, all)
 }
 
 /// The instances that have the volume which a change renames among the devices that `devices_of` gives.

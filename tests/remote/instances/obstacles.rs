@@ -59,8 +59,17 @@ instances:
             assert_has(&server.seedbed(1, "apply site.yaml"), &["SB085", "a device of instance/direct itself"]);
             server.sh("lxc config device remove direct d");
         }
+        let refuses_profiles = server.get("/1.0")["environment"]["server_version"] == "7.0.2";
+        if refuses_profiles {
+            assert_has(&server.seedbed(1, "apply site.yaml"), &["SB085", "a device of a profile of instance/user"]);
+            server.sh("lxc exec user -- ls /srv/kept; lxc profile device remove disk d");
+        }
         server.apply(&manifest("new", "renamed_from: old"), "");
         server.sh("lxc exec user -- ls /srv/kept; lxc exec direct -- ls /srv/kept");
+        if refuses_profiles {
+            // This server renames no volume that has a user, so no rename can fail with a stopped instance.
+            return;
+        }
 
         if server.is_incus {
             server.sh("lxc config device remove direct d");
