@@ -29,7 +29,7 @@ use seedbed_sync::{Outage, RefusalKind, TargetError, TargetErrorKind};
 const LEASE: Duration = Duration::from_secs(20);
 /// The `Date` header has whole seconds, and the clocks of members differ.
 const MARGIN: Duration = Duration::from_secs(3);
-const RENEWAL_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const RENEWAL_INTERVAL: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long an apply waits for another.
 const WAIT_MAX: Duration = Duration::from_secs(60);

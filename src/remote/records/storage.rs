@@ -2,7 +2,9 @@
 
 use hyper::Method;
 use serde_json::{Map, Value, json};
+use tokio::time::sleep;
 
+use super::lease::RENEWAL_INTERVAL;
 use super::{CONFIG_KEY, INVENTORY, parts, profile};
 use crate::paths;
 use crate::write::executor::write;
@@ -38,9 +40,22 @@ async fn write_record(client: &Client, key: &Key, text: &str) -> Result<(), Clie
     }
     for (key, part) in &parts {
         if config.remove(key).is_none() {
-            write(client, Method::PATCH, &path, &json!({ "config": { key: part } })).await?;
+            patch(client, &path, &json!({ "config": { key: part } })).await?;
         }
     }
     config.insert(CONFIG_KEY.to_owned(), head.into());
-    write(client, Method::PATCH, &path, &json!({ "config": config })).await
+    patch(client, &path, &json!({ "config": config })).await
+}
+
+/// Changes keys of a large record. dqlite 1.11, the database of Debian's LXD 5.0.2, fails a large transaction that directly
+/// follows a checkpoint (canonical/dqlite#432). Any small write ends that state, so the request is repeated after the next
+/// renewal of the lock.
+async fn patch(client: &Client, path: &str, body: &Value) -> Result<(), ClientError> {
+    match write(client, Method::PATCH, path, body).await {
+        Err(error) if error.status() == Some(500) => {
+            sleep(2 * RENEWAL_INTERVAL).await;
+            write(client, Method::PATCH, path, body).await
+        }
+        outcome => outcome,
+    }
 }
