@@ -65,6 +65,9 @@ class Lab:
                 self.must(f"write {owner}/{name}.yaml <<END\n{as_yaml(document)}\nEND")
         self._files[owner] = documents
 
+    def draft_has(self, owner, text):
+        return text in json.dumps(self._files.get(owner, {}))
+
     def _run(self, command, label):
         done = subprocess.run(
             command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=COMMAND_LIMIT_S
