@@ -99,6 +99,11 @@ impl Info {
         }
     }
 
+    /// The name of its command-line client.
+    pub(crate) fn client_program(&self) -> &'static str {
+        if self.product == "incus" { "incus" } else { "lxc" }
+    }
+
     /// `LXD 5.0.2`.
     pub fn display_name(&self) -> String {
         let name = match self.product.as_str() {

@@ -242,7 +242,7 @@ fn blocked_target(change: &PlannedChange, state: &ClusterState, snapshot: &Serve
     }
     let is_placed =
         state.get(&change.stored_key()).is_none_or(|stored| MoveTarget::of(change, stored).member.is_some());
-    let client = if snapshot.info.product == "incus" { "incus" } else { "lxc" };
+    let client = snapshot.info.client_program();
     is_placed.then(|| {
         Code::NotAppliedToLxd
             .error(format!(

@@ -194,7 +194,7 @@ impl Target for LxdTarget {
             }
             let further = FurtherInput::read(&self.link, &request, &snapshot).await;
             let (mut plan, state) = planning::plan(&request, &snapshot, &further)?;
-            plan.barred.extend(inquiry::of_roots(&self.link, &plan, &state).await?);
+            plan.barred.extend(inquiry::of_plan(&self.link, &snapshot.info, &plan, &state).await?);
             if !request.whole && !plan.barred.is_empty() {
                 return Err(TargetError::barred(plan.barred));
             }

@@ -33,3 +33,26 @@ fn a_root_and_a_volume_move_to_another_pool_with_their_data() {
         server.seedbed(0, "drift");
     });
 }
+
+#[test]
+fn a_move_is_refused_until_the_backups_that_it_would_delete_are_gone() {
+    with(|server| {
+        let member = if server.is_clustered() { "members: {node2: {}}" } else { "" };
+        furnish(server, "staged", &site("staged", ("one", member), &format!("pool: one, {member}")));
+        let stage =
+            |path: &str| server.sh(&format!("lxc query --wait -X POST -d '{{\"name\": \"b1\"}}' {path}/backups"));
+        stage("/1.0/instances/staged");
+        stage("/1.0/storage-pools/one/volumes/custom/v");
+        server
+            .write("site.yaml", &site("staged", ("two", member), &format!("pool: two, renamed_from: one/v, {member}")));
+        let shown = server.seedbed(1, "apply site.yaml");
+        assert_has(&shown, &["SB085", "cannot keep staged backups through a move, and it has `b1`"]);
+        let deletions: Vec<&str> = shown.lines().filter_map(|line| Some(line.split_once(" query ")?.1)).collect();
+        assert_eq!(deletions.len(), 2, "{shown}");
+        for deletion in deletions {
+            server.sh(&format!("lxc query {deletion}"));
+        }
+        server.seedbed(0, "apply site.yaml");
+        assert!(server.has("/1.0/storage-pools/two/volumes/custom/v"));
+    });
+}

@@ -7,13 +7,16 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use crate::extensions::listed;
+use crate::info::Info;
 use crate::link::{READ_LIMIT, ServerLink};
 use crate::mapping::image::request_source;
+use crate::moves::MoveTarget;
 use crate::write::control::ApplyControl;
 use crate::{paths, planning};
 use seedbed_api::paths::{SERVER, escape};
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::image_of;
@@ -25,18 +28,39 @@ use seedbed_sync::TargetError;
 /// How long a plan waits for the operations that an earlier apply has begun.
 const OPERATIONS_MAX: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// How many snapshots a finding names.
+/// How many snapshots or backups a finding names.
 const NAMED_MAX: usize = 5;
 
+/// The findings that bar changes of a plan.
+pub async fn of_plan(
+    link: &ServerLink,
+    info: &Info,
+    plan: &Plan,
+    state: &ClusterState,
+) -> Result<Vec<Finding>, TargetError> {
+    let client = link.client.with_timeout(READ_LIMIT);
+    let unknown =
+        |error: ClientError| TargetError::not_ready(format!("the state of {} is unknown: {error}", link.server));
+    let mut findings = of_roots(&client, &link.server, plan, state).await.map_err(unknown)?;
+    for change in plan.changes.iter().filter(|change| moves_files(change, state)) {
+        let found = backups(&client, &change.stored_key(), info).await.map_err(unknown)?;
+        findings.extend(found.map(|finding| Finding { place: change.at.clone(), ..finding }));
+    }
+    Ok(findings)
+}
+
 /// The findings for the new roots of a plan that the server is sure to refuse.
-pub async fn of_roots(link: &ServerLink, plan: &Plan, state: &ClusterState) -> Result<Vec<Finding>, TargetError> {
+async fn of_roots(
+    client: &Client,
+    server: &str,
+    plan: &Plan,
+    state: &ClusterState,
+) -> Result<Vec<Finding>, ClientError> {
     let gets_root =
         |it: &&PlannedChange| effective::is_instance(&it.key) && (it.action == Action::Create || it.is_rebuild());
     let changes: Vec<&PlannedChange> = plan.changes.iter().filter(gets_root).collect();
     let writes = if changes.is_empty() { BTreeMap::new() } else { planning::writes(plan) };
-    let (client, mut findings) = (link.client.with_timeout(READ_LIMIT), Vec::new());
-    let unknown =
-        |error: ClientError| TargetError::not_ready(format!("the state of {} is unknown: {error}", link.server));
+    let mut findings = Vec::new();
     for change in changes {
         let Some(Change::Put(put)) = writes.get(&change.key) else { continue };
         let name = InstanceTurn::of(&put.spec)
@@ -44,10 +68,10 @@ pub async fn of_roots(link: &ServerLink, plan: &Plan, state: &ClusterState) -> R
             .unwrap_or_else(|| put.spec.text(IMAGE).to_owned());
         let mut found = Vec::new();
         if !is_known(&change.key, &name, plan, state) {
-            found.extend(missing_image(&client, &change.key, &name).await.map_err(unknown)?);
+            found.extend(missing_image(client, &change.key, &name).await?);
         }
         if change.is_rebuild() {
-            found.extend(snapshots(&client, &change.stored_key(), &link.server).await.map_err(unknown)?);
+            found.extend(snapshots(client, &change.stored_key(), server).await?);
         }
         findings.extend(found.into_iter().map(|finding| Finding { place: change.at.clone(), ..finding }));
     }
@@ -98,17 +122,40 @@ async fn missing_image(client: &Client, instance: &Key, name: &str) -> Result<Op
 
 async fn snapshots(client: &Client, instance: &Key, server: &str) -> Result<Option<Finding>, ClientError> {
     let urls: Option<Vec<String>> = client.get(&paths::below_object(instance, "/snapshots", None)).await?;
-    let urls = urls.unwrap_or_default();
-    let mut names: Vec<String> = urls.iter().take(NAMED_MAX).map(|url| format!("`{}`", last_segment(url))).collect();
-    names.extend((urls.len() > NAMED_MAX).then(|| format!("{} more", urls.len() - NAMED_MAX)));
-    Ok((!names.is_empty()).then(|| {
+    Ok(urls.filter(|urls| !urls.is_empty()).map(|urls| {
         Code::NotAppliedToLxd
-            .error(format!(
-                "{instance}: {server} rebuilds no instance that has snapshots, and it has {}",
-                listed(&names)
-            ))
+            .error(format!("{instance}: {server} rebuilds no instance that has snapshots, and it has {}", names(&urls)))
             .helping("delete the snapshots with the client of the server, or keep its `image`")
     }))
+}
+
+/// Whether a change moves an instance or a volume to another pool or member.
+fn moves_files(change: &PlannedChange, state: &ClusterState) -> bool {
+    let has_files = effective::is_instance(&change.key) || VolumeName::of(&change.key).is_some();
+    change.action == Action::Update
+        && has_files
+        && state.get(&change.stored_key()).is_some_and(|stored| MoveTarget::of(change, stored).is_move())
+}
+
+/// A server moves by copying and deleting, which deletes the backups too. Only the move of an instance to another member is refused.
+async fn backups(client: &Client, key: &Key, info: &Info) -> Result<Option<Finding>, ClientError> {
+    let path = |below: &str| paths::below_object(key, below, key.location.as_ref().filter(|_| info.is_clustered));
+    let urls = client.get::<Option<Vec<String>>>(&path("/backups")).await?.unwrap_or_default();
+    Ok(urls.first().map(|first| {
+        let (server, program) = (info.display_name(), info.client_program());
+        let first = path(&format!("/backups/{}", last_segment(first)));
+        Code::NotAppliedToLxd
+            .error(format!("{key}: {server} cannot keep staged backups through a move, and it has {}", names(&urls)))
+            .helping(format!(
+                "download those that you need, and delete each: {program} query --wait -X DELETE '{first}'"
+            ))
+    }))
+}
+
+fn names(urls: &[String]) -> String {
+    let mut names: Vec<String> = urls.iter().take(NAMED_MAX).map(|url| format!("`{}`", last_segment(url))).collect();
+    names.extend((urls.len() > NAMED_MAX).then(|| format!("{} more", urls.len() - NAMED_MAX)));
+    listed(&names)
 }
 
 fn last_segment(url: &str) -> &str {

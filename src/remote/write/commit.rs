@@ -118,7 +118,7 @@ async fn locked(
     let snapshot = at_rest(snapshot, link, control).await?;
     let further = FurtherInput::read(link, &request, &snapshot).await;
     let (mut plan, state) = planning::plan(&request, &snapshot, &further)?;
-    plan.barred.extend(inquiry::of_roots(link, &plan, &state).await?);
+    plan.barred.extend(inquiry::of_plan(link, &snapshot.info, &plan, &state).await?);
     if !plan.barred.is_empty() {
         return Err(TargetError::barred(plan.barred));
     }

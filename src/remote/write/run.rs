@@ -281,7 +281,7 @@ impl<'a> ApplyRun<'a> {
             self.tried.remove(&key.to_string());
         }
         if ["stop", "restart"].contains(&call.verb) && cause.contains("shutting down") {
-            let client = if self.setting.before.info.product == "incus" { "incus" } else { "lxc" };
+            let client = self.setting.before.info.client_program();
             let command = format!("{client} {} --force {}{}", call.verb, key.name, key.project.option());
             self.progress.remarks.push(format!("if {key} hangs: {command}"));
         }
