@@ -89,3 +89,26 @@ fn ports_are_probed_from_inside() {
         }
     });
 }
+
+#[test]
+fn the_command_of_a_file_in_a_frozen_instance_runs_when_that_is_resumed() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |state: &str, text: &str| {
+            format!(
+                "storage_pools: [{{name: data, driver: dir}}]
+instances:
+- name: svc-frozen
+  image: tiny
+  state: {state}
+  devices: {{root: {{type: disk, path: /, pool: data}}}}
+  files: {{/conf: {{content: {text}, on_change: [sh, -c, 'cat /conf >>/reloads']}}}}"
+            )
+        };
+        server.apply(&manifest("frozen", "old"), "");
+        server.apply(&manifest("frozen", "new"), "");
+        server.seedbed(0, "plan site.yaml");
+        server.apply(&manifest("running", "new"), "");
+        assert_eq!(server.sh("lxc exec svc-frozen -- cat /reloads"), "new");
+    });
+}

@@ -4,13 +4,14 @@
 
 use serde_json::{Map, Value, json};
 
+use crate::mapping::instance::STATE;
 use crate::records::digests::digest;
 use crate::records::inventory::{Inventory, ServiceRecord};
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use seedbed_kinds::directives::RENAMED_FROM;
-use seedbed_kinds::instance::power;
 use seedbed_kinds::instance::service::files::{self, CONTENT, DeclaredFile};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
+use seedbed_kinds::instance::{PowerState, power};
 use seedbed_model::{ClusterState, Desired, Key, Object, Spec};
 use seedbed_plan::effective::is_instance;
 
@@ -21,7 +22,9 @@ pub fn add(state: &mut ClusterState, desired: &Desired, (inventory, found): (&In
     for (key, declared) in desired.objects.iter().filter(|(key, _)| is_instance(key)) {
         let key = &stored_key(key, &declared.spec, |it| state.get(it).is_some());
         let Some(instance) = state.objects.get_mut(key) else { continue };
-        let (record, runs) = (inventory.service(key), power::is_up(instance));
+        // No command runs in a frozen instance, so what is due there is no difference yet.
+        let runs = power::is_up(instance) && instance.spec.text(STATE) != PowerState::Frozen.word();
+        let record = inventory.service(key);
         for field in [HEALTH, AFTER].into_iter().filter(|field| *field != HEALTH || !(runs && record.awaits_health)) {
             instance.spec.0.extend(declared.spec.0.get(field).map(|value| (field.to_owned(), value.clone())));
         }
