@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 
 use self::steps::change;
-use super::Faults;
+use super::{Faults, persisted};
 use seedbed_host::{
     BridgeFacts, BridgeMedium, BridgePart, BridgeStep, Counters, DesiredBridge, Disturbance, Family, HostError,
     HostFuture, HostNetwork, Lease, Link, LinkAddress, Mac, ObservedBridge, Reach, RejectedSetting, Reservation, Rules,
@@ -171,7 +171,7 @@ impl FakeNetwork {
         let failed =
             |cause: String| HostError::transient(format!("write `{}`", file.display()), ReasonCode::Unwritable, cause);
         let text = serde_json::to_string_pretty(machine).map_err(|cause| failed(cause.to_string()))?;
-        std::fs::write(file, text).map_err(|cause| failed(cause.to_string()))
+        persisted::replace(file, text.as_bytes()).map_err(|cause| failed(cause.to_string()))
     }
 
     fn links_now(&self) -> Vec<Link> {

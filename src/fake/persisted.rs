@@ -70,7 +70,7 @@ impl<K: Ord + Serialize, V: Serialize> Table<K, V> {
         // After a failure the file may end in the middle of a map.
         let appends_left = std::mem::take(&mut self.appends_left);
         if appends_left == 0 || self.entries.len() <= SMALL {
-            std::fs::write(file, serde_json::to_vec(&self.entries)?)?;
+            replace(file, &serde_json::to_vec(&self.entries)?)?;
             self.appends_left = 4 * self.entries.len();
         } else {
             let changed: BTreeMap<&K, Option<&V>> = keys.iter().map(|key| (key, self.entries.get(key))).collect();
@@ -79,6 +79,13 @@ impl<K: Ord + Serialize, V: Serialize> Table<K, V> {
         }
         Ok(())
     }
+}
+
+/// Writes a file in one step. A daemon that is killed meanwhile leaves the old content, as a real machine keeps its state.
+pub(super) fn replace(file: &Path, content: &[u8]) -> io::Result<()> {
+    let new = file.with_extension("new");
+    std::fs::write(&new, content)?;
+    std::fs::rename(new, file)
 }
 
 fn extended<K: Ord, V>(mut earlier: BTreeMap<K, V>, later: BTreeMap<K, V>) -> BTreeMap<K, V> {
@@ -123,5 +130,21 @@ mod tests {
             assert_eq!(*open().get(), *table.get(), "{step}");
         }
         assert!(table.get().len() > SMALL && table.get()["old"] == 7);
+    }
+
+    #[test]
+    fn a_file_holds_the_whole_table_at_every_moment() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let open = || Persisted::<u32, u32>::new(Some(dir.path()), "table");
+        let table = open();
+        let set = |value| table.change(&[0], |all| Ok(all.insert(0, value))).expect("changed");
+        set(0);
+        std::thread::scope(|scope| {
+            let writer = scope.spawn(|| (1..500).filter_map(set).count());
+            while !writer.is_finished() {
+                assert_eq!(open().get().len(), 1);
+            }
+        });
+        assert_eq!(open().get()[&0], 499);
     }
 }

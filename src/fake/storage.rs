@@ -7,7 +7,7 @@ use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 
-use super::Faults;
+use super::{Faults, persisted};
 use seedbed_host::{
     BTRFS_MOUNT_OPTIONS, DesiredPool, Disturbance, DriverState, HostError, HostFuture, ObservedPool, PoolMedium,
     PoolStep, PoolUsage, Storage, VolumeId,
@@ -139,7 +139,7 @@ impl FakeStorage {
         let failed =
             |cause: String| HostError::transient(format!("write `{}`", file.display()), ReasonCode::Unwritable, cause);
         let text = serde_json::to_string(pools).map_err(|cause| failed(cause.to_string()))?;
-        std::fs::write(file, text).map_err(|cause| failed(cause.to_string()))
+        persisted::replace(file, text.as_bytes()).map_err(|cause| failed(cause.to_string()))
     }
 }
 
