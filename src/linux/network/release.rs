@@ -4,7 +4,6 @@ use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 
 use super::arguments::file;
 use super::{leases, service};
-use crate::Doing;
 use crate::files::Files;
 use seedbed_host::{HostError, Mac};
 use seedbed_model::ReasonCode;
@@ -16,8 +15,8 @@ const SERVER_PORT: u16 = 67;
 /// # Errors
 /// While the server starts: it has read its file, and receives no message yet.
 pub fn release(files: &Files, is_over: impl Fn(Mac, Ipv4Addr) -> bool) -> Result<(), HostError> {
-    let (_no_launch, path) = (service::exclude_launches(), files.path(file::LEASES));
-    let text = std::fs::read_to_string(&path).unwrap_or_default();
+    let _no_launch = service::exclude_launches();
+    let text = std::fs::read_to_string(files.path(file::LEASES)).unwrap_or_default();
     let ended = |line: &str| {
         let lease = leases::read(line).pop()?;
         let (Ok(hwaddr), IpAddr::V4(address)) = (lease.hwaddr.parse(), lease.address) else { return None };
@@ -29,7 +28,7 @@ pub fn release(files: &Files, is_over: impl Fn(Mac, Ipv4Addr) -> bool) -> Result
     if !service::runs(files) {
         // The next server would read the lease, and answer with its address for the name of the container.
         let rest: String = text.split_inclusive('\n').filter(|line| ended(line).is_none()).collect();
-        return std::fs::write(&path, rest).doing("write", &path);
+        return files.write_text(file::LEASES, &rest);
     }
     if !service::is_listening(files) {
         return Err(HostError::transient("end a DHCP lease", ReasonCode::ServiceFailed, "the server is starting"));
