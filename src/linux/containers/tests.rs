@@ -114,9 +114,12 @@ async fn a_container_is_resumed_although_liblxc_has_not_frozen_it() {
     let running = Folder::of(&lab.state(), "c1").expect("a name").running().expect("it runs");
     let cgroups = Cgroups::new(Path::new("/"));
     cgroups.set_frozen(running.init.pid, true);
-    while !cgroups.is_frozen(running.init.pid) {
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
+    let freeze = async {
+        while !cgroups.is_frozen(running.init.pid) {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), freeze).await.expect("the kernel freezes it");
     lab.act(&desired, ContainerStep::Unfreeze).await;
     assert_eq!(observed(&lab, &desired).await.power, Power::Running);
 }
