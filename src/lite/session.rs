@@ -147,7 +147,7 @@ impl Session {
     pub async fn explain_other_product(&self, failure: Failure) -> Failure {
         let detected = tokio::time::timeout(HINT_LIMIT, self.detected()).await.ok().and_then(Result::ok);
         let Some(lxd) = detected.as_ref().and_then(Self::lxd) else { return failure };
-        let (server, client) = (lxd.info.display_name(), if lxd.info.product == "incus" { "incus" } else { "lxc" });
+        let (server, client) = (lxd.info.display_name(), lxd.info.client_program());
         failure.hint(format!("this command is made for a Seedbed cluster, and this is {server}: use `{client}` for it"))
     }
 

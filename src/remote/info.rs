@@ -100,7 +100,7 @@ impl Info {
     }
 
     /// The name of its command-line client.
-    pub(crate) fn client_program(&self) -> &'static str {
+    pub fn client_program(&self) -> &'static str {
         if self.product == "incus" { "incus" } else { "lxc" }
     }
 

@@ -114,7 +114,7 @@ fn by_source(original: &Key, origin: &SourceServer) -> Option<String> {
         return Some(format!("its member {member} of the source does not answer: {why}"));
     }
     let config = origin.state.get(&Project::key(project)).map(|it| it.spec.config()).unwrap_or_default();
-    let client = if origin.snapshot.info.product == "incus" { "incus" } else { "lxc" };
+    let client = origin.snapshot.info.client_program();
     let allow = format!("{client} project set {project} restricted.backups=allow");
     let forbidden = forbids(&config, "restricted.backups");
     unusable(answer).or(forbidden.then(|| format!("its project forbids backups on the source; there, run: {allow}")))

@@ -137,7 +137,8 @@ fn moves_files(change: &PlannedChange, state: &ClusterState) -> bool {
         && state.get(&change.stored_key()).is_some_and(|stored| MoveTarget::of(change, stored).is_move())
 }
 
-/// A server moves by copying and deleting, which deletes the backups too. Only the move of an instance to another member is refused.
+/// The finding for an object with staged backups. A server moves by copying and deleting, which deletes them too.
+/// The server itself refuses that only when an instance moves to another member.
 async fn backups(client: &Client, key: &Key, info: &Info) -> Result<Option<Finding>, ClientError> {
     let path = |below: &str| paths::below_object(key, below, key.location.as_ref().filter(|_| info.is_clustered));
     let urls = client.get::<Option<Vec<String>>>(&path("/backups")).await?.unwrap_or_default();
