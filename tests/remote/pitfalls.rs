@@ -219,3 +219,20 @@ fn a_list_that_is_declared_empty_is_kept_empty() {
         }
     });
 }
+
+#[test]
+fn an_interface_on_a_physical_network_is_refused_where_the_server_refuses_it() {
+    with(|server| {
+        let network = "networks: [{name: uplink, type: physical, members: {'*': {parent: spare}}}]";
+        let site = |keys: &str| format!("{network}\nprofiles: [{{name: p, devices: {{eth1: {{type: nic, {keys}}}}}}}]");
+        server.apply(network, "");
+        let by_hand = "lxc profile create q && lxc profile device add q eth1 nic network=uplink";
+        if server.try_on(1, by_hand).0 == 0 {
+            server.apply(&site("network: uplink"), "");
+        } else {
+            server.write("site.yaml", &site("network: uplink"));
+            assert_has(&server.seedbed(1, "plan site.yaml"), &["SB085", "profile/p", "`nictype: physical`"]);
+            server.apply(&site("nictype: physical, parent: spare"), "");
+        }
+    });
+}

@@ -25,8 +25,10 @@ pub fn refused(plan: &Plan, desired: &Desired, state: &ClusterState, info: &Info
                 || change.fields.iter().any(|it| it.path.starts_with(&format!("devices.{name}")))
         };
         let of_device = |(name, device): (&String, &Value)| {
-            let (key, error) =
-                server.of_interface(&change.key, device).or_else(|| server.of_disk(&change.key, device))?;
+            let (key, error) = server
+                .of_network(&change.key, device)
+                .or_else(|| server.of_interface(&change.key, device))
+                .or_else(|| server.of_disk(&change.key, device))?;
             let message = format!("{}: device `{name}`: {}", change.key, error.message);
             Some(Finding { message, ..error }.at(declared.place(&["devices", name, key])))
         };
@@ -62,18 +64,33 @@ impl PlannedServer<'_> {
         })
     }
 
-    /// The keys of an interface depend on the type of its network.
-    fn of_interface<'d>(&self, user: &Key, device: &'d Value) -> Option<(&'d str, Finding)> {
+    /// The `nictype` that an interface gets from its network.
+    fn nic_type(&self, user: &Key, device: &Value) -> Option<&str> {
         let features = |project: &seedbed_model::ProjectName| {
             let key = Project::key(project.as_str());
             self.stored(&key).or_else(|| self.declared(&key)).map(Spec::config)
         };
         let key = Key::in_project(Network::KIND, &user.project, device["network"].as_str()?);
         let key = kinds::effective_key(&key, features);
-        let variant = match self.stored(&key).or_else(|| self.declared(&key))?.text("type") {
+        Some(match self.stored(&key).or_else(|| self.declared(&key))?.text("type") {
             "" | "bridge" => "bridged",
             other => other,
-        };
+        })
+    }
+
+    /// Before LXD 5.11, a physical network is only an uplink. No extension announces the change.
+    fn of_network(&self, user: &Key, device: &Value) -> Option<(&'static str, Finding)> {
+        let is_old = self.info.product == "lxd" && self.info.release().is_some_and(|release| release < (5, 11));
+        (is_old && self.nic_type(user, device)? == "physical").then(|| {
+            let text = format!("{} cannot connect an interface to a physical network", self.info.display_name());
+            let help = "replace `network` with `nictype: physical` and the `parent` of that network";
+            ("network", Code::NotAppliedToLxd.error(text).helping(help))
+        })
+    }
+
+    /// The keys of an interface depend on the type of its network.
+    fn of_interface<'d>(&self, user: &Key, device: &'d Value) -> Option<(&'d str, Finding)> {
+        let variant = self.nic_type(user, device)?;
         let product = if self.info.product == "incus" { Product::Incus } else { Product::Lxd };
         let is_lacking =
             |name: &&String| gap_of_key(&format!("device-nic-{variant}"), name).is_some_and(|gap| gap.is_in(product));
