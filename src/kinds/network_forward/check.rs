@@ -93,6 +93,7 @@ pub fn with_others(key: &Key, spec: &NetworkForwardSpec, state: &ClusterState) -
     };
     problems.extend(state.of_kind(NetworkForward::KIND).find(is_rival).map(|other| {
         Problem::in_value(Code::InvalidForward, &["name"], format!("{} listens on {listen} already", other.key))
+            .helping("listen on another address, or delete that forward before this apply")
     }));
     problems.extend(state.of_kind(Key::MEMBER).find(|member| captures(listen, &rules, member)).map(|member| {
         let (name, address) = (&member.key.name, member.spec.text("address"));
