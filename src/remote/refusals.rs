@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use crate::checks::renames;
 use crate::extensions::{absent, listed};
-use crate::info::Info;
 use crate::mapping::instance::STATE;
 use crate::moves::MoveTarget;
 use crate::records::inventory::declarations;
-use crate::restarts::{users_of_renamed_volume, with_renamed_volume};
 use crate::snapshot::access::CLUSTER_TARGET;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
@@ -153,6 +152,7 @@ pub(crate) fn of_changes(
         let finding = match change.action {
             Action::Adopt | Action::Delete | Action::Recreate | Action::Refused => None,
             _ => unsupported(change, state, snapshot)
+                .or_else(|| renames::refusal(change, state, snapshot))
                 .or_else(|| dangling(change, desired, state))
                 .or_else(|| blocked_target(change, state, snapshot)),
         };
@@ -209,7 +209,6 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         return Some(fixed(key, &field.path, old, new));
     }
     let target = MoveTarget::of(change, stored);
-    let is_used = snapshot.objects.get(&old)?.shared["used_by"].as_array().is_some_and(|users| !users.is_empty());
     let text = if let Some(obstacle) = target.obstacle(change, &snapshot.info) {
         obstacle
     } else if snapshot.own_certificate.as_ref() == Some(key) && change.fields.iter().any(limits_access) {
@@ -222,12 +221,6 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         format!("{server} cannot rebuild an instance: keep its `image`, or delete it and apply again")
     } else if resizes_pool(change) && !snapshot.info.extensions.contains("storage_pool_loop_resize") {
         format!("{server} would store the new `size`, and leave the pool as it is: declare the old one")
-    } else if let Some(user) = blocks_rename(change, state, &snapshot.info) {
-        format!(
-            "{server} cannot rename a volume that is a device of {user}, or move it to another pool: remove the device in one apply, and add it again with the rename"
-        )
-    } else if old != *key && key.kind.as_str() == Network::KIND && (is_used || snapshot.info.is_clustered) {
-        format!("{server} renames no network that is in use or in a cluster")
     } else {
         return None;
     };
@@ -250,20 +243,6 @@ fn blocked_target(change: &PlannedChange, state: &ClusterState, snapshot: &Serve
             ))
             .helping(format!("an administrator can allow it: {client} project set {project} {CLUSTER_TARGET}=allow"))
     })
-}
-
-/// The user of a volume because of which Incus fails to rename it.
-fn blocks_rename(change: &PlannedChange, state: &ClusterState, info: &Info) -> Option<String> {
-    if info.product != "incus" || change.stored_key().name == change.key.name {
-        return None;
-    }
-    // Incus updates such an instance inside a transaction, and so blocks its own database until that times out.
-    if let Some(user) = with_renamed_volume(change, state, |user| user.spec.read().unwrap_or_default()).first() {
-        return Some(format!("{} itself", user.key));
-    }
-    // This release first gives a profile the new name, and then refuses that because its instances find no such volume.
-    let user = users_of_renamed_volume(change, state).into_iter().next().filter(|_| info.version == "7.0.2")?;
-    Some(format!("a profile of {}", user.key))
 }
 
 fn resizes_pool(change: &PlannedChange) -> bool {

@@ -236,3 +236,25 @@ fn an_interface_on_a_physical_network_is_refused_where_the_server_refuses_it() {
         }
     });
 }
+
+#[test]
+fn a_network_is_renamed_only_after_its_forward_is_deleted() {
+    with(|server| {
+        let network = |names: &str| format!("networks: [{{{names}, config: {{ipv6.address: none}}}}]\n");
+        let forward = |network: &str| format!("network_forwards: [{{name: 192.0.2.1, network: {network}}}]");
+        let (old, new, options) = (network("name: old"), network("name: new, renamed_from: old"), "--source s --prune");
+        server.apply(&(old.clone() + &forward("old")), options);
+        let why = if server.is_clustered() { "in a cluster" } else { "delete its forwards" };
+        for manifest in [new.clone(), new.clone() + &forward("new")] {
+            server.write("site.yaml", &manifest);
+            let shown = server.seedbed(1, &format!("apply site.yaml {options}"));
+            assert_has(&shown, &["SB085", "renamed from network/old", why]);
+            assert_eq!(shown.matches("error[").count(), 1, "{shown}");
+        }
+        if !server.is_clustered() {
+            server.apply(&old, options);
+            server.apply(&(new + &forward("new")), options);
+            assert!(server.has("/1.0/networks/new/forwards/192.0.2.1") && !server.has("/1.0/networks/old"));
+        }
+    });
+}

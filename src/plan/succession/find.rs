@@ -2,7 +2,7 @@
 
 use super::namesakes::{named, namesakes};
 use super::successor::{Succession, earlier_name};
-use crate::context::{HostedBy, PlanInput};
+use crate::context::PlanInput;
 use crate::impact::consequence::has_data;
 use crate::maintenance::held;
 use crate::rules::{ownership, references};
@@ -66,7 +66,7 @@ fn forwards<'a>(network: &Succession<'_>, input: &PlanInput<'_>, state: &'a Clus
         let follows = !is_foreign(old, input) && (input.wanted.contains_key(&new) || old.applied.is_none());
         (is_on_it && follows && old.phase != Phase::Deleting).then_some(Succession { old, new })
     };
-    state.of_kind(NetworkForward::KIND).filter(|_| input.hosts == HostedBy::Seedbed).filter_map(follow).collect()
+    state.of_kind(NetworkForward::KIND).filter_map(follow).collect()
 }
 
 /// Whether an object has an owner that this plan must respect. Rollbacks and `--take-over` respect none.

@@ -1,4 +1,6 @@
-//! What a plan finds out before an instance is stopped for it: `obstacles` from the state, and `inquiry` with further requests.
+//! What a plan finds out before an instance is stopped for it: `obstacles` and `renames` from the state, and `inquiry` with
+//! further requests.
 
 pub mod inquiry;
 pub mod obstacles;
+pub mod renames;
