@@ -71,6 +71,34 @@ instances:
 }
 
 #[test]
+fn a_pruning_source_refuses_the_revert_of_renames_until_it_says_where_the_data_is() {
+    with(|server| {
+        server.import_image("tiny");
+        let site = |name: &str, instance: &str, volume: &str| {
+            format!(
+                "{BASE}storage_volumes: [{{name: {name}, pool: data, delete: allow, {volume}}}]
+instances: [{{name: {name}, image: tiny, delete: allow, {instance}}}]"
+            )
+        };
+        let options = "--source site --prune";
+        server.apply(&site("first", "", ""), options);
+        server.sh("lxc config set first user.kept=yes; lxc storage volume set data first user.kept=yes");
+        server.apply(&site("second", "renamed_from: first", "renamed_from: first"), options);
+        // With the device, the instance no longer resembles its first declaration.
+        let instance = "renamed_from: second, devices: {hidden: {type: none}}";
+        server.apply(&site("third", instance, "renamed_from: second"), options);
+        assert_has(&server.seedbed(0, "drift"), &["No drift"]);
+        assert!(!server.seedbed(0, "export").contains("first"));
+
+        server.write("site.yaml", &site("first", "", ""));
+        let shown = server.seedbed(5, &format!("apply site.yaml {options}"));
+        assert_has(&shown, &["instance/first looks like instance/third", "renamed_from: data/third"]);
+        server.apply(&site("first", "renamed_from: third", "renamed_from: third"), options);
+        server.sh("lxc config show first | grep user.kept; lxc storage volume show data first | grep user.kept");
+    });
+}
+
+#[test]
 fn a_rename_keeps_the_data_and_another_image_needs_permission() {
     with(|server| {
         ["tiny", "newer"].into_iter().for_each(|alias| server.import_image(alias));

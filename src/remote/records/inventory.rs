@@ -23,6 +23,7 @@ use seedbed_model::{
     ClusterState, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object, Placement,
     ReasonCode, Revision, Spec,
 };
+use seedbed_plan::effective;
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 
 /// The format that is written. A later one is refused, because writing it back would lose what it has added.
@@ -84,6 +85,9 @@ pub struct InventoryEntry {
     /// Whether an apply has stopped it for a step, and has not started it again.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_failed_turn: bool,
+    /// The keys that an instance or a volume had before renames and moves, as texts.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub earlier_keys: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -173,6 +177,9 @@ impl Inventory {
             if intent.is_copied {
                 (entry.uuid, entry.created_at) = (None, None);
             }
+            let has_files = |old: &Key| effective::is_instance(old) || VolumeName::of(old).is_some();
+            entry.earlier_keys.extend(intent.earlier_key().filter(has_files).map(|old| old.to_string()));
+            entry.earlier_keys.remove(&key);
             self.objects.insert(key.clone(), InventoryEntry { digests: intent.digests.clone(), management, ..entry });
         }
         self.outdated.extend(intent.outdated.clone());
