@@ -163,8 +163,9 @@ pub(crate) fn of_changes(
 
 /// The deletions of objects that the server protects or knows to be in use, each with its note.
 pub(crate) fn used_deletions(plan: &Plan, snapshot: &ServerSnapshot) -> Vec<(Key, Finding)> {
+    // The server names the users as it has them now, before any rename.
     let changed: BTreeSet<Key> =
-        plan.changes.iter().filter(|it| it.action != Action::Adopt).map(|it| it.key.unlocated()).collect();
+        plan.changes.iter().filter(|it| it.action != Action::Adopt).map(|it| it.stored_key().unlocated()).collect();
     let deleted = plan.changes.iter().filter(|change| change.action == Action::Delete);
     deleted.filter_map(|it| Some((it.key.clone(), in_use(&it.key, &changed, snapshot)?))).collect()
 }

@@ -99,6 +99,19 @@ instances: [{{name: {name}, image: tiny, delete: allow, {instance}}}]"
 }
 
 #[test]
+fn what_a_renamed_instance_no_longer_uses_is_pruned_in_the_same_apply() {
+    with(|server| {
+        server.import_image("tiny");
+        let options = "--source site --prune";
+        let instance = "instances: [{name: first, image: tiny, profiles: [default, app]}]";
+        server.apply(&format!("{BASE}- {{name: app}}\n{instance}"), options);
+        let renamed = "instances: [{name: second, renamed_from: first, image: tiny, profiles: [default]}]";
+        server.apply(&format!("{BASE}{renamed}"), options);
+        assert!(!server.has("/1.0/profiles/app"));
+    });
+}
+
+#[test]
 fn a_rename_keeps_the_data_and_another_image_needs_permission() {
     with(|server| {
         ["tiny", "newer"].into_iter().for_each(|alias| server.import_image(alias));
