@@ -35,3 +35,20 @@ fn a_rollback_restores_values_names_and_secrets_and_keeps_data() {
         assert_has(&output, &["history.key"]);
     });
 }
+
+#[test]
+fn the_rollback_of_a_rename_is_refused_while_another_volume_has_the_earlier_name() {
+    with(|server| {
+        let site =
+            |volumes: &str| format!("storage_pools: [{{name: data, driver: dir}}]\nstorage_volumes: [{volumes}]");
+        server.apply(&site("{name: old, pool: data}"), "");
+        server.sh("lxc storage volume set data old user.kept=yes");
+        server.apply(&site("{name: new, renamed_from: old, pool: data}"), "");
+        server.apply(&site("{name: new, pool: data}, {name: old, pool: data}"), "");
+        let shown = server.seedbed(1, "apply --revision 1");
+        assert_has(&shown, &["cannot roll back the apply 2", "is now in storage-volume/data/custom/new"]);
+        server.sh("lxc storage volume delete data old");
+        server.seedbed(0, "apply --revision 1");
+        server.sh("lxc storage volume show data old | grep user.kept");
+    });
+}

@@ -4,9 +4,10 @@ use crate::records::history;
 use crate::records::inventory::Inventory;
 use crate::records::undo::{HistoryKey, UNDO_BYTES_MAX};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
+use seedbed_kinds::lineage;
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{ClusterState, Code, Finding, Object, Revision};
-use seedbed_plan::PriorState;
+use seedbed_model::{ClusterState, Code, Finding, Key, Object, Revision};
+use seedbed_plan::{PriorState, RENAMED};
 use seedbed_sync::TargetError;
 
 /// The objects that were changed after a revision, and the warnings about what does not return.
@@ -33,12 +34,28 @@ pub fn at(
         let objects = key.and_then(|key| key.decrypt(apply.revision, text));
         let mut objects: PriorObjects =
             objects.ok_or_else(|| failed("its record needs the file `history.key` of that client"))?;
+        if let Some((key, heir)) = reused_name(&objects, state) {
+            let text = format!("cannot roll back the apply {} ({}): it renamed {key}", apply.revision, apply.by);
+            return Err(TargetError::invalid(format!(
+                "{text}, whose data is now in {heir}, and another object has its name; rename or delete that object first"
+            )));
+        }
         for object in objects.objects.iter_mut().filter_map(|it| it.object.as_mut()) {
             warnings.extend(keep_service(object, state.get(&object.key)).filter(|it| !warnings.contains(it)));
         }
         applies.push(objects);
     }
     Ok((PriorState::before(applies), warnings))
+}
+
+/// A key that an apply has renamed and that exists again, with the object that has its data. A server has no uids, so the
+/// planner would take the later object for the earlier one.
+fn reused_name<'a>(apply: &'a PriorObjects, state: &'a ClusterState) -> Option<(&'a Key, &'a Key)> {
+    let mut reused = apply.objects.iter().filter(|it| it.action == RENAMED && state.get(&it.key).is_some());
+    reused.find_map(|prior| {
+        let is_heir = |object: &&Object| lineage::of(object).iter().any(|it| it.key == prior.key);
+        Some((&prior.key, &state.objects.values().find(is_heir)?.key))
+    })
 }
 
 /// The record has neither the texts of files nor health checks, so those stay as they are declared now.
