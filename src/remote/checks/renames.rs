@@ -42,7 +42,11 @@ fn of_network(change: &PlannedChange, snapshot: &ServerSnapshot) -> Option<(Stri
     let network = snapshot.objects.get(&change.stored_key()).filter(|_| change.key.kind.as_str() == Network::KIND)?;
     if snapshot.info.is_clustered || network.shared["used_by"].as_array().is_some_and(|users| !users.is_empty()) {
         let text = format!("{} renames no network that is in use or in a cluster", snapshot.info.display_name());
-        return Some((text, "keep its name, or declare a new network without `renamed_from` and move its users there"));
+        let help = match snapshot.info.is_clustered {
+            true => "keep its name, or move its users to a new network with another subnet",
+            false => "disconnect its users in one apply, and connect them again with the rename",
+        };
+        return Some((text, help));
     }
     // The URL of a forward contains the name of its network, so the calls for it would miss it after the rename.
     let is_below = |user: &&Key| mapping::of(user).is_some_and(|api| api.below.is_some());
