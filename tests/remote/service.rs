@@ -1,6 +1,7 @@
 //! Files, health checks, order and counts on a server.
 
-use crate::server::{assert_has, with};
+use crate::server::{Server, assert_has, with};
+use seedbed_test_support::skip;
 
 fn site(text: &str, more: &str) -> String {
     format!(
@@ -111,4 +112,20 @@ instances:
         server.apply(&manifest("running", "new"), "");
         assert_eq!(server.sh("lxc exec svc-frozen -- cat /reloads"), "new");
     });
+}
+
+#[test]
+fn the_files_of_a_stopped_instance_reach_its_new_root() {
+    let Some(server) = Server::start_as("incus-1") else { return skip("it needs root, and Incus") };
+    ["tiny", "newer"].into_iter().for_each(|alias| server.import_image(alias));
+    let site = |image: &str| {
+        format!(
+            "storage_pools: [{{name: data, driver: dir}}]
+profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}}}}}]
+instances: [{{name: svc-idle, image: {image}, rebuild: allow, files: {{/etc/app/conf: {{content: good}}}}}}]"
+        )
+    };
+    server.apply(&site("tiny"), "");
+    server.apply(&site("newer"), "");
+    assert_eq!(server.sh("lxc start svc-idle; lxc exec svc-idle -- cat /etc/alias /etc/app/conf"), "newer\ngood");
 }

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use tokio::time::Instant;
 
 use super::calls::{ApiCall, CallSubject};
 use super::control::ApplyControl;
@@ -45,6 +46,7 @@ struct ApplyRun<'a> {
     setting: ApplySetting<'a>,
     inventory: &'a mut Inventory,
     progress: &'a mut ApplyProgress,
+    begun: Instant,
     /// The text of the inventory on the server.
     stored: Option<String>,
     failed: FailedChanges,
@@ -76,8 +78,8 @@ pub async fn all(
         inventory.entry(&step.planned.key).awaits_restart = true;
     }
     let (stored, failed, tried) = (setting.before.inventory.clone(), FailedChanges::default(), BTreeSet::new());
-    let mut run =
-        ApplyRun { setting, inventory, progress, stored, failed, tried, paused: Vec::new(), prepared: Vec::new() };
+    let (begun, paused, prepared) = (Instant::now(), Vec::new(), Vec::new());
+    let mut run = ApplyRun { setting, inventory, progress, begun, stored, failed, tried, paused, prepared };
     let ended = run.go(steps).await;
     run.take_back(None).await;
     run.inventory.journal.iter_mut().for_each(|journal| journal.intents.retain(|key, _| run.tried.contains(key)));
@@ -127,6 +129,9 @@ impl<'a> ApplyRun<'a> {
             self.call(user, call, step).await?;
         }
         let service = self.service(step);
+        if let Some(service) = service.as_ref().filter(|_| step.has_call(&["rebuild"]) && !step.has_call(&["stop"])) {
+            service.wait_for_release(self.begun).await.map_err(|error| self.failure(error))?;
+        }
         for call in &step.calls {
             self.tried.insert(key.to_string());
             if let Some(service) = service.as_ref().filter(|_| ["start", "restart"].contains(&call.verb)) {

@@ -23,6 +23,9 @@ use seedbed_sync::{Outage, TargetError, TargetErrorKind};
 /// The pause between two attempts to run a command in an instance that has just started.
 const BOOT_PAUSE: Duration = Duration::from_secs(1);
 const BOOT_ATTEMPTS: usize = 10;
+/// The process with which a server reads the files of an instance ends up to 20 s after its last use.
+const FILE_SERVER_IDLE: Duration = Duration::from_secs(22);
+const CANCEL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// One instance with its declaration.
 pub struct InstanceService<'a> {
@@ -44,6 +47,22 @@ impl<'a> InstanceService<'a> {
         declared: Option<&'a Spec>,
     ) -> Self {
         Self { link, guest: GuestAccess { client: &link.client, instance }, control, spec, declared }
+    }
+
+    /// Waits until the server has released the root of a stopped instance, whose files the plan has read before `read_at`.
+    /// A rebuild does not end the process that serves them (canonical/lxd#18629), so later writes would go to the deleted root.
+    pub async fn wait_for_release(&self, read_at: Instant) -> Result<(), TargetError> {
+        let (key, seconds) = (self.guest.instance, FILE_SERVER_IDLE.as_secs());
+        let idle = async {
+            while !files::of(self.spec).is_empty() && read_at.elapsed() < FILE_SERVER_IDLE {
+                self.control.check()?;
+                sleep(CANCEL_INTERVAL).await;
+            }
+            Ok(())
+        };
+        self.control
+            .reporting(format!("Waiting up to {seconds} s for the server to release the root of {key}."), idle)
+            .await
     }
 
     /// Writes and deletes files. A new root needs no commands: its programs have not read the files yet.
