@@ -62,7 +62,10 @@ impl BackgroundLoop for LivenessLoop {
         if now.is_me {
             server.replica.clock.lead();
             lead(server, node, &now, &mut self.sent).await;
-            return Ok(NextRound::After(POLL_INTERVAL));
+            return Ok(match check_without_quorum(&self.membership, node, &now, &mut self.polls).await {
+                removal_check::RemovalStatus::Removed => NextRound::Never,
+                removal_check::RemovalStatus::Nothing => NextRound::After(POLL_INTERVAL),
+            });
         }
         self.sent.clear();
         // The leader sends each change by itself, so only a member without any report is in a hurry.
@@ -106,6 +109,20 @@ async fn follow(
         }
         Freshness { .. } => removal_check::RemovalStatus::Nothing,
     }
+}
+
+/// Checks whether a leader without a quorum was removed. It would never hear of its successor: members refuse its calls.
+async fn check_without_quorum(
+    membership: &Arc<Membership>,
+    node: &Arc<LocalMember>,
+    leadership: &Leadership,
+    polls: &mut PollSchedule,
+) -> removal_check::RemovalStatus {
+    let Freshness { lack: Some(StaleReason::Quorum), age, open_for } = node.store.freshness() else {
+        return removal_check::RemovalStatus::Nothing;
+    };
+    // The silence before its election does not count.
+    removal_check::check(membership, node, age.unwrap_or(open_for).min(leadership.since.elapsed()), polls).await
 }
 
 async fn lead(

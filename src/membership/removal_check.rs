@@ -1,5 +1,5 @@
-//! The removal check: a member that hears no leader may have been removed while it was away. It asks the other members,
-//! instead of starting elections for ever.
+//! The removal check: a member that hears no leader, or leads without a quorum, may have been removed while it was away. It
+//! asks the other members, instead of waiting for ever.
 
 use std::sync::Arc;
 use std::time::Duration;

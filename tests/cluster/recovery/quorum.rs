@@ -47,6 +47,26 @@ fn a_majority_that_was_removed_while_it_was_cut_off_ends_its_own_cluster() {
 }
 
 #[test]
+fn a_leader_that_was_removed_while_it_was_cut_off_leaves() {
+    with_cluster(|lab| {
+        let at = lab.leader();
+        let (leader, other) = (&lab.nodes[at], &lab.nodes[(at + 1) % 3]);
+        let routes =
+            |verb: &str| [1, 2].map(|n| format!("ip route {verb} prohibit 10.93.0.{}", (at + n) % 3 + 1)).join(" && ");
+        ok(leader, &routes("add"));
+        create(other, "without-it");
+        let path = format!("/1.0/cluster/members/{}", leader.name);
+        wait_for("its removal", TIMEOUT, || {
+            other.request("DELETE", &format!("{path}?force=1"), None);
+            other.request("GET", &path, None).0 == 404
+        });
+        ok(leader, &routes("del"));
+        wait_for("it to leave", TIMEOUT, || leader.get("/1.0/cluster").is_some_and(|it| it["enabled"] == false));
+        assert!(exists(leader, "database.removed") && has(other, "without-it"));
+    });
+}
+
+#[test]
 fn a_recovery_on_every_member_makes_one_cluster() {
     with_cluster(|lab| {
         lab.nodes.iter_mut().for_each(Node::kill9);
