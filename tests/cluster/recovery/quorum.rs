@@ -51,16 +51,21 @@ fn a_leader_that_was_removed_while_it_was_cut_off_leaves() {
     with_cluster(|lab| {
         let at = lab.leader();
         let (leader, other) = (&lab.nodes[at], &lab.nodes[(at + 1) % 3]);
-        let routes =
-            |verb: &str| [1, 2].map(|n| format!("ip route {verb} prohibit 10.93.0.{}", (at + n) % 3 + 1)).join(" && ");
-        ok(leader, &routes("add"));
+        // In both directions: a call of the next leader that reached it would make it a follower.
+        let routes = |verb: &str| {
+            for peer in (0..3).filter(|peer| *peer != at) {
+                ok(leader, &format!("ip route {verb} prohibit 10.93.0.{}", peer + 1));
+                ok(&lab.nodes[peer], &format!("ip route {verb} prohibit 10.93.0.{}", at + 1));
+            }
+        };
+        routes("add");
         create(other, "without-it");
         let path = format!("/1.0/cluster/members/{}", leader.name);
         wait_for("its removal", TIMEOUT, || {
             other.request("DELETE", &format!("{path}?force=1"), None);
             other.request("GET", &path, None).0 == 404
         });
-        ok(leader, &routes("del"));
+        routes("del");
         wait_for("it to leave", TIMEOUT, || leader.get("/1.0/cluster").is_some_and(|it| it["enabled"] == false));
         assert!(exists(leader, "database.removed") && has(other, "without-it"));
     });
