@@ -1,5 +1,6 @@
 //! This terminal as the streams of a program elsewhere: what is typed goes there, and what comes back is printed.
 
+use std::convert::Infallible;
 use std::io::{self, IsTerminal as _, Read as _};
 
 use bytes::Bytes;
@@ -54,10 +55,11 @@ impl Drop for Raw {
 }
 
 /// Connects this terminal to that of a program, until the program has ended. `may_leave` lets the user go before that.
+/// Returns the control connection: the daemon kills a program that has not ended when it is closed.
 ///
 /// # Errors
 /// When the daemon does not let it connect.
-pub async fn interact(session: &Session, operation: &Operation, may_leave: bool) -> Result<(), Failure> {
+pub async fn interact(session: &Session, operation: &Operation, may_leave: bool) -> Result<Socket, Failure> {
     let mut control = connect(session, operation, "control").await?;
     let (mut there, mut here) = connect(session, operation, "0").await?.split();
     let (mut typed, mut resized) = (typed(), on(SignalKind::window_change())?);
@@ -66,7 +68,7 @@ pub async fn interact(session: &Session, operation: &Operation, may_leave: bool)
     loop {
         tokio::select! {
             keys = typed.recv(), if is_open => match keys {
-                Some(keys) if may_leave && leaves(&keys, &mut was_first) => return Ok(()),
+                Some(keys) if may_leave && leaves(&keys, &mut was_first) => return Ok(control),
                 Some(keys) => send(&mut there, SocketMessage::Binary(keys)).await,
                 None => {
                     is_open = false;
@@ -75,7 +77,7 @@ pub async fn interact(session: &Session, operation: &Operation, may_leave: bool)
             },
             message = here.next() => match message {
                 Some(Ok(SocketMessage::Binary(bytes))) => print(&mut io::stdout(), &bytes),
-                Some(Ok(SocketMessage::Text(_) | SocketMessage::Close(_)) | Err(_)) | None => return Ok(()),
+                Some(Ok(SocketMessage::Text(_) | SocketMessage::Close(_)) | Err(_)) | None => return Ok(control),
                 Some(Ok(_)) => {}
             },
             _ = resized.recv() => {
@@ -96,11 +98,16 @@ fn leaves(keys: &[u8], was_first: &mut bool) -> bool {
     })
 }
 
-/// Connects the streams of this command to those of a program, until the program has ended.
+/// Connects the streams of this command to those of a program, until `ended` has its result. A program may close its
+/// outputs before it ends, and the daemon would kill it if this command disconnected then.
 ///
 /// # Errors
 /// When the daemon does not let it connect.
-pub async fn pipe(session: &Session, operation: &Operation) -> Result<(), Failure> {
+pub async fn pipe(
+    session: &Session,
+    operation: &Operation,
+    ended: impl Future<Output = Result<Operation, Failure>>,
+) -> Result<Operation, Failure> {
     let stream = |name| connect(session, operation, name);
     // This one comes first: the program begins with the other three, and may end at once.
     let mut control = stream("control").await?;
@@ -111,19 +118,22 @@ pub async fn pipe(session: &Session, operation: &Operation) -> Result<(), Failur
             send(&mut input, SocketMessage::Binary(bytes)).await;
         }
         send(&mut input, SocketMessage::text("")).await;
-        std::future::pending::<()>().await;
+        std::future::pending::<Infallible>().await
     };
     let (mut stdout, mut stderr) = (io::stdout(), io::stderr());
-    let printing = async { tokio::join!(copy(&mut output, &mut stdout), copy(&mut errors, &mut stderr)) };
+    let printing = async {
+        tokio::join!(copy(&mut output, &mut stdout), copy(&mut errors, &mut stderr));
+        ended.await
+    };
     tokio::select! {
-        _ = printing => Ok(()),
-        () = feeding => Ok(()),
-        failed = pass_signals_on(&mut control) => failed,
+        ended = printing => ended,
+        never = feeding => match never {},
+        failed = pass_signals_on(&mut control) => match failed? {},
     }
 }
 
 /// Passes the signals on that usually end a command: the program decides what they mean.
-async fn pass_signals_on(control: &mut Socket) -> Result<(), Failure> {
+async fn pass_signals_on(control: &mut Socket) -> Result<Infallible, Failure> {
     let (mut interrupt, mut terminate) = (on(SignalKind::interrupt())?, on(SignalKind::terminate())?);
     let mut hangup = on(SignalKind::hangup())?;
     loop {

@@ -68,12 +68,13 @@ pub async fn run(args: &ExecArgs, session: &Session) -> Result<Exit, Failure> {
     };
     let begun: Operation =
         session.client.post(&args.place.one(&args.name, "/exec", &[]), &post).await.map_err(failure)?;
-    match interactive {
-        true => terminal::interact(session, &begun, false).await?,
-        false => terminal::pipe(session, &begun).await?,
-    }
-    let ended: Operation =
-        session.client.get(&format!("{}/wait", paths::operation(&begun.id))).await.map_err(failure)?;
+    let end = async { session.client.get(&format!("{}/wait", paths::operation(&begun.id))).await.map_err(failure) };
+    let ended: Operation = if interactive {
+        let _control_stays_open = terminal::interact(session, &begun, false).await?;
+        end.await?
+    } else {
+        terminal::pipe(session, &begun, end).await?
+    };
     let code = ended.metadata.as_ref().and_then(|metadata| metadata.get("return")).and_then(Value::as_i64);
     let failed = outcome(ended).err();
     if let Some(failed) = &failed {
