@@ -44,38 +44,30 @@ pub fn plan(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, Vec<Finding>> {
-    plan_with_subjects(desired, state, context, rng).map_err(|findings| findings.all)
-}
-
-/// [`plan`], with the object that each error is about.
-pub(crate) fn plan_with_subjects(
-    desired: &Desired,
-    state: &ClusterState,
-    context: &Context<'_>,
-    rng: &mut dyn Rng,
-) -> Result<Plan, PlanFindings> {
-    let (plan, findings) = compute(desired, state, (context, HostedBy::Seedbed), rng);
-    if findings.has_error() { Err(findings) } else { Ok(plan) }
+    let (plan, findings) = compute((desired, &[]), state, (context, HostedBy::Seedbed), rng);
+    if findings.has_error() { Err(findings.all) } else { Ok(plan) }
 }
 
 /// The same plan for display: errors are shown among the changes. A plan with errors commits nothing.
 pub fn preview(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
-    for_display(compute(desired, state, (context, HostedBy::Seedbed), rng))
+    for_display(compute((desired, &[]), state, (context, HostedBy::Seedbed), rng))
 }
 
 /// The same for LXD or Incus: what only Seedbed cannot host is no error.
 pub fn preview_for_lxd(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
-    for_display(compute(desired, state, (context, HostedBy::Lxd), rng))
+    for_display(compute((desired, &[]), state, (context, HostedBy::Lxd), rng))
 }
 
-fn for_display((plan, findings): (Plan, PlanFindings)) -> Plan {
+/// The plan with its errors among the changes.
+pub(crate) fn for_display((plan, findings): (Plan, PlanFindings)) -> Plan {
     let barred: Vec<Finding> = findings.all.into_iter().filter(Finding::is_error).collect();
     if barred.is_empty() { plan } else { Plan { barred, planned_write: PlannedWrite::default(), ..plan } }
 }
 
-/// The plan and all findings. A plan with errors among its findings is only for display.
-fn compute(
-    desired: &Desired,
+/// The plan and all findings. A plan with errors among its findings is only for display. The caller adds the deletions of
+/// the `removed` objects, so those may still use the earlier name of a renamed one.
+pub(crate) fn compute(
+    (desired, removed): (&Desired, &[Key]),
     state: &ClusterState,
     (context, hosts): (&Context<'_>, HostedBy),
     rng: &mut dyn Rng,
@@ -104,7 +96,7 @@ fn compute(
             }
             Err(errors) => findings.all.extend(errors),
         }
-        completed = successions.complete(&assumed, &mut changes).unwrap_or_else(|errors| {
+        completed = successions.complete(&assumed, &mut changes, removed).unwrap_or_else(|errors| {
             findings.all.extend(errors);
             Completed::default()
         });

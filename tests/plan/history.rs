@@ -123,7 +123,7 @@ fn what_is_used_bars_the_way_back_and_nothing_is_changed() {
     let findings = rollback_plan(&world, first).expect_err("somebody uses it");
     assert_eq!(findings.len(), 1);
     assert_eq!(findings[0].code, "SB182");
-    assert!(findings[0].message.starts_with("network/br0 cannot go: "), "{findings:?}");
+    assert!(findings[0].message.starts_with("network/br0 cannot be deleted: "), "{findings:?}");
 }
 
 #[test]

@@ -138,7 +138,7 @@ profiles: [{name: web, config: {limits.cpu: 2}, devices: {eth0: {type: nic, netw
     world.apply(&manifest(user), Mode::Merge);
     let taken = go_back(&mut world);
     let left = left(&taken);
-    assert!(left.len() == 1 && left[0].starts_with("network/br0: network/br0 cannot go: "), "{left:?}");
+    assert!(left.len() == 1 && left[0].starts_with("network/br0: network/br0 cannot be deleted: "), "{left:?}");
     assert_eq!(world.config("profile/web").value("limits.cpu"), Some("1"));
     assert!(world.state().get(&Key::new("network", "br1")).is_none());
 }

@@ -1,6 +1,7 @@
 //! `apply --revision`.
 
-use crate::server::{assert_has, with};
+use crate::server::{Server, assert_has, with};
+use seedbed_test_support::skip;
 
 const BASE: &str = "storage_pools: [{name: data, driver: dir}]\n";
 
@@ -51,4 +52,34 @@ fn the_rollback_of_a_rename_is_refused_while_another_volume_has_the_earlier_name
         server.seedbed(0, "apply --revision 1");
         server.sh("lxc storage volume show data old | grep user.kept");
     });
+}
+
+#[test]
+fn the_rollback_of_a_rename_deletes_the_user_that_the_same_apply_has_created() {
+    with(|server| {
+        let site = |names: &str| format!("{BASE}storage_volumes: [{{{names}, pool: data}}]\n");
+        server.apply(&site("name: old"), "");
+        server.sh("lxc storage volume set data old user.witness=kept");
+        let user = "profiles: [{name: user, devices: {data: {type: disk, pool: data, source: new, path: /data}}}]";
+        server.apply(&(site("name: new, renamed_from: old") + user), "");
+        assert_has(&server.seedbed(0, "history show 2"), &["renamed_from: (none) -> storage-volume/data/custom/old"]);
+        assert_has(&server.seedbed(0, "apply --revision 1"), &["1 to delete"]);
+        server.sh("lxc storage volume show data old | grep user.witness");
+        assert!(!server.has("/1.0/profiles/user"));
+    });
+}
+
+#[test]
+fn the_rollback_of_a_network_with_a_new_forward_has_one_hint_that_works() {
+    let Some(server) = Server::start_as("lxd-1") else { return skip("it needs root, and LXD") };
+    let network = |names: &str| format!("networks: [{{{names}, config: {{ipv6.address: none}}}}]\n");
+    let forward = "network_forwards: [{name: 192.0.2.1, network: new}]";
+    server.apply(&network("name: old"), "");
+    server.apply(&(network("name: new, renamed_from: old") + forward), "");
+    let shown = server.seedbed(1, "apply --revision 1");
+    assert_has(&shown, &["cannot roll back to revision 1", "delete its forwards"]);
+    assert_eq!(shown.matches("error[").count(), 1, "{shown}");
+    server.sh("lxc network forward delete new 192.0.2.1");
+    server.seedbed(0, "apply --revision 1");
+    assert!(server.has("/1.0/networks/old"));
 }

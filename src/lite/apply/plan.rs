@@ -64,7 +64,11 @@ pub fn barred(plan: &Plan, invocation: &Invocation) -> Option<Failure> {
     if plan.barred.is_empty() {
         return None;
     }
-    Some(refused(TargetError::barred(plan.barred.clone()), &invocation.sources))
+    let mut error = TargetError::barred(plan.barred.clone());
+    if let Some(revision) = invocation.back_to {
+        error.message = format!("cannot roll back to revision {revision}: nothing was changed");
+    }
+    Some(refused(error, &invocation.sources))
 }
 
 /// Renders a plan for people.

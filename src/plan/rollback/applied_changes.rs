@@ -1,14 +1,15 @@
 //! The changes of an earlier apply, computed from the history.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::history::RENAMED;
+use super::history::{RENAMED, renames};
 use super::revert::PriorState;
 use crate::change::{FieldChange, MemberRow};
 use crate::diff::fields;
 use crate::secrets;
-use crate::succession::came_from;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_model::{ClusterState, Key, Object};
@@ -42,11 +43,13 @@ pub fn changes(
     shows_secrets: bool,
 ) -> Vec<AppliedChange> {
     let after = |key: &Key| later.object(key).unwrap_or_else(|| state.get(key));
-    let renamed: Vec<&Object> =
-        before.objects.iter().filter(|done| done.action == RENAMED).filter_map(|done| done.object.as_ref()).collect();
+    let objects: BTreeMap<&Key, &Object> =
+        before.objects.iter().filter_map(|done| Some((&done.key, done.object.as_ref()?))).collect();
+    let renamed: BTreeMap<&Key, &Object> =
+        renames(before).filter_map(|(earlier, new)| Some((new, *objects.get(earlier)?))).collect();
     let recalled = |done: &PriorObject| {
         let (key, is) = (&done.key, after(&done.key));
-        let earlier = is.filter(|_| done.object.is_none()).and_then(|is| renamed.iter().find(|old| came_from(is, old)));
+        let earlier = renamed.get(key);
         let was = done.object.as_ref().or(earlier.copied());
         let nothing = Default::default();
         let (old, spec) = (was.map(|object| &object.spec), is.map_or(&nothing, |object| &object.spec));

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::renames;
 use crate::change::{Action, MemberRow, PlannedChange};
-use crate::compute::{plan_with_subjects, preview_for_lxd};
-use crate::context::{Context, Mode};
+use crate::compute::{compute, for_display};
+use crate::context::{Context, HostedBy, Mode};
 use crate::diff::subject::{ObjectFinding, PlanFindings};
 use crate::export::declare;
 use crate::impact::consequence::has_data;
@@ -192,29 +192,32 @@ pub(super) fn revert_with_subjects(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, PlanFindings> {
-    complete(plan_with_subjects(&past.desired(state), state, context, rng)?, past, state, context)
+    let created = past.created_since(state);
+    let (plan, findings) = compute((&past.desired(state), &created), state, (context, HostedBy::Seedbed), rng);
+    if findings.has_error() { Err(findings) } else { complete(plan, (past, created), state, context) }
 }
 
 /// [`revert`] for LXD or Incus. Its errors are in [`Plan::barred`].
 pub fn revert_for_lxd(past: &PriorState, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
-    let plan = preview_for_lxd(&past.desired(state), state, context, rng);
+    let created = past.created_since(state);
+    let plan = for_display(compute((&past.desired(state), &created), state, (context, HostedBy::Lxd), rng));
     if !plan.barred.is_empty() {
         return plan;
     }
-    complete(plan.clone(), past, state, context).unwrap_or_else(|findings| Plan { barred: findings.all, ..plan })
+    complete(plan.clone(), (past, created), state, context)
+        .unwrap_or_else(|findings| Plan { barred: findings.all, ..plan })
 }
 
 /// Adds the earlier declarations and the deletions to the plan for the earlier objects.
 fn complete(
     mut plan: Plan,
-    past: &PriorState,
+    (past, mut created): (&PriorState, Vec<Key>),
     state: &ClusterState,
     context: &Context<'_>,
 ) -> Result<Plan, PlanFindings> {
     plan.restore_declarations(past, state);
     // A revert affects all members at once.
     plan.waves = None;
-    let mut created = past.created_since(state);
     // Only removals look at the state after the other changes.
     let mut after = if created.is_empty() { ClusterState::default() } else { state.clone() };
     plan.imagine(&mut after);
@@ -279,7 +282,7 @@ fn holds_data(object: &Object) -> bool {
 }
 
 fn refused(key: &Key, refusal: lxd::Refusal) -> ObjectFinding {
-    let finding = Code::RevertCannotDelete.error(format!("cannot go: {}", refusal.message));
+    let finding = Code::RevertCannotDelete.error(format!("cannot be deleted: {}", refusal.message));
     ObjectFinding::predicate(key, refusal.hint.into_iter().fold(finding, Finding::helping))
 }
 

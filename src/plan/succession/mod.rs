@@ -98,11 +98,12 @@ impl<'a> Successions<'a> {
     /// Adds the successions to the changes that were planned on the assumed state.
     ///
     /// # Errors
-    /// The objects that would go on using an earlier one, and instances that would be renamed and moved at once.
+    /// The objects that would go on using an earlier one and are not `removed`, and instances that would be renamed and moved at once.
     pub fn complete(
         &self,
         assumed: &ClusterState,
         changes: &mut Vec<(PlannedChange, Change)>,
+        removed: &[Key],
     ) -> Result<Completed, Vec<Finding>> {
         let (mut completed, mut errors) = (Completed::default(), Vec::new());
         for (old, copy) in &self.cancelled {
@@ -142,7 +143,7 @@ impl<'a> Successions<'a> {
         }
         self.followers.iter().for_each(|it| it.store(assumed, changes));
         snapshots::store(&self.all, (self.state, assumed), changes);
-        errors.extend(users::left_behind(&self.all, assumed, changes));
+        errors.extend(users::left_behind(&self.all, assumed, changes, removed));
         if errors.is_empty() { Ok(completed) } else { Err(errors) }
     }
 }

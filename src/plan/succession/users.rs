@@ -95,17 +95,21 @@ pub fn take_along(it: &Succession<'_>, state: &ClusterState, wanted: &mut BTreeM
     }
 }
 
-/// An error for each object that would still use an earlier one after the changes.
+/// An error for each object that would still use an earlier one after the changes, and is not `removed` then.
 pub fn left_behind(
     all: &[Succession<'_>],
     assumed: &ClusterState,
     changes: &[(PlannedChange, Change)],
+    removed: &[Key],
 ) -> Vec<Finding> {
     if all.is_empty() {
         return Vec::new();
     }
     let after = effective::after(&changes.iter().map(|(_, change)| change).collect::<Vec<_>>(), assumed);
-    let goes = |user: &Object| changes.iter().any(|(_, it)| matches!(it, Change::Delete { key } if *key == user.key));
+    let goes = |user: &Object| {
+        removed.contains(&user.key)
+            || changes.iter().any(|(_, it)| matches!(it, Change::Delete { key } if *key == user.key))
+    };
     let mut errors = Vec::new();
     for it in all {
         // A profile names a volume for all members, and some of them may keep theirs.

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::undo::UNDO_BYTES_MAX;
+use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX};
 use seedbed_model::{Key, Revision, Timestamp};
 use seedbed_plan::{AppliedChange, FieldChange, PlannedChange};
@@ -57,6 +58,9 @@ pub struct PastChange {
     key: String,
     action: String,
     fields: Vec<String>,
+    /// The key before a rename or a move.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    earlier_key: Option<String>,
 }
 
 impl PastChange {
@@ -64,7 +68,8 @@ impl PastChange {
         let own =
             change.members.iter().flat_map(|row| row.fields.iter().map(|it| format!("{} {}", row.member, it.path)));
         let fields = change.fields.iter().map(|field| field.path.clone()).chain(own).take(FIELDS_MAX).collect();
-        Self { key: change.key.to_string(), action: change.action.word(), fields }
+        let earlier_key = change.earlier_key().map(|key| key.to_string());
+        Self { key: change.key.to_string(), action: change.action.word(), fields, earlier_key }
     }
 }
 
@@ -122,12 +127,9 @@ impl PastApply {
     /// The apply as the API of a Seedbed cluster shows one.
     pub fn view(&self) -> Value {
         let change = |past: &PastChange| {
-            let field = |path: &String| FieldChange {
-                path: path.clone(),
-                before: None,
-                after: None,
-                secret: true,
-                computed: false,
+            let field = |path: &String| {
+                let after = past.earlier_key.clone().filter(|_| path == RENAMED_FROM);
+                FieldChange { path: path.clone(), before: None, secret: after.is_none(), after, computed: false }
             };
             let (action, fields) = (past.action.clone(), past.fields.iter().map(field).collect());
             Some(AppliedChange { key: past.key.parse().ok()?, action, fields, members: Vec::new() })

@@ -29,11 +29,14 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
     let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
     let rng = &mut rng_of(seen);
     let plan = revert(&past, &state, &context, rng).map_err(|mut findings| {
+        let help = match later {
+            0 | 1 => "apply the earlier manifests instead, with the present names under `renamed_from`",
+            _ => "roll back one apply at a time, the newest first; to list them: seedbed history",
+        };
         for rename in findings.iter_mut().filter(|it| it.is_error() && it.code == Code::ImpossibleRename) {
-            rename.help =
-                vec!["roll back one apply at a time, the newest first; to list them: seedbed history".to_owned()];
+            rename.help = vec![help.to_owned()];
         }
-        ApiError::bad_request(format!("cannot revert to revision {revision}: nothing was changed"))
+        ApiError::bad_request(format!("cannot roll back to revision {revision}: nothing was changed"))
             .with_findings(findings)
     })?;
     let mut plan = plan.with_changes_by_hand((&past, &applies), &state, &context, rng);

@@ -101,3 +101,30 @@ fn an_instance_of_the_revision_stays_although_it_was_deleted_and_made_again() {
         lab.sh(0, &script, &["1 to delete", "instance/a was deleted manually and created again", "marker"]);
     });
 }
+
+#[test]
+fn the_rollback_of_a_rename_deletes_the_users_that_the_same_apply_has_created() {
+    with_simulated(|lab| {
+        let site = |names: &str| format!("networks: [{{{names}}}]\nstorage_volumes: [{{{names}, pool: data}}]\n");
+        let devices = "eth0: {type: nic, network: new}, data: {type: disk, pool: data, source: new, path: /data}";
+        let forward = "network_forwards: [{network: new, name: 192.0.2.1}]";
+        let renamed = site("name: new, renamed_from: old");
+        let with_users = format!("{renamed}{forward}\nprofiles: [{{name: user, devices: {{{devices}}}}}]\n");
+        let back = apply(lab, &site("name: old"), &[]);
+        lab.sh(0, "seedbed storage volume snapshot data old marker", &[]);
+        apply(lab, &with_users, &[]);
+        let shown = lab.sh(0, &format!("seedbed history show {}", super::revision(lab)), &["-> network/old"]);
+        assert!(!shown.contains("ipv4.address"), "{shown}");
+        lab.sh(0, &format!("{back}; seedbed storage volume list data"), &["2 to delete", "old/marker"]);
+        submit(lab, (0, "plan"), &site("name: old"), &[]);
+        let exists = |path: &str| lab.nodes[0].get(path).is_some();
+        assert!(!exists("/1.0/profiles/user") && !exists("/1.0/networks/new"));
+
+        // A new instance may have data, so its deletion is left to the user.
+        let back = format!("seedbed apply --revision {}", super::revision(lab));
+        apply(lab, &format!("{with_users}instances: [{{name: a, profiles: [default, user]}}]"), &[]);
+        let shown = lab.sh(1, &back, &["instance/a cannot be deleted: it may contain data"]);
+        assert!(!shown.contains("one apply at a time"), "{shown}");
+        lab.sh(0, &format!("seedbed delete --force a; {back}"), &["renamed from network/new"]);
+    });
+}
