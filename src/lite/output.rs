@@ -5,6 +5,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use crate::overwrite;
 use seedbed_manifest::report::{ReportFormat, Run, report};
 use seedbed_manifest::{Colour, render};
 use seedbed_model::printable_json;
@@ -76,6 +77,7 @@ pub struct Outputs<'a> {
 
 impl<'a> Outputs<'a> {
     pub fn open(reports: &'a [ReportOption], sarif_allowed: bool, screen: Screen) -> Result<Self, Failure> {
+        refuse_shared_file(reports)?;
         let mut texts = Vec::new();
         for file in reports.iter().filter(|report| report.format.is_none()).filter_map(|report| report.file.as_deref())
         {
@@ -124,6 +126,19 @@ impl<'a> Outputs<'a> {
         let value = serde_json::from_str(&report(ReportFormat::Json, run)).expect("our own report is JSON");
         self.screen.write_value(&value)
     }
+}
+
+/// The later of two different reports would replace the earlier one.
+fn refuse_shared_file(reports: &[ReportOption]) -> Result<(), Failure> {
+    for (at, report) in reports.iter().enumerate() {
+        let Some(file) = &report.file else { continue };
+        let mut others = reports[..at].iter().filter(|it| it.format != report.format).filter_map(|it| it.file.as_ref());
+        if others.any(|other| overwrite::is_same(other, file)) {
+            return Err(Failure::usage(format!("two reports would be written to {}", file.display()))
+                .hint("give each --report its own file"));
+        }
+    }
+    Ok(())
 }
 
 // All steps of a CI job append to one summary.

@@ -1,4 +1,4 @@
-//! Refuses an output file that is also an input of the command.
+//! Refuses an output file that is also an input of the command, or another of its outputs.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -20,14 +20,16 @@ pub fn check(option: &str, file: &Path, paths: &[String], layers: &LayerArgs) ->
     }
 }
 
-/// Whether two outputs name one file, which need not exist yet.
+/// Whether two outputs name one regular file, which need not exist yet.
 pub fn is_same(first: &Path, second: &Path) -> bool {
+    if first.exists() {
+        return identity(first).is_some_and(|it| identity(second) == Some(it));
+    }
     let entry = |path: &Path| {
         let path = std::path::absolute(path).ok()?;
         Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
     };
-    identity(first).is_some_and(|it| identity(second) == Some(it))
-        || entry(first).is_some_and(|it| entry(second) == Some(it))
+    entry(first).is_some_and(|it| entry(second) == Some(it))
 }
 
 /// Whether a directory can have this file as a manifest. Most outputs spare the reading of large directories.
