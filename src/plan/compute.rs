@@ -89,7 +89,7 @@ pub(crate) fn compute(
     let mut completed = Completed::default();
     if !findings.has_error() {
         changes.extend(lost::companions(&input, &changes));
-        match prune(desired, &input, &changes) {
+        match prune(desired, &input, &changes, &successions.leaving()) {
             Ok(Pruned { changes: deletions, notes }) => {
                 changes.extend(deletions);
                 findings.all.extend(notes);

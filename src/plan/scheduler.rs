@@ -74,11 +74,21 @@ impl Load {
 
 /// The members of a cluster as candidates for an object of a kind; `load` is what the plan has placed so far.
 pub fn candidates(kind: &KindName, cluster: SchedulerInput<'_>, load: &Load) -> Vec<PlacementCandidate> {
+    candidates_after(cluster.state, kind, cluster, load)
+}
+
+/// The same with the groups and the settings that the members have in the `planned` state.
+pub(crate) fn candidates_after(
+    planned: &ClusterState,
+    kind: &KindName,
+    cluster: SchedulerInput<'_>,
+    load: &Load,
+) -> Vec<PlacementCandidate> {
     let stored = stored_load(kind, cluster.state);
-    let groups: Vec<&Object> = cluster.state.of_kind(ClusterGroup::KIND).collect();
+    let groups: Vec<&Object> = planned.of_kind(ClusterGroup::KIND).collect();
     let moves = seedbed_kinds::find(kind.as_str()).is_some_and(|kind| kind.placement_policy() == PlacementPolicy::One);
     let candidate = |name: &MemberName| {
-        let record = cluster.state.get(&Key::member(name)).and_then(|record| record.spec.read::<Member>().ok());
+        let record = planned.get(&Key::member(name)).and_then(|record| record.spec.read::<Member>().ok());
         let record = record.unwrap_or_default();
         PlacementCandidate {
             name: name.clone(),

@@ -6,13 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::context::{HostedBy, Mode};
-use super::diff::implied::{expand, features, implied};
+use super::context::Mode;
+use super::diff::implied::{features, implied};
 use super::read_set;
 use super::report::Plan;
 use super::rules::references;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::directives::RENAMED_FROM;
+use seedbed_kinds::instance::service::order;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{Resource as _, Strength, effective_key};
@@ -207,6 +208,9 @@ impl<'a> DeclaredSet<'a> {
             let written = self.by_effective_key.get(&self.effective(&need.key)).into_iter().flatten();
             needs.extend(written.map(|key| (key.clone(), need.strength)));
         }
+        let is_declared = |key: &Key| self.desired.objects.contains_key(key);
+        let earlier = order::names(&declared.spec).flat_map(|name| order::meant(key, name, &is_declared));
+        needs.extend(earlier.filter(|key| self.state.get(key).is_none()).map(|key| (key, Strength::Required)));
         // Keys for a member that has not joined have an effect only if the member is declared with them.
         needs.extend(
             declared
@@ -249,8 +253,8 @@ impl<'a> DeclaredSet<'a> {
         }
         let text = format!("{option} {pattern} matches no object in these files");
         let finding = Code::UnknownTarget.error(text);
-        let names: Vec<String> =
-            expand(self.desired, self.state, self.mode, HostedBy::Seedbed).keys().map(Key::to_string).collect();
+        let keys = self.desired.objects.keys().chain(self.implied.keys());
+        let names: Vec<String> = keys.map(|key| self.effective(key).to_string()).collect();
         Some(match key_table::nearest(pattern, names.iter().map(String::as_str)) {
             Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
             None => finding.helping("write KIND/NAME as plans show it, or a pattern such as 'network/*'"),

@@ -171,11 +171,13 @@ fn targets(
     let requirements = kind.requirements(key, spec, draft.state(input));
     let wanted = scheduler::Request { policy, named, stored, requirements };
     let cluster = SchedulerInput { state, members, liveness: context.liveness, here: context.here };
-    let mut candidates = scheduler::candidates(&key.kind, cluster, &draft.load);
+    let (planned, load) = draft.state_and_load(input);
+    let mut candidates = scheduler::candidates_after(planned, &key.kind, cluster, load);
     draft.spread.rank(key, declared, state, &mut candidates);
     scheduler::choose(&wanted, &candidates).map_err(|reason| {
         let finding = Code::Unplaceable.error(format!("cannot be placed: {reason}")).at(declared.at.clone());
-        vec![ObjectFinding::predicate(key, finding.helping("name a member: members: {NAME: {}}"))]
+        let which = if wanted.named.is_empty() { "a" } else { "another" };
+        vec![ObjectFinding::predicate(key, finding.helping(format!("name {which} member: members: {{NAME: {{}}}}")))]
     })
 }
 

@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 
+use super::implied::features;
 use super::merge::merge;
 use super::spread::Spread;
 use crate::context::{Mode, PlanInput};
 use crate::rules::effective::assume_moved;
 use crate::rules::ownership::is_left_alone;
 use crate::scheduler::Load;
+use seedbed_kinds::project_of;
 use seedbed_model::{ClusterState, Config, Key, MemberName, Object, Spec};
 
 /// The stored state overlaid with the declarations. It is computed on first use, because most plans choose no values.
@@ -24,17 +26,12 @@ pub struct Projected {
 impl Projected {
     /// The state with all declarations.
     pub fn state(&mut self, input: &PlanInput<'_>) -> &ClusterState {
-        self.state.get_or_insert_with(|| {
-            let mut state = input.state.clone();
-            for (key, declared) in input.wanted {
-                if is_left_alone(declared, input.state.get(key)) {
-                    continue;
-                }
-                let object = state.objects.entry(key.clone()).or_insert_with(|| placeholder(key));
-                object.spec = merge(&object.spec, None, &declared.spec, Mode::Merge);
-            }
-            state
-        })
+        self.state_and_load(input).0
+    }
+
+    /// The same together with the load.
+    pub fn state_and_load(&mut self, input: &PlanInput<'_>) -> (&ClusterState, &Load) {
+        (self.state.get_or_insert_with(|| with_declarations(input)), &self.load)
     }
 
     /// Records that an instance moves.
@@ -51,6 +48,24 @@ impl Projected {
             object.spec = spec.clone();
         }
     }
+}
+
+fn with_declarations(input: &PlanInput<'_>) -> ClusterState {
+    let mut state = input.state.clone();
+    for (key, declared) in input.wanted {
+        if is_left_alone(declared, input.state.get(key)) {
+            continue;
+        }
+        let object = state.objects.entry(key.clone()).or_insert_with(|| placeholder(key));
+        object.spec = merge(&object.spec, None, &declared.spec, Mode::Merge);
+        // Its default features decide in which project the references of its objects end.
+        if let Some(config) =
+            project_of(key).and_then(|it| features(&it, input.wanted, input.state, input.context.mode))
+        {
+            object.spec.set_config(&config);
+        }
+    }
+    state
 }
 
 fn placeholder(key: &Key) -> Object {

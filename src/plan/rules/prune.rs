@@ -9,8 +9,10 @@ use super::ownership;
 use super::references;
 use crate::change::{Action, PlannedChange};
 use crate::context::{HostedBy, PlanInput};
-use crate::diff::fields;
+use crate::diff::implied::features;
+use crate::diff::{fields, locations};
 use crate::impact::liveness::offline;
+use crate::succession::namesakes::namesakes;
 use seedbed_kinds::certificate::is_declared_only_for_lxd;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
 use seedbed_kinds::{self as kinds, Prune, Resource as _};
@@ -31,7 +33,8 @@ pub struct Pruned {
     pub notes: Vec<Finding>,
 }
 
-/// Finds the objects to prune. `changes` are the other changes of the plan.
+/// Finds the objects to prune. `changes` are the other changes of the plan. The `leaving` objects still use others, although
+/// the state of `input` lacks them.
 ///
 /// # Errors
 /// When more objects would be deleted than the sync policy allows at once, or a removal looks like a rename. Nothing of the manifest is applied then.
@@ -39,6 +42,7 @@ pub fn prune(
     desired: &Desired,
     input: &PlanInput<'_>,
     changes: &[(PlannedChange, Change)],
+    leaving: &[&Object],
 ) -> Result<Pruned, Vec<Finding>> {
     let Some(SyncPolicy { source: Some(source), prune: Some(deletes_max), .. }) = input.context.sync_policy else {
         return Ok(Pruned::default());
@@ -56,14 +60,22 @@ pub fn prune(
     }
     let mut notes = Vec::new();
     let mut pruned: BTreeMap<Key, &Object> = BTreeMap::new();
+    let earlier_of_ignored = earlier_of_ignored(desired, input);
     for (key, object) in undeclared {
         let ungranted = ownership::removal_obstacle(&key, input.state).filter(|_| new_name(object, changes).is_none());
-        match obstacle(object, input).or_else(|| ungranted.map(|(cause, hint)| format!("{cause}; {hint}"))) {
+        let ignored =
+            earlier_of_ignored.get(&key).map(|new| format!("{new} has `apply: ignore`, and would take its place"));
+        match ignored
+            .or_else(|| obstacle(object, input))
+            .or_else(|| ungranted.map(|(cause, hint)| format!("{cause}; {hint}")))
+        {
             None => drop(pruned.insert(key, object)),
             Some(why) => notes.push(note(format!("{key} is no longer declared, but stays: {why}"))),
         }
     }
-    notes.extend(keep_used(&mut pruned, &after(input, changes)));
+    let mut after = after(input, changes);
+    after.objects.extend(leaving.iter().map(|it| (it.key.clone(), (*it).clone())));
+    notes.extend(keep_used(&mut pruned, &after, input.hosts));
     if pruned.len() > deletes_max {
         return Err(vec![too_many(source, &pruned, deletes_max, input.hosts)]);
     }
@@ -131,6 +143,19 @@ fn undeclared<'a>(source: &str, input: &PlanInput<'a>) -> BTreeMap<Key, &'a Obje
     all.map(|object| (object.key.clone(), object)).collect()
 }
 
+/// The stored objects that ignored declarations would rename or move, each with its new key.
+fn earlier_of_ignored<'a>(desired: &Desired, input: &PlanInput<'a>) -> BTreeMap<&'a Key, Key> {
+    let (state, mut found) = (input.state, BTreeMap::new());
+    for (key, declared) in desired.objects.iter().filter(|(_, it)| it.policy.apply == Some(ApplyMode::Ignore)) {
+        let key = kinds::effective_key(key, |project| features(project, &desired.objects, state, input.context.mode));
+        for new in locations::keys(key, declared, (desired, input.hosts), state) {
+            let earlier = namesakes(&new, declared, state).into_iter().filter(|_| state.get(&new).is_none());
+            found.extend(earlier.map(|old| (&old.key, new.clone())));
+        }
+    }
+    found
+}
+
 fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     if object.phase == Phase::Deleting {
         return Some("its members are still removing it".to_owned());
@@ -181,13 +206,17 @@ fn after(input: &PlanInput<'_>, changes: &[(PlannedChange, Change)]) -> ClusterS
 }
 
 // An object with a remaining user stays, and so do the objects that it uses in turn.
-fn keep_used(pruned: &mut BTreeMap<Key, &Object>, state: &ClusterState) -> Vec<Finding> {
+fn keep_used(pruned: &mut BTreeMap<Key, &Object>, state: &ClusterState, hosts: HostedBy) -> Vec<Finding> {
     let keys: Vec<Key> = pruned.keys().cloned().collect();
     let users = references::users(&keys, state);
     let mut notes = Vec::new();
+    // LXD and Incus delete one object after the other, and a project after what its default profile uses.
+    let owners: BTreeMap<Key, &Key> = keys.iter().filter_map(|key| Some((kinds::companion(key)?, key))).collect();
     loop {
         let is_pruned_with = |user: &Key, key: &Key, pruned: &BTreeMap<Key, &Object>| {
-            pruned.contains_key(user) || Some(user) == kinds::companion(key).as_ref()
+            let goes_in_time =
+                |owner: &&Key| *owner == key || hosts == HostedBy::Seedbed && pruned.contains_key(*owner);
+            pruned.contains_key(user) || owners.get(user).is_some_and(goes_in_time)
         };
         let stays = keys.iter().filter(|key| pruned.contains_key(*key)).find_map(|key| {
             let user = users.get(key)?.iter().find(|user| !is_pruned_with(user, key, pruned))?;

@@ -90,9 +90,15 @@ impl<'a> Successions<'a> {
         assumed
     }
 
+    /// The earlier volumes that stay in their pools until their copies are complete. LXD and Incus finish a move within the apply.
+    pub fn leaving(&self) -> Vec<&'a Object> {
+        let copied = self.all.iter().filter(|it| it.is_copied() && it.has_files()).map(|it| it.old);
+        copied.chain(self.moving.iter().map(|(old, _)| *old)).filter(|_| self.hosts == HostedBy::Seedbed).collect()
+    }
+
     /// Names the new member of a volume in the declarations of its users that name none.
     pub fn take_users_along(&self, wanted: &mut BTreeMap<Key, Declared>) {
-        self.all.iter().for_each(|it| users::take_along(it, self.state, wanted));
+        self.all.iter().for_each(|it| users::take_along(it, &self.all, self.state, wanted));
     }
 
     /// Adds the successions to the changes that were planned on the assumed state.

@@ -9,9 +9,11 @@ use crate::change::PlannedChange;
 use crate::context::Mode;
 use crate::diff::implied::stored_features;
 use crate::diff::merge::merge_stored;
+use crate::rules::ownership::is_left_alone;
 use crate::rules::{effective, references};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{Instance, expanded, power};
+use seedbed_kinds::profile::{Profile, is_heritable};
 use seedbed_kinds::{self as kinds, Resource as _, effective_key};
 use seedbed_model::{Change, ClusterState, Code, Config, Declared, Finding, Key, Object, Phase, Spec};
 
@@ -77,22 +79,45 @@ pub fn rename_in(user: &Key, spec: Spec, it: &Succession<'_>, state: &ClusterSta
 }
 
 /// Names the new member of a volume for the declared instances that keep it, and that name no member themselves.
-pub fn take_along(it: &Succession<'_>, state: &ClusterState, wanted: &mut BTreeMap<Key, Declared>) {
+pub fn take_along(
+    it: &Succession<'_>,
+    all: &[Succession<'_>],
+    state: &ClusterState,
+    wanted: &mut BTreeMap<Key, Declared>,
+) {
     let Some((from, to)) = it.old.key.location.as_ref().zip(it.new.location.as_ref()).filter(|(from, to)| from != to)
     else {
         return;
     };
-    let new_here = it.new.unlocated().located(from);
+    let (new_here, after) = (it.new.unlocated().located(from), with_declared_profiles(all, state, wanted));
     for user in state.of_kind(Instance::KIND).filter(|user| has_volume(user, &user.spec, &it.old.key, state)) {
         let Some(declared) = wanted.get_mut(&user.key).filter(|it| it.members.keys().all(|member| member.is_every()))
         else {
             continue;
         };
         let spec = merge_stored(&Instance, user, &declared.spec, Mode::Declarative);
-        if [&it.old.key, &new_here].iter().any(|volume| has_volume(user, &spec, volume, state)) {
+        if [&it.old.key, &new_here].iter().any(|volume| has_volume(user, &spec, volume, &after)) {
             declared.members.insert(to.clone(), Config::default());
         }
     }
+}
+
+/// The state with the profiles as they are declared, also under new names.
+fn with_declared_profiles(
+    all: &[Succession<'_>],
+    state: &ClusterState,
+    wanted: &BTreeMap<Key, Declared>,
+) -> ClusterState {
+    let mut after = state.clone();
+    for (key, declared) in wanted.iter().filter(|(key, _)| is_heritable(key)) {
+        let stored = state.get(key).or_else(|| all.iter().find(|it| it.new == *key).map(|it| it.old));
+        if !is_left_alone(declared, state.get(key)) {
+            let merged = stored.map(|stored| merge_stored(&Profile, stored, &declared.spec, Mode::Declarative));
+            let spec = merged.unwrap_or_else(|| declared.spec.clone());
+            after.objects.insert(key.clone(), Object { spec, ..Object::blank(key.clone()) });
+        }
+    }
+    after
 }
 
 /// An error for each object that would still use an earlier one after the changes, and is not `removed` then.

@@ -159,3 +159,31 @@ fn an_instance_that_gives_up_a_volume_is_not_restarted_for_its_rename() {
         assert_eq!(lab.nodes[0].log().matches("step=start it").count(), 1);
     });
 }
+
+#[test]
+fn placement_follows_the_profiles_and_groups_of_the_same_apply() {
+    with_three(|lab| {
+        lab.sh(0, "chmod 711 .", &[]);
+        lab.form();
+        let site = |member: &str, profile: &str, more: &str| {
+            format!(
+                "storage_pools: [{{name: data, driver: dir}}]
+storage_volumes: [{{name: a, pool: data, members: {{{member}: {{}}}}}}]
+profiles:
+- {{name: default, devices: {{root: {{type: disk, path: /, pool: data}}}}}}
+- {{name: {profile}, devices: {{a: {{type: disk, pool: data, source: a, path: /a}}}}{more}}}
+instances: [{{name: a, profiles: [default, {profile}]}}]"
+            )
+        };
+        let location = |path: &str| lab.nodes[0].get(path).map(|instance| instance["location"].clone());
+        apply(lab, &site("node1", "old", ""), &[]);
+        apply(lab, &site("node2", "new", ", renamed_from: old"), &["moves from"]);
+        assert_eq!(location("/1.0/instances/a"), Some("node2".into()));
+
+        let grouped = "cluster_groups: [{name: last, members: [node3]}]
+projects: [{name: shop, config: {features.profiles: false, restricted: true, restricted.cluster.groups: last}}]
+instances: [{name: b, project: shop}]";
+        apply(lab, grouped, &[]);
+        assert_eq!(location("/1.0/instances/b?project=shop"), Some("node3".into()));
+    });
+}

@@ -100,3 +100,28 @@ fn a_plan_names_an_interface_that_is_replaced_through_the_profiles() {
         assert!(!submit(lab, (2, "plan"), &same, &[]).contains(replaced));
     });
 }
+
+#[test]
+fn an_instance_finds_the_volume_of_a_project_that_the_same_apply_creates() {
+    with_simulated(|lab| {
+        let site = "projects: [{name: shop}]
+storage_volumes: [{name: a, pool: data, project: shop}]
+profiles: [{name: default, project: shop, devices: {root: {type: disk, path: /, pool: data}}}]
+instances: [{name: a, project: shop, devices: {a: {type: disk, pool: data, source: a, path: /a}}}]";
+        apply(lab, site, &["Converged"]);
+        submit(lab, (0, "plan"), site, &[]);
+    });
+}
+
+#[test]
+fn a_selection_includes_a_missing_earlier_instance_and_suggests_only_keys_that_match() {
+    with_simulated(|lab| {
+        let site = "instances: [{name: db}, {name: web, after: [db]}]\nstorage_volumes: [{name: a, pool: data}]";
+        submit(lab, (0, "apply --only instance/web"), site, &["+ instance/db"]);
+        let shown =
+            submit(lab, (2, "plan --only instance/web"), &site.replace("{name: ", "{description: x, name: "), &[]);
+        assert!(!shown.contains("~ instance/db"), "{shown}");
+        let hint = "did you mean `storage-volume/data/custom/a`?";
+        submit(lab, (1, "plan --only storage-volume/data/custom/a@node1"), site, &[hint]);
+    });
+}

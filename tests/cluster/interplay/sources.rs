@@ -95,3 +95,31 @@ fn the_plan_for_a_source_names_the_manual_object_that_the_source_would_refuse() 
         lab.sh(2, "seedbed profile create manual; seedbed plan next.yaml --source site", &["the source refuses it"]);
     });
 }
+
+#[test]
+fn an_ignored_rename_or_move_does_not_prune_the_earlier_object() {
+    with_simulated(|lab| {
+        let site = |instance: &str, volume: &str| {
+            format!("instances: [{{{instance}, delete: allow}}]\nstorage_volumes: [{{{volume}, delete: allow}}]\n")
+        };
+        lab.sh(0, "seedbed storage create fast dir", &[]);
+        follow(lab, &site("name: a", "name: a, pool: data"));
+        lab.write("site.yaml", &site("name: b, renamed_from: a, apply: ignore", "name: a, pool: fast, apply: ignore"));
+        let script =
+            "seedbed source sync site; seedbed source show site; seedbed info a; seedbed storage volume show data a";
+        lab.sh(0, script, &["instance/b has `apply: ignore`"]);
+    });
+}
+
+#[test]
+fn one_apply_prunes_a_project_and_what_only_its_default_profile_has_used() {
+    with_simulated(|lab| {
+        lab.sh(0, "mkdir site; seedbed source add site --path $PWD/site; seedbed source suspend site --for 1h", &[]);
+        let site = "networks: [{name: br7}]\nprojects: [{name: shop}]
+profiles: [{name: default, project: shop, devices: {eth0: {type: nic, network: br7}}}]";
+        let command = (0, "apply --source site --prune");
+        super::submit(lab, command, site, &[]);
+        super::submit(lab, command, "profiles: [{name: kept}]", &["- network/br7", "- project/shop", "Converged"]);
+        lab.sh(1, "seedbed network show br7", &["not found"]);
+    });
+}
