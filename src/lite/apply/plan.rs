@@ -52,7 +52,8 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
             Err(error) => return Err(refused(error, &invocation.sources)),
             Ok(mut plan) => {
                 plan.notes.extend_from_slice(&invocation.reference_notes);
-                plan.notes.extend(invocation.rollback.map(|_| plan.rollback_warnings()).unwrap_or_default());
+                let warnings = invocation.rollback.or(invocation.confirm).map(|_| plan.rollback_warnings());
+                plan.notes.extend(warnings.unwrap_or_default());
                 return Ok(plan);
             }
         }

@@ -1,6 +1,6 @@
 //! Findings together with the object that they are about.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_model::{Finding, Key};
 
@@ -56,6 +56,11 @@ impl PlanFindings {
     /// Whether an error is among them.
     pub fn has_error(&self) -> bool {
         self.all.iter().any(Finding::is_error)
+    }
+
+    /// The objects that errors are about.
+    pub fn error_subjects(&self) -> BTreeSet<&Key> {
+        self.subjects.iter().filter(|(at, _)| self.all[**at].is_error()).map(|(_, subject)| subject).collect()
     }
 
     /// The messages of the errors about `subject`, or those of all errors if it has none.

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::history::{RENAMED, renames};
-use super::revert::PriorState;
+use super::prior_state::PriorState;
 use crate::change::{FieldChange, MemberRow};
 use crate::diff::fields;
 use crate::secrets;

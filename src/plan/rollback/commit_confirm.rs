@@ -3,10 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{Occasion, record, spec_of};
-use super::revert::{PriorState, revert, revert_with_subjects};
+use super::prior_state::PriorState;
+use super::revert::{revert, revert_with_subjects};
 use super::three_way::merged;
+use super::{groups, remainder};
 use crate::change::Action;
 use crate::context::Context;
+use crate::diff::subject::PlanFindings;
 use crate::lxd::Stamp;
 use crate::report::Plan;
 use seedbed_kinds::Rng;
@@ -96,7 +99,7 @@ pub fn roll_back(
 ) -> Result<Rollback, Vec<Finding>> {
     let mut past = PriorState::before([before]);
     let mut left = exclude_later_changes(&mut past, written, state);
-    let mut steps = past.steps(state);
+    let mut steps = groups::of(&past, state);
     let plan = revert(&PriorState::default(), state, context, rng)?;
     let mut builder = RollbackBuilder { past: &past, state, context, rng, keys: BTreeSet::new(), plan };
     loop {
@@ -105,11 +108,22 @@ pub fn roll_back(
         builder.add(&steps, &mut barred);
         // An object that could not be deleted because of its user can be deleted together with the user.
         if barred.is_empty() || builder.keys.len() == found {
-            left.extend(barred);
+            left.extend(barred.iter().flat_map(|(group, findings)| remaining(group, findings, &past)));
+            left.extend(remainder::of(&builder.plan, &past.only(&builder.keys), state));
             return Ok(Rollback { plan: builder.plan, left });
         }
-        steps = barred.into_iter().map(|rest| rest.key).collect();
+        steps = barred.into_iter().map(|(group, _)| group).collect();
     }
+}
+
+/// The objects of a group that cannot be rolled back, under their present keys.
+fn remaining(group: &[Key], findings: &PlanFindings, past: &PriorState) -> Vec<RemainingChange> {
+    let is_present = |key: &&Key| group.len() == 1 || past.renames().all(|(earlier, _)| earlier != *key);
+    group
+        .iter()
+        .filter(is_present)
+        .map(|key| RemainingChange { key: key.clone(), why: findings.error_text(key) })
+        .collect()
 }
 
 /// Excludes later changes from the rollback, and returns the changes of the apply that remain because of them.
@@ -157,18 +171,23 @@ struct RollbackBuilder<'a> {
 }
 
 impl RollbackBuilder<'_> {
-    /// Adds all steps if they can be planned together, and both halves one after the other if they cannot.
-    fn add(&mut self, steps: &[Key], barred: &mut Vec<RemainingChange>) {
+    /// Adds all steps if they can be planned together, and two parts one after the other if they cannot: the steps with errors
+    /// last, so that the others stay together, or else the halves.
+    fn add(&mut self, steps: &[Vec<Key>], barred: &mut Vec<(Vec<Key>, PlanFindings)>) {
         let mut keys = self.keys.clone();
-        keys.extend(steps.iter().cloned());
+        keys.extend(steps.iter().flatten().cloned());
         match (revert_with_subjects(&self.past.only(&keys), self.state, self.context, self.rng), steps) {
             (Ok(plan), _) => (self.keys, self.plan) = (keys, plan),
             (Err(_), []) => {}
-            (Err(findings), [only]) => {
-                barred.push(RemainingChange { key: only.clone(), why: findings.error_text(only) })
-            }
-            (Err(_), steps) => {
-                let (first, second) = steps.split_at(steps.len() / 2);
+            (Err(findings), [only]) => barred.push((only.clone(), findings)),
+            (Err(findings), steps) => {
+                let subjects = findings.error_subjects();
+                let (failed, others): (Vec<_>, Vec<_>) =
+                    steps.iter().cloned().partition(|group| group.iter().any(|key| subjects.contains(key)));
+                let (first, second) = match failed.is_empty() || others.is_empty() {
+                    true => steps.split_at(steps.len() / 2),
+                    false => (&others[..], &failed[..]),
+                };
                 self.add(first, barred);
                 self.add(second, barred);
             }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::revert::PriorState;
+use super::prior_state::PriorState;
 use crate::context::Context;
 use crate::drift::drift;
 use crate::impact::consequence::has_data;

@@ -2,8 +2,11 @@
 
 pub mod applied_changes;
 pub mod commit_confirm;
+mod groups;
 pub mod hand_edits;
 pub mod history;
+pub mod prior_state;
+mod remainder;
 pub mod revert;
 mod suspension;
 pub mod three_way;

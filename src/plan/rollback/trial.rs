@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::history::renames;
 use crate::change::{Action, PlannedChange};
 use crate::impact::consequence::has_data;
 use crate::report::Plan;
@@ -50,13 +51,20 @@ pub fn progress(object: &Object, begun: Timestamp, lacks_inherited: bool) -> Tri
 }
 
 /// The objects to restore after these applies, and the changes that remain. Objects that are `superseded` by other applies stay.
+/// An object that stays, or is gone with its data, does not return under an earlier name either.
 pub fn restorable(applies: Vec<PriorObjects>, superseded: &BTreeSet<Key>) -> (PriorObjects, Vec<RemainingChange>) {
+    let renamed: Vec<(Key, Key)> =
+        applies.iter().flat_map(renames).map(|(old, new)| (old.clone(), new.clone())).collect();
     let mut objects: Vec<_> = applies.into_iter().flat_map(|apply| apply.objects).collect();
     // An empty volume in the place of a deleted one would hide the loss.
     let deleted =
         objects.iter().filter(|it| it.action == Action::Delete.word() && it.object.as_ref().is_some_and(has_data));
     let deleted: BTreeSet<Key> = deleted.map(|it| it.key.clone()).collect();
-    objects.retain(|it| !deleted.contains(&it.key) && !superseded.contains(&it.key));
+    let mut excluded: BTreeSet<&Key> = deleted.iter().chain(superseded).collect();
+    while let Some((old, new)) = renamed.iter().find(|(old, new)| excluded.contains(old) != excluded.contains(new)) {
+        excluded.extend([old, new]);
+    }
+    objects.retain(|it| !excluded.contains(&it.key));
     let left = deleted.into_iter().map(|key| RemainingChange { key, why: "it was deleted with its data".to_owned() });
     (PriorObjects { objects }, left.collect())
 }

@@ -128,3 +128,43 @@ fn the_rollback_of_a_rename_deletes_the_users_that_the_same_apply_has_created() 
         lab.sh(0, &format!("seedbed delete --force a; {back}"), &["renamed from network/new"]);
     });
 }
+
+#[test]
+fn a_pool_stays_until_its_volume_has_moved_out() {
+    with_simulated(|lab| {
+        let first = "storage_volumes: [{name: a, pool: data}]";
+        let moved = "storage_pools: [{name: fast, driver: dir, delete: allow}]
+storage_volumes: [{name: a, pool: fast, renamed_from: data/a}]";
+        let back = apply(lab, first, &[]);
+        lab.sh(0, "seedbed storage volume snapshot data a marker", &[]);
+        apply(lab, moved, &[]);
+        lab.sh(0, &back, &["moves from", "delete it afterwards: seedbed storage delete fast"]);
+        lab.sh(0, "seedbed storage delete fast", &[]);
+
+        // A source prunes the pool in a later round.
+        lab.write("site.yaml", moved);
+        let adopt = "seedbed apply site.yaml --source site; seedbed source sync site";
+        lab.sh(0, &format!("seedbed source add site --path site.yaml --prune --allow-raw; {adopt}"), &[]);
+        lab.until("seedbed status");
+        lab.write("site.yaml", first);
+        lab.until("seedbed source sync site; ! seedbed storage show fast");
+        lab.sh(0, "seedbed storage volume list data", &["a/marker"]);
+    });
+}
+
+#[test]
+fn a_rollback_says_that_a_deleted_volume_returns_without_its_data() {
+    with_simulated(|lab| {
+        lab.sh(0, "mkdir site; seedbed source add site --path $PWD/site; seedbed source suspend site --for 1h", &[]);
+        let (command, kept) = ("apply --source site --prune", "profiles: [{name: kept}]");
+        submit(lab, (0, command), &format!("{kept}\nstorage_volumes: [{{name: a, pool: data, delete: allow}}]"), &[]);
+        let back = format!("seedbed apply --revision {}", super::revision(lab));
+        submit(lab, (0, &format!("{command} --confirm 1h")), kept, &["a rollback cannot restore it"]);
+        lab.until("! seedbed storage volume show data a");
+        lab.sh(4, "seedbed confirm --revert", &["data/custom/a", "created again without it"]);
+        lab.sh(0, "seedbed confirm --dismiss", &[]);
+        lab.until("seedbed status");
+        submit(lab, (0, command), kept, &[]);
+        lab.sh(0, &back, &["created again without it"]);
+    });
+}

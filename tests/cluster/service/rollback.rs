@@ -45,3 +45,55 @@ fn a_source_names_the_set_that_failed_and_tries_only_a_new_one() {
         assert!(pull(lab, "web-2/ports/80").contains("204"));
     });
 }
+
+#[test]
+fn a_rename_is_rolled_back_with_its_users_although_a_new_instance_stays() {
+    with_image(|lab| {
+        let site = |name: &str, more: &str| {
+            format!(
+                "networks: [{{name: {name}, config: {{ipv4.address: 10.8.0.1/24}}{more}}}]
+network_forwards: [{{network: {name}, name: 192.0.2.1}}]
+profiles: [{{name: {name}, devices: {{eth0: {{type: nic, network: {name}}}}}{more}}}]\n"
+            )
+        };
+        apply(lab, &site("old", ""), &[]);
+        let failing = format!("{}instances: [{{name: bad, {}}}]", site("new", ", renamed_from: old"), answering(500));
+        let shown = submit(lab, (1, "apply --rollback"), &failing, &["instance/bad was not rolled back"]);
+        assert_eq!(shown.matches("was not rolled back").count(), 1, "{shown}");
+        submit(lab, (0, "plan"), &site("old", ""), &[]);
+        assert!(!lab.sh(0, "seedbed network list; seedbed profile list", &["old"]).contains("new"));
+    });
+}
+
+#[test]
+fn no_empty_volume_takes_the_place_of_one_whose_move_cannot_be_rolled_back() {
+    with_image(|lab| {
+        lab.sh(0, "seedbed storage create fast dir", &[]);
+        apply(lab, "storage_volumes: [{name: a, pool: data}]", &[]);
+        lab.sh(0, "seedbed storage volume snapshot data a marker", &[]);
+        let failing = format!(
+            "storage_volumes: [{{name: a, pool: fast, renamed_from: data/a}}]
+instances: [{{name: bad, devices: {{a: {{type: disk, pool: fast, source: a, path: /a}}}}, {}}}]",
+            answering(500)
+        );
+        submit(lab, (1, "apply --rollback"), &failing, &["was not rolled back: storage-volume/fast/custom/a"]);
+        lab.until("! seedbed storage volume show data a");
+        lab.sh(0, "seedbed storage volume list fast", &["a/marker"]);
+    });
+}
+
+#[test]
+fn a_volume_that_was_renamed_and_then_changed_by_another_apply_is_left_alone() {
+    with_image(|lab| {
+        apply(lab, "storage_volumes: [{name: a, pool: data}]", &[]);
+        let slow = answering(500).replace("failures: 1", "failures: 100");
+        let renamed = "storage_volumes: [{name: b, pool: data, renamed_from: a}]";
+        lab.write("trial.yaml", &format!("{renamed}\ninstances: [{{name: bad, {slow}}}]"));
+        lab.write("other.yaml", "storage_volumes: [{name: b, pool: data, description: mine}]");
+        let script = "seedbed apply trial.yaml --rollback=20s &
+            timeout 20 sh -c 'until seedbed storage volume show data b; do sleep 0.2; done'
+            seedbed apply other.yaml; wait $!";
+        lab.sh(1, script, &["rolled back"]);
+        lab.sh(1, "seedbed storage volume show data a", &["not found"]);
+    });
+}

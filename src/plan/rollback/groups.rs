@@ -1,0 +1,43 @@
+//! The objects that can be rolled back only together.
+
+use std::collections::BTreeMap;
+
+use super::prior_state::PriorState;
+use crate::rules::references;
+use seedbed_model::{ClusterState, Key, PlacementPolicy};
+
+/// The [steps](PriorState::steps) in groups. Both keys of a rename are in one group with the objects that used the earlier key:
+/// alone, the earlier key would return as a second network or an empty volume. A second profile does no harm, and lets
+/// its instances return to it.
+pub fn of(past: &PriorState, state: &ClusterState) -> Vec<Vec<Key>> {
+    let steps = past.steps(state);
+    let mut positions: BTreeMap<Key, usize> = steps.iter().cloned().zip(0..).collect();
+    let mut groups: Vec<Vec<Key>> = steps.into_iter().map(|key| vec![key]).collect();
+    for (one, other) in links(past, state) {
+        let Some((&one, &other)) = positions.get(&one).zip(positions.get(&other)) else { continue };
+        let (first, second) = (one.min(other), one.max(other));
+        let joining = std::mem::take(&mut groups[second]);
+        positions.extend(joining.iter().map(|key| (key.clone(), first)));
+        groups[first].extend(joining);
+    }
+    groups.retain(|group| !group.is_empty());
+    groups
+}
+
+/// Pairs of an earlier key and a key that belongs to its group.
+fn links(past: &PriorState, state: &ClusterState) -> Vec<(Key, Key)> {
+    let previous = |key: &Key| past.object(key).flatten();
+    let is_on_hosts = |key: &Key| previous(key).is_some_and(|it| it.placement_policy != PlacementPolicy::Record);
+    let renames = past.renames().filter(|(earlier, _)| is_on_hosts(earlier));
+    let mut links: Vec<(Key, Key)> = renames.map(|(earlier, last)| (earlier.clone(), last.clone())).collect();
+    if links.is_empty() {
+        return links;
+    }
+    let mut before = state.clone();
+    before.objects.extend(past.steps(state).into_iter().filter_map(|key| Some((key.clone(), previous(&key)?.clone()))));
+    let earlier: Vec<Key> = links.iter().map(|(earlier, _)| earlier.clone()).collect();
+    for (earlier, users) in references::users(&earlier, &before) {
+        links.extend(users.into_iter().filter(|user| previous(user).is_some()).map(|user| (earlier.clone(), user)));
+    }
+    links
+}

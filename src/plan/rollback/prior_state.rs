@@ -1,0 +1,173 @@
+//! The objects as they were before some applies, and their declarations.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::history::renames;
+use crate::context::Mode;
+use crate::export::declare;
+use crate::impact::consequence::has_data;
+use crate::read_set::of_plan;
+use crate::rules::order::order;
+use crate::succession::{came_from, earlier_name};
+use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
+use seedbed_kinds::records::history::{PriorObject, PriorObjects};
+use seedbed_kinds::{self as kinds, Prune};
+use seedbed_model::{ClusterState, Declared, Desired, Key, Object, PartialState, Phase, ReadSet, SyncPolicy};
+
+/// The objects as they were before the first of some applies.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PriorState {
+    objects: BTreeMap<Key, Option<Object>>,
+    /// For each key that the applies have renamed an object to, the key that it had before them.
+    earlier_keys: BTreeMap<Key, Key>,
+}
+
+impl PriorState {
+    /// The state before all of these applies, which are in chronological order.
+    pub fn before(applies: impl IntoIterator<Item = PriorObjects>) -> Self {
+        let Self { mut objects, mut earlier_keys } = Self::default();
+        for apply in applies {
+            for (earlier, new) in renames(&apply) {
+                let first = earlier_keys.remove(earlier).unwrap_or_else(|| earlier.clone());
+                // A name may have been given to another object since.
+                if !earlier_keys.values().any(|known| *known == first) {
+                    earlier_keys.insert(new.clone(), first);
+                }
+            }
+            for PriorObject { key, object, .. } in apply.objects {
+                objects.entry(key).or_insert(object);
+            }
+        }
+        Self { objects, earlier_keys }
+    }
+
+    /// The previous object, or `Some(None)` when it did not exist; `None` when none of the applies changed it.
+    pub fn object(&self, key: &Key) -> Option<Option<&Object>> {
+        self.objects.get(key).map(Option::as_ref)
+    }
+
+    /// The number of objects that the applies have changed.
+    pub(super) fn count(&self) -> usize {
+        self.objects.len()
+    }
+
+    /// Whether one of the applies has created an object, other than by a rename.
+    pub(super) fn is_created_since(&self, key: &Key) -> bool {
+        self.object(key) == Some(None) && !self.earlier_keys.contains_key(key)
+    }
+
+    /// The renames and moves of the applies, each as the earlier and the last key.
+    pub(super) fn renames(&self) -> impl Iterator<Item = (&Key, &Key)> {
+        self.earlier_keys.iter().map(|(last, earlier)| (earlier, last))
+    }
+
+    /// Only these objects.
+    #[must_use]
+    pub fn only(&self, keys: &BTreeSet<Key>) -> Self {
+        let some = self.objects.iter().filter(|(key, _)| keys.contains(*key));
+        Self {
+            objects: some.map(|(key, object)| (key.clone(), object.clone())).collect(),
+            earlier_keys: self.earlier_keys.clone(),
+        }
+    }
+
+    /// Replaces the previous object.
+    pub fn set(&mut self, object: Object) {
+        self.objects.insert(object.key.clone(), Some(object));
+    }
+
+    /// Removes an object.
+    pub fn drop(&mut self, key: &Key) {
+        self.objects.remove(key);
+    }
+
+    /// All objects in the order in which they can be reverted: an object is restored before its users, and deleted
+    /// after them.
+    pub fn steps(&self, state: &ClusterState) -> Vec<Key> {
+        let mut keys = order(&self.desired(state).objects);
+        keys.extend(self.created_since(state));
+        let is_named: BTreeSet<Key> = keys.iter().cloned().collect();
+        keys.extend(self.objects.keys().filter(|key| !is_named.contains(*key)).cloned());
+        keys
+    }
+
+    /// The previous objects as declarations. Members that have left since then are omitted.
+    pub fn desired(&self, state: &ClusterState) -> Desired {
+        let members = state.members();
+        let previous = self.objects.iter().filter_map(|(key, object)| Some((key.clone(), object.as_ref()?)));
+        let declared = previous.map(|(key, object)| {
+            let mut declared: Declared = declare(object);
+            declared.members.retain(|member, _| member.is_every() || members.contains(member));
+            let kept = [RESTART, SECRETS, SPREAD].into_iter().filter(|directive| directives::has(&key, directive));
+            declared
+                .spec
+                .0
+                .extend(kept.filter_map(|it| Some((it.to_owned(), object.applied.as_ref()?.0.get(it)?.clone()))));
+            let successor = self.successor(object, state);
+            declared.spec.0.extend(successor.map(|it| (RENAMED_FROM.to_owned(), earlier_name(&it.key).into())));
+            // The present declaration decides, because the present root is deleted.
+            let now = successor.or(state.get(&key)).and_then(|now| now.applied.as_ref());
+            let rebuilt = now.filter(|now| object.applied.as_ref().is_none_or(|it| it.text(IMAGE) != now.text(IMAGE)));
+            declared.spec.0.extend(rebuilt.and_then(|now| Some((REBUILD.to_owned(), now.0.get(REBUILD)?.clone()))));
+            (key, declared)
+        });
+        Desired { objects: declared.collect() }
+    }
+
+    /// The object that has taken the place of a previous one under another key, and gives it its name and its data back.
+    fn successor<'a>(&self, previous: &Object, state: &'a ClusterState) -> Option<&'a Object> {
+        let is_there = |now: &Object| !has_data(previous) || came_from(now, previous);
+        if !directives::has(&previous.key, RENAMED_FROM) || state.get(&previous.key).is_some_and(is_there) {
+            return None;
+        }
+        let is_it = |it: &&Object| {
+            let is_new = self.object(&it.key) == Some(None);
+            came_from(it, previous) || is_new && self.earlier_keys.get(&it.key) == Some(&previous.key)
+        };
+        let changed = self.objects.keys().filter(|key| key.kind == previous.key.kind && **key != previous.key);
+        changed.filter_map(|key| state.get(key)).filter(|it| it.phase != Phase::Deleting).find(is_it)
+    }
+
+    /// The read set of a revert to this state.
+    #[doc(hidden)]
+    pub fn read_set(&self, known: &PartialState) -> ReadSet {
+        let mut reads = of_revert(known);
+        if known.read_set.is_empty() {
+            // What every plan reads. The rest is most of the work, and depends on what is stored.
+            reads.extend(of_plan(&Desired::default(), Mode::Declarative, &SyncPolicy::default(), known));
+        } else {
+            let of_plan = of_plan(&self.desired(&known.state), Mode::Declarative, &SyncPolicy::default(), known);
+            // All objects that can refer to another one are read.
+            reads.extend(ReadSet { referring: BTreeSet::new(), ..of_plan });
+        }
+        reads
+    }
+
+    /// The objects that exist now but did not exist before, in the order of deletion.
+    pub(super) fn created_since(&self, state: &ClusterState) -> Vec<Key> {
+        let exists = |key: &&Key| state.get(key).is_some_and(|object| object.phase != Phase::Deleting);
+        let new = self.objects.iter().filter(|(_, object)| object.is_none()).map(|(key, _)| key).filter(exists);
+        // Companions are deleted together with their object, and records of the cluster stay.
+        let goes_by_itself = |key: &&Key| {
+            kinds::is_permanent(key) || kinds::of(key).is_some_and(|kind| kind.handling().prune == Prune::Never)
+        };
+        let new: BTreeMap<Key, Declared> = new
+            .filter(|key| !goes_by_itself(key))
+            .filter_map(|key| Some((key.clone(), declare(state.get(key)?))))
+            .collect();
+        let mut keys = order(&new);
+        keys.reverse();
+        keys
+    }
+}
+
+/// The read set of a revert: the whole state. Reverting is rare, and a deleted object may be used by any other one.
+pub fn of_revert(known: &PartialState) -> ReadSet {
+    let all = kinds::all().iter().map(|kind| kind.words().kind.into());
+    let mut reads = ReadSet { kinds: all.collect(), placed: true, ..ReadSet::default() };
+    reads.keys.insert(Key::membership());
+    // The default project is never deleted, and it has the records of the cluster, which may be large.
+    let projects = known.state.objects.keys().filter_map(kinds::project_of);
+    reads.projects.extend(projects.filter(|project| !project.is_default()));
+    reads
+}

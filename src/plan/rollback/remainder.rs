@@ -1,0 +1,43 @@
+//! What a rollback does not restore, although its plan has no error.
+
+use std::collections::BTreeSet;
+
+use super::prior_state::PriorState;
+use crate::change::{Action, PlannedChange};
+use crate::impact::consequence::has_data;
+use crate::report::Plan;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::records::confirmation::RemainingChange;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_model::{ClusterState, Code, Finding, Key};
+
+/// The pools of the volumes that a plan renames or moves. A volume stays there until its copy is complete.
+pub fn pools_being_left(plan: &Plan) -> BTreeSet<Key> {
+    let earlier = plan.changes.iter().filter_map(PlannedChange::earlier_key);
+    earlier.filter_map(|key| Some(Key::new(StoragePool::KIND, VolumeName::of(&key)?.pool))).collect()
+}
+
+/// The objects that return without their data, and the new pools that stay.
+pub fn of(plan: &Plan, past: &PriorState, state: &ClusterState) -> Vec<RemainingChange> {
+    let with_action = |action| plan.changes.iter().filter(move |it| it.action == action).map(|it| &it.key);
+    let empty = with_action(Action::Create).filter(|key| past.object(key).flatten().is_some_and(has_data)).map(|key| {
+        RemainingChange {
+            key: key.clone(),
+            why: "it was deleted with its data, and is created again without it".into(),
+        }
+    });
+    let stays = |pool: &Key| {
+        past.is_created_since(pool) && state.get(pool).is_some() && with_action(Action::Delete).all(|key| key != pool)
+    };
+    let pools = pools_being_left(plan).into_iter().filter(stays).map(|key| {
+        let why = format!("it stays while its volumes move; delete it afterwards: seedbed storage delete {}", key.name);
+        RemainingChange { key, why }
+    });
+    empty.chain(pools).collect()
+}
+
+/// The same for a plan.
+pub fn warning(RemainingChange { key, why }: &RemainingChange) -> Finding {
+    Code::NoRollback.warning(format!("{key}: {why}"))
+}
