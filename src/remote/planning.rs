@@ -63,7 +63,7 @@ pub fn plan(
     let mut selected = select(&desired, &request.selection, mode, &state).map_err(|findings| {
         TargetError::invalid("these objects cannot be selected: nothing was changed").with_findings(findings)
     })?;
-    let mut findings = Vec::new();
+    let mut findings: Vec<Finding> = files.warnings().collect();
     selected.desired.objects.retain(|key, declared| {
         refusals::not_applied(key, declared, snapshot).map(|finding| findings.push(finding)).is_none()
     });

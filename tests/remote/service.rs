@@ -129,3 +129,21 @@ instances: [{{name: svc-idle, image: {image}, rebuild: allow, files: {{/etc/app/
     server.apply(&site("newer"), "");
     assert_eq!(server.sh("lxc start svc-idle; lxc exec svc-idle -- cat /etc/alias /etc/app/conf"), "newer\ngood");
 }
+
+#[test]
+#[ignore = "waits for the timers of the server: make test-remote"]
+fn an_apply_outlasts_a_file_server_that_has_lost_its_socket() {
+    let Some(server) = Server::start_as("incus-1") else { return skip("it needs root, and Incus") };
+    server.import_image("tiny");
+    let site = |text: &str| {
+        format!(
+            "storage_pools: [{{name: data, driver: dir}}]
+profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}}}}}]
+instances: [{{name: svc-lost, image: tiny, state: running, files: {{/etc/app/conf: {{content: {text}}}}}}}]"
+        )
+    };
+    server.apply(&site("one"), "");
+    server.sh("lxc file pull svc-lost/etc/app/conf -; rm node1/run/svc-lost/forkfile.sock");
+    assert_has(&server.apply(&site("two"), ""), &["the server cannot read /etc/app/conf", "to release the root"]);
+    assert_eq!(server.sh("lxc exec svc-lost -- cat /etc/app/conf"), "two");
+}

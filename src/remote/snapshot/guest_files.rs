@@ -13,7 +13,7 @@ use crate::paths;
 use seedbed_client::{BodyReader, Client, body};
 use seedbed_kinds::instance::service::FILES;
 use seedbed_kinds::instance::service::files::{DeclaredFile, FILE_BYTES_MAX};
-use seedbed_model::{Key, Spec};
+use seedbed_model::{Code, Finding, Key, Spec, printable};
 
 /// The time limit for one file. A guest may have replaced it by a pipe.
 const FILE_LIMIT: Duration = Duration::from_secs(10);
@@ -98,6 +98,15 @@ impl GuestFiles {
             ((key, path), file)
         });
         Self(reads.buffer_unordered(PARALLEL_READS).collect().await)
+    }
+
+    /// A warning for each file that the server has not returned.
+    pub fn warnings(&self) -> impl Iterator<Item = Finding> {
+        self.0.iter().filter(|(_, file)| **file == GuestFile::Unreadable).map(|((instance, path), _)| {
+            let text =
+                format!("the server cannot read {} in {instance}: the plan shows it as missing", printable(path));
+            Code::UnreadableFile.warning(text).helping("an apply writes it again, or reports the cause")
+        })
     }
 
     /// `None` for a file that was not read.

@@ -25,6 +25,8 @@ const BOOT_PAUSE: Duration = Duration::from_secs(1);
 const BOOT_ATTEMPTS: usize = 10;
 /// The process with which a server reads the files of an instance ends up to 20 s after its last use.
 const FILE_SERVER_IDLE: Duration = Duration::from_secs(22);
+/// The socket of that process, as the errors of a server name it.
+const FILE_SERVER_SOCKET: &str = "forkfile.sock";
 const CANCEL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// One instance with its declaration.
@@ -52,9 +54,13 @@ impl<'a> InstanceService<'a> {
     /// Waits until the server has released the root of a stopped instance, whose files the plan has read before `read_at`.
     /// A rebuild does not end the process that serves them (canonical/lxd#18629), so later writes would go to the deleted root.
     pub async fn wait_for_release(&self, read_at: Instant) -> Result<(), TargetError> {
+        if files::of(self.spec).is_empty() { Ok(()) } else { self.wait_for_file_server(read_at).await }
+    }
+
+    async fn wait_for_file_server(&self, last_use: Instant) -> Result<(), TargetError> {
         let (key, seconds) = (self.guest.instance, FILE_SERVER_IDLE.as_secs());
         let idle = async {
-            while !files::of(self.spec).is_empty() && read_at.elapsed() < FILE_SERVER_IDLE {
+            while last_use.elapsed() < FILE_SERVER_IDLE {
                 self.control.check()?;
                 sleep(CANCEL_INTERVAL).await;
             }
@@ -67,6 +73,21 @@ impl<'a> InstanceService<'a> {
 
     /// Writes and deletes files. A new root needs no commands: its programs have not read the files yet.
     pub async fn write_files(
+        &self,
+        (inventory, stored): StoredInventory<'_>,
+        is_new_root: bool,
+    ) -> Result<(), TargetError> {
+        match self.write_files_once((inventory, stored), is_new_root).await {
+            // A file server that ends deletes the socket of its successor. Each further request renews that race, and a pause ends it.
+            Err(error) if error.message.contains(FILE_SERVER_SOCKET) => {
+                self.wait_for_file_server(Instant::now()).await?;
+                self.write_files_once((inventory, stored), is_new_root).await
+            }
+            outcome => outcome,
+        }
+    }
+
+    async fn write_files_once(
         &self,
         (inventory, stored): StoredInventory<'_>,
         is_new_root: bool,
