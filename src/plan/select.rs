@@ -209,8 +209,10 @@ impl<'a> DeclaredSet<'a> {
             needs.extend(written.map(|key| (key.clone(), need.strength)));
         }
         let is_declared = |key: &Key| self.desired.objects.contains_key(key);
-        let earlier = order::names(&declared.spec).flat_map(|name| order::meant(key, name, &is_declared));
-        needs.extend(earlier.filter(|key| self.state.get(key).is_none()).map(|key| (key, Strength::Required)));
+        let is_missing = |name: &&str| order::meant(key, name, &|it| self.state.get(it).is_some()).is_empty();
+        let earlier =
+            order::names(&declared.spec).filter(is_missing).flat_map(|name| order::meant(key, name, &is_declared));
+        needs.extend(earlier.map(|key| (key, Strength::IfManaged)));
         // Keys for a member that has not joined have an effect only if the member is declared with them.
         needs.extend(
             declared

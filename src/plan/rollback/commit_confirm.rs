@@ -99,31 +99,24 @@ pub fn roll_back(
 ) -> Result<Rollback, Vec<Finding>> {
     let mut past = PriorState::before([before]);
     let mut left = exclude_later_changes(&mut past, written, state);
-    let mut steps = groups::of(&past, state);
-    let plan = revert(&PriorState::default(), state, context, rng)?;
-    let mut builder = RollbackBuilder { past: &past, state, context, rng, keys: BTreeSet::new(), plan };
     loop {
-        let mut barred = Vec::new();
-        let found = builder.keys.len();
-        builder.add(&steps, &mut barred);
-        // An object that could not be deleted because of its user can be deleted together with the user.
-        if barred.is_empty() || builder.keys.len() == found {
-            left.extend(barred.iter().flat_map(|(group, findings)| remaining(group, findings, &past)));
-            left.extend(remainder::of(&builder.plan, &past.only(&builder.keys), state));
-            return Ok(Rollback { plan: builder.plan, left });
+        let plan = revert(&PriorState::default(), state, context, rng)?;
+        let mut builder = RollbackBuilder { past: &past, state, context, rng, keys: BTreeSet::new(), plan };
+        let barred = builder.add_all(groups::of(&past, state));
+        let (plan, keys) = (builder.plan, builder.keys);
+        let remaining = |key: Key, findings: &PlanFindings| RemainingChange { why: findings.error_text(&key), key };
+        let known = left.len();
+        for (group, findings) in &barred {
+            left.extend(groups::keep_names(&mut past, group, state).into_iter().map(|key| remaining(key, findings)));
         }
-        steps = barred.into_iter().map(|(group, _)| group).collect();
+        if left.len() == known {
+            for (group, findings) in barred {
+                left.extend(group.into_iter().map(|key| remaining(key, &findings)));
+            }
+            left.extend(remainder::of(&plan, &past.only(&keys), state));
+            return Ok(Rollback { plan, left });
+        }
     }
-}
-
-/// The objects of a group that cannot be rolled back, under their present keys.
-fn remaining(group: &[Key], findings: &PlanFindings, past: &PriorState) -> Vec<RemainingChange> {
-    let is_present = |key: &&Key| group.len() == 1 || past.renames().all(|(earlier, _)| earlier != *key);
-    group
-        .iter()
-        .filter(is_present)
-        .map(|key| RemainingChange { key: key.clone(), why: findings.error_text(key) })
-        .collect()
 }
 
 /// Excludes later changes from the rollback, and returns the changes of the apply that remain because of them.
@@ -171,6 +164,19 @@ struct RollbackBuilder<'a> {
 }
 
 impl RollbackBuilder<'_> {
+    /// Adds as many steps as possible, and returns the others with their errors.
+    fn add_all(&mut self, mut steps: Vec<Vec<Key>>) -> Vec<(Vec<Key>, PlanFindings)> {
+        loop {
+            let (found, mut barred) = (self.keys.len(), Vec::new());
+            self.add(&steps, &mut barred);
+            // An object that could not be deleted because of its user can be deleted together with the user.
+            if barred.is_empty() || self.keys.len() == found {
+                return barred;
+            }
+            steps = barred.into_iter().map(|(group, _)| group).collect();
+        }
+    }
+
     /// Adds all steps if they can be planned together, and two parts one after the other if they cannot: the steps with errors
     /// last, so that the others stay together, or else the halves.
     fn add(&mut self, steps: &[Vec<Key>], barred: &mut Vec<(Vec<Key>, PlanFindings)>) {

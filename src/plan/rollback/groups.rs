@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::prior_state::PriorState;
+use crate::rules::effective::is_instance;
 use crate::rules::references;
+use crate::succession::with_new_name;
 use seedbed_model::{ClusterState, Key, PlacementPolicy};
 
 /// The [steps](PriorState::steps) in groups. Both keys of a rename are in one group with the objects that used the earlier key:
@@ -24,11 +26,30 @@ pub fn of(past: &PriorState, state: &ClusterState) -> Vec<Vec<Key>> {
     groups
 }
 
+/// Gives up the renames of a group that cannot be rolled back, and returns their present keys. The other objects of the group get
+/// the present names, so that the rest of their changes can be rolled back. Renames of instances are given up last, because
+/// nothing refers to an instance.
+pub fn keep_names(past: &mut PriorState, group: &[Key], state: &ClusterState) -> Vec<Key> {
+    let renames = past.renames().filter(|(earlier, last)| group.contains(earlier) && group.contains(last));
+    let renames = renames.filter_map(|(earlier, last)| Some((past.object(earlier)??.clone(), last.clone())));
+    let (instances, others): (Vec<_>, Vec<_>) = renames.partition(|(_, last)| is_instance(last));
+    let kept = if others.is_empty() { instances } else { others };
+    for (earlier, last) in &kept {
+        past.drop(&earlier.key);
+        past.drop(last);
+        for key in group {
+            let Some(user) = past.object(key).flatten().cloned() else { continue };
+            past.set(with_new_name(user, (earlier, last), state));
+        }
+    }
+    kept.into_iter().map(|(_, last)| last).collect()
+}
+
 /// Pairs of an earlier key and a key that belongs to its group.
 fn links(past: &PriorState, state: &ClusterState) -> Vec<(Key, Key)> {
     let previous = |key: &Key| past.object(key).flatten();
     let is_on_hosts = |key: &Key| previous(key).is_some_and(|it| it.placement_policy != PlacementPolicy::Record);
-    let renames = past.renames().filter(|(earlier, _)| is_on_hosts(earlier));
+    let renames = past.renames().filter(|(earlier, last)| is_on_hosts(earlier) && past.object(last).is_some());
     let mut links: Vec<(Key, Key)> = renames.map(|(earlier, last)| (earlier.clone(), last.clone())).collect();
     if links.is_empty() {
         return links;

@@ -154,6 +154,15 @@ impl<'a> Successions<'a> {
     }
 }
 
+/// A user of `old`, and its last declaration, with the name of `new` in their references.
+pub fn with_new_name(mut user: Object, (old, new): (&Object, &Key), state: &ClusterState) -> Object {
+    let it = Succession { old, new: new.clone() };
+    user.spec = users::rename_in(&user.key, user.spec, &it, state);
+    user.applied = user.applied.map(|applied| users::rename_in(&user.key, applied, &it, state));
+    user.references = seedbed_kinds::references(&user.key, &user.spec);
+    user
+}
+
 /// Makes the change of an assumed object one that creates it.
 fn take_over(it: &Succession<'_>, new: &Object, planned: &mut PlannedChange, put: &mut Put) -> Option<Finding> {
     planned.fields.insert(0, FieldChange::new(RENAMED_FROM, None, Some(it.old.key.to_string())));

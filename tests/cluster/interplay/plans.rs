@@ -121,6 +121,10 @@ fn a_selection_includes_a_missing_earlier_instance_and_suggests_only_keys_that_m
         let shown =
             submit(lab, (2, "plan --only instance/web"), &site.replace("{name: ", "{description: x, name: "), &[]);
         assert!(!shown.contains("~ instance/db"), "{shown}");
+        let counted = |count| format!("instances: [{{name: cache, count: {count}}}, {{name: app, after: [cache]}}]");
+        apply(lab, &counted(1), &[]);
+        submit(lab, (0, "plan --exclude instance/cache-2"), &counted(2), &[]);
+        submit(lab, (0, "plan --only instance/app"), &counted(2), &[]);
         let hint = "did you mean `storage-volume/data/custom/a`?";
         submit(lab, (1, "plan --only storage-volume/data/custom/a@node1"), site, &[hint]);
     });

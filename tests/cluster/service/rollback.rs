@@ -97,3 +97,30 @@ fn a_volume_that_was_renamed_and_then_changed_by_another_apply_is_left_alone() {
         lab.sh(1, "seedbed storage volume show data a", &["not found"]);
     });
 }
+
+#[test]
+fn the_users_of_a_rename_that_has_to_stay_are_rolled_back_with_the_new_name() {
+    with_image(|lab| {
+        let devices = |name: &str| {
+            format!(
+                "devices: {{eth0: {{type: nic, network: {name}}}, a: {{type: disk, pool: data, source: {name}, path: /a}}}}"
+            )
+        };
+        let site = |name: &str, more: &str, status: u16| {
+            format!(
+                "networks: [{{name: {name}{more}}}]\nstorage_volumes: [{{name: {name}, pool: data{more}}}]
+instances:\n- {{name: web, {}, {}}}\n",
+                devices(name),
+                answering(status)
+            )
+        };
+        apply(lab, &site("old", "", 200), &[]);
+        let failing = format!("{}- {{name: added, {}}}", site("new", ", renamed_from: old", 500), devices("new"));
+        let shown = submit(lab, (1, "apply --rollback"), &failing, &["network/new was not rolled back"]);
+        assert!(!shown.contains("instance/web was not rolled back"), "{shown}");
+        lab.until("seedbed status");
+        assert!(pull(lab, "web/ports/80").contains("200"));
+        submit(lab, (0, "plan"), &site("new", "", 200), &[]);
+        assert!(!lab.sh(0, "seedbed network list; seedbed storage volume list data", &["new"]).contains("old"));
+    });
+}
