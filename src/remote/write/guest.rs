@@ -39,6 +39,11 @@ impl GuestAccess<'_> {
         GuestFile::read(self.client, self.instance, path).await
     }
 
+    /// Whether the server lists the root directory. Unlike a read, this waits for its turn among earlier requests.
+    pub async fn serves_files(self) -> bool {
+        self.client.send(Method::GET, &paths::of_file(self.instance, "/"), Bytes::new()).await.is_ok()
+    }
+
     pub async fn delete(self, path: &str) -> Result<(), ClientError> {
         delete(self.client, &paths::of_file(self.instance, path)).await
     }

@@ -27,6 +27,7 @@ const BOOT_ATTEMPTS: usize = 10;
 const FILE_SERVER_IDLE: Duration = Duration::from_secs(22);
 /// The socket of that process, as the errors of a server name it.
 const FILE_SERVER_SOCKET: &str = "forkfile.sock";
+const FILE_SERVER_PAUSES: usize = 5;
 const CANCEL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// One instance with its declaration.
@@ -77,14 +78,19 @@ impl<'a> InstanceService<'a> {
         (inventory, stored): StoredInventory<'_>,
         is_new_root: bool,
     ) -> Result<(), TargetError> {
-        match self.write_files_once((inventory, stored), is_new_root).await {
-            // A file server that ends deletes the socket of its successor. Each further request renews that race, and a pause ends it.
-            Err(error) if error.message.contains(FILE_SERVER_SOCKET) => {
-                self.wait_for_file_server(Instant::now()).await?;
-                self.write_files_once((inventory, stored), is_new_root).await
+        let mut outcome = self.write_files_once((inventory, stored), is_new_root).await;
+        // A file server that ends deletes the socket of its successor. Each further request renews that race, also one that has
+        // timed out here and still waits on the server. So only one request follows each pause.
+        for _ in 0..FILE_SERVER_PAUSES {
+            if !outcome.as_ref().is_err_and(|error| error.message.contains(FILE_SERVER_SOCKET)) {
+                break;
             }
-            outcome => outcome,
+            self.wait_for_file_server(Instant::now()).await?;
+            if self.guest.serves_files().await {
+                outcome = self.write_files_once((inventory, stored), is_new_root).await;
+            }
         }
+        outcome
     }
 
     async fn write_files_once(
