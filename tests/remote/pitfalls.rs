@@ -258,3 +258,24 @@ fn a_network_is_renamed_only_after_its_forward_is_deleted() {
         }
     });
 }
+
+#[test]
+fn a_mac_address_that_a_profile_would_give_to_two_instances_is_refused() {
+    with(|server| {
+        server.import_image("tiny");
+        let rest = if server.is_clustered() { "image: tiny, members: {node1: {}}" } else { "image: tiny" };
+        let site = |more: &str| {
+            format!(
+                "storage_pools: [{{name: data, driver: dir}}]
+networks: [{{name: br7, config: {{ipv6.address: none}}}}]
+profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}, eth0: {{type: nic, network: br7{more}}}}}}}]
+instances: [{{name: a, {rest}}}, {{name: b, {rest}}}]"
+            )
+        };
+        server.apply(&site(""), "");
+        server.write("site.yaml", &site(", hwaddr: '02:00:00:00:08:ba'"));
+        assert_has(&server.seedbed(1, "apply site.yaml"), &["SB081", "02:00:00:00:08:ba", "nothing was changed"]);
+        let (_, refusal) = server.try_on(1, "lxc profile device set default eth0 hwaddr=02:00:00:00:08:ba");
+        assert_has(&refusal, &["already defined"]);
+    });
+}

@@ -16,6 +16,7 @@ use seedbed_plan::{Action, Plan, PlannedChange, effective};
 
 /// The key with which a server refuses to start an instance.
 const START_PROTECTION: &str = "security.protection.start";
+const HWADDR: &str = "hwaddr";
 
 /// The findings for all instances that a plan reaches. `writes` are those of the plan.
 pub fn of_instances(plan: &Plan, writes: &BTreeMap<Key, Change>, state: &ClusterState) -> Vec<Finding> {
@@ -82,13 +83,13 @@ fn other_root(
     Some(finding)
 }
 
-/// A static address on a managed network. Each member has a bridge of its own.
+/// A static IP or MAC address on a managed network. Each member has a bridge of its own.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct StaticAddress {
     member: Option<MemberName>,
     network: Key,
     vlan: Option<String>,
-    address: IpAddr,
+    address: String,
 }
 
 fn addresses(instance: &Object, state: &ClusterState, writes: &BTreeMap<Key, Change>) -> Vec<StaticAddress> {
@@ -99,17 +100,25 @@ fn addresses(instance: &Object, state: &ClusterState, writes: &BTreeMap<Key, Cha
     let features = |project: &ProjectName| Some(state.get(&Project::key(project.as_str()))?.spec.config());
     let of_device = |device: &Config, key: &str| {
         let network = Key::in_project(Network::KIND, &instance.key.project, device.value("network")?);
+        let (network, text) = (seedbed_kinds::effective_key(&network, features), device.value(key)?);
+        let address = match key {
+            // A server does not compare the MAC addresses on other networks, such as one of the type `macvlan`.
+            HWADDR => {
+                state.get(&network).filter(|it| it.spec.text("type") == "bridge").map(|_| text.to_ascii_lowercase())?
+            }
+            _ => text.parse::<IpAddr>().ok()?.to_string(),
+        };
         Some(StaticAddress {
             member: instance.placements.keys().next().or(placed).cloned(),
-            network: seedbed_kinds::effective_key(&network, features),
+            network,
             vlan: device.value("vlan").map(str::to_owned),
-            address: device.value(key)?.parse().ok()?,
+            address,
         })
     };
     let devices = whole(instance, state).devices;
     devices
         .values()
-        .flat_map(|device| ["ipv4.address", "ipv6.address"].map(|key| of_device(device, key)))
+        .flat_map(|device| ["ipv4.address", "ipv6.address", HWADDR].map(|key| of_device(device, key)))
         .flatten()
         .collect()
 }
