@@ -4,21 +4,12 @@ use std::fs;
 use std::io::Write as _;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, ChildStdin, Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
 use seedbed::watch::child_protocol::Header;
 use seedbed::watch::{RawSource, Recipe};
+use seedbed_test_support::lab::eventually;
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 const ENOUGH: &str = "805306368";
-
-fn wait_for(what: &str, mut holds: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !holds() {
-        assert!(begun.elapsed() < TIMEOUT, "waited in vain for {what}");
-        std::thread::sleep(Duration::from_millis(10));
-    }
-}
 
 /// Starts it behind a shell, which is a careless parent.
 fn start(shell: &str) -> Child {
@@ -63,7 +54,7 @@ fn file(path: &str, text: String) -> RawSource {
 fn it_opens_nothing_starts_nothing_and_holds_nothing_that_it_was_not_given() {
     let mut child = start(&format!("exec 7</etc/hostname 9</dev/null; exec \"$1\" read-source {ENOUGH} 30"));
     let pid = child.id();
-    wait_for("the limits", || is_confined(pid));
+    eventually("the limits", || is_confined(pid));
     let limits = proc(pid, "limits");
     for name in ["Max open files", "Max processes", "Max file size", "Max core file size", "Max locked memory"] {
         assert_eq!(limit(&limits, name), ["0", "0"], "{name}\n{limits}");
@@ -91,11 +82,11 @@ fn it_ends_with_whoever_started_it() {
         let text = proc(parent.id(), &format!("task/{}/children", parent.id()));
         text.split_whitespace().next().and_then(|pid| pid.parse::<u32>().ok())
     };
-    wait_for("a child", || children().is_some_and(is_confined));
+    eventually("a child", || children().is_some_and(is_confined));
     let pid = children().expect("a child");
     parent.kill().expect("killed");
     parent.wait().expect("its end");
-    wait_for("the end of the child", || !is_confined(pid) || proc(pid, "stat").contains(") Z "));
+    eventually("the end of the child", || !is_confined(pid) || proc(pid, "stat").contains(") Z "));
     drop(held);
 }
 
@@ -148,7 +139,7 @@ fn the_daemon_shows_its_memory_to_nobody_and_may_open_as_many_files_as_the_admin
     let program = env!("CARGO_BIN_EXE_seedbed");
     let mut daemon = without_rights(line, &[program, &state]).spawn().expect("a daemon");
     let mut other = without_rights("exec sleep 600", &[]).spawn().expect("another process");
-    wait_for("the daemon", || dir.path().join("state/unix.socket").exists());
+    eventually("the daemon", || dir.path().join("state/unix.socket").exists());
     let files = proc(daemon.id(), "limits");
     let reads = |pid: u32| {
         let path = format!("/proc/{pid}/environ");

@@ -20,7 +20,7 @@ const FINDINGS: i32 = 1;
 /// Nobody reads more.
 const OUTPUT_BYTES_MAX: usize = 4 << 20;
 
-/// `make soak` has inputs of their full size. In `make test`, whose program is not optimised, a quarter shows the same.
+/// `make soak` has inputs of their full size. In CI, a quarter shows the same.
 fn many(count: usize) -> usize {
     if is_full() { count } else { count / 4 }
 }

@@ -13,8 +13,10 @@ use std::fmt::Write as _;
 use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
+
+use seedbed_test_support::lab::Process;
 
 /// One terminal session.
 struct Session {
@@ -25,9 +27,9 @@ struct Session {
 
 /// Where a session takes place.
 struct Room {
+    daemon: Option<Process>,
     dir: tempfile::TempDir,
     address: String,
-    daemon: Option<Child>,
 }
 
 /// Free now, and not one of the ports that the system hands out to connections that go out. Whoever takes it before the
@@ -56,11 +58,10 @@ impl Room {
     }
 
     fn start_daemon(&mut self) {
-        let log = fs::File::create(self.dir.path().join("daemon.log")).expect("a log");
         let state = self.dir.path().join("state");
         let mut daemon = Command::new(env!("CARGO_BIN_EXE_seedbed"));
         daemon.args(["daemon", "--host", "fake", "--state-dir"]).arg(&state);
-        self.daemon = Some(daemon.stdin(Stdio::null()).stderr(log).spawn().expect("a daemon"));
+        self.daemon = Some(Process::start(&mut daemon, &self.dir.path().join("daemon.log")));
         let ready = self.run("seedbed waitready --timeout 60");
         assert_eq!(ready, "", "{}", fs::read_to_string(self.dir.path().join("daemon.log")).expect("a log"));
     }
@@ -115,15 +116,6 @@ impl Room {
     }
 }
 
-impl Drop for Room {
-    fn drop(&mut self) {
-        if let Some(mut daemon) = self.daemon.take() {
-            let _ = daemon.kill();
-            let _ = daemon.wait();
-        }
-    }
-}
-
 impl Session {
     fn parse(text: &str) -> Self {
         let mut session = Self { files: Vec::new(), commands: Vec::new(), needs_daemon: false };
@@ -169,13 +161,25 @@ impl Session {
     }
 }
 
+/// An apply in this session has to end within its `--confirm 1s`.
+const WITH_DEADLINE: &str = "confirm.txt";
+
 #[test]
 fn sessions_go_as_written() {
+    check_sessions(|path| !path.ends_with(WITH_DEADLINE));
+}
+
+#[test]
+fn the_session_with_a_deadline_goes_as_written() {
+    check_sessions(|path| path.ends_with(WITH_DEADLINE));
+}
+
+fn check_sessions(is_selected: fn(&Path) -> bool) {
     let is_blessing = std::env::var_os("SEEDBED_BLESS").is_some();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli");
     let mut paths: Vec<_> =
         fs::read_dir(&folder).expect("sessions").map(|entry| entry.expect("an entry").path()).collect();
-    paths.retain(|path| path.extension().is_some_and(|end| end == "txt"));
+    paths.retain(|path| path.extension().is_some_and(|end| end == "txt") && is_selected(path));
     paths.sort();
     assert!(!paths.is_empty(), "there are no sessions in {}", folder.display());
     let mut differences = String::new();

@@ -2,7 +2,7 @@
 //! only imagine them, and once they are real.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -256,9 +256,9 @@ fn real_containers_run_on_the_members_that_have_them() {
         }
         let said = lxc(lab, &lab.nodes[1], "exec c1 -- sh -c 'echo out; echo err >&2; exit 7'");
         assert!(said.contains("out\n") && said.contains("err\n") && said.ends_with("exit 7\n"), "{said}");
-        let begun = Instant::now();
-        ok(lab, &lab.nodes[0], "exec c1 -- sh -c 'sleep 100 & echo begun'");
-        assert!(begun.elapsed() < Duration::from_secs(50), "what runs in the background holds nobody");
+        // An exec that waited for its background job would return only after the file exists.
+        ok(lab, &lab.nodes[0], "exec c1 -- sh -c '(sleep 600; echo > /tmp/ended) & echo begun'");
+        ok(lab, &lab.nodes[0], "exec c1 -- sh -c '[ ! -e /tmp/ended ]'");
 
         lab.nodes[2].kill9();
         lab.nodes[2].start();

@@ -1,26 +1,24 @@
-//! A laboratory of network namespaces with real daemons in them. It goes away with its value, also on a panic.
+//! Drives Seedbed's daemons on the machines of `seedbed_test_support::lab`.
 
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::wire;
-use seedbed_test_support::skip;
+pub use seedbed_test_support::lab::can_run;
+use seedbed_test_support::lab::{Namespace, Network, Process, wait_within};
 
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_seedbed");
 
-static COUNTER: AtomicU32 = AtomicU32::new(0);
-
 /// Some machines on one network, each a namespace of its own.
 pub struct Lab {
-    pub hub: String,
     pub nodes: Vec<Node>,
+    pub network: Network,
     pub dir: TempDir,
 }
 
@@ -29,21 +27,13 @@ pub struct Node {
     pub name: String,
     pub address: String,
     pub state_dir: PathBuf,
-    pub space: String,
+    pub space: Namespace,
     /// The program of its daemon and of its commands.
     pub program: PathBuf,
     log: PathBuf,
-    daemon: Option<Child>,
-}
-
-/// Whether this machine lets us make namespaces; says so when it does not.
-pub fn can_run() -> bool {
-    let is_root = Command::new("id").arg("-u").output().is_ok_and(|out| out.stdout == b"0\n");
-    let has_ip = Command::new("ip").arg("-V").output().is_ok();
-    if !(is_root && has_ip) {
-        skip("network namespaces need root and the package iproute2");
-    }
-    is_root && has_ip
+    daemon: Option<Process>,
+    /// Earlier daemons that nobody has waited for. A second start must not kill them.
+    replaced: Vec<Process>,
 }
 
 /// Runs `test` in a laboratory with a machine for each address, all in one /24.
@@ -70,27 +60,16 @@ pub fn with_three(test: impl FnOnce(&mut Lab)) {
 
 impl Lab {
     fn new(addresses: &[&str]) -> Self {
-        let id = format!("{}-{}", std::process::id(), COUNTER.fetch_add(1, Ordering::Relaxed));
-        let hub = format!("sbt{id}-hub");
         let dir = tempfile::Builder::new().prefix("seedbed-lab").tempdir().expect("a scratch directory");
-        let mut lab = Self { hub: hub.clone(), nodes: Vec::new(), dir };
-        ip(&["netns", "add", &hub]);
-        ip(&["-n", &hub, "link", "add", "lab", "type", "bridge"]);
-        ip(&["-n", &hub, "link", "set", "lab", "up"]);
+        let mut lab = Self { nodes: Vec::new(), network: Network::create(), dir };
         for (index, address) in addresses.iter().enumerate() {
-            lab.plug(&id, index + 1, address);
+            lab.plug(index + 1, address);
         }
         lab
     }
 
-    fn plug(&mut self, id: &str, number: usize, address: &str) {
-        let (space, port) = (format!("sbt{id}-{number}"), format!("v{number}"));
-        ip(&["netns", "add", &space]);
-        ip(&["-n", &space, "link", "set", "lo", "up"]);
-        ip(&["-n", &self.hub, "link", "add", &port, "type", "veth", "peer", "name", "eth0", "netns", &space]);
-        ip(&["-n", &self.hub, "link", "set", &port, "master", "lab", "up"]);
-        ip(&["-n", &space, "addr", "add", &format!("{address}/24"), "dev", "eth0"]);
-        ip(&["-n", &space, "link", "set", "eth0", "up"]);
+    fn plug(&mut self, number: usize, address: &str) {
+        let space = self.network.add_machine(number, address);
         let name = format!("node{number}");
         let state_dir = self.dir.path().join(&name);
         self.nodes.push(Node {
@@ -101,6 +80,7 @@ impl Lab {
             space,
             program: PROGRAM.into(),
             daemon: None,
+            replaced: Vec::new(),
         });
     }
 
@@ -126,7 +106,7 @@ impl Lab {
 
     /// Takes a machine's cable out or puts it back.
     pub fn cable(&self, number: usize, state: &str) {
-        ip(&["-n", &self.hub, "link", "set", &format!("v{number}"), state]);
+        self.network.set_port(number, state);
     }
 
     /// Writes a file for the commands to read.
@@ -213,18 +193,7 @@ impl Drop for Lab {
         for node in &mut self.nodes {
             node.kill9();
             node.end_containers();
-            end_all_in(&node.space);
-            let _ = Command::new("ip").args(["netns", "del", &node.space]).status();
         }
-        let _ = Command::new("ip").args(["netns", "del", &self.hub]).status();
-    }
-}
-
-/// Ends what the daemons of this laboratory left in their own namespace, such as dnsmasq.
-fn end_all_in(space: &str) {
-    let Ok(out) = Command::new("ip").args(["netns", "pids", space]).output() else { return };
-    for pid in String::from_utf8_lossy(&out.stdout).split_whitespace() {
-        let _ = Command::new("kill").args(["-9", pid]).status();
     }
 }
 
@@ -251,13 +220,11 @@ impl Node {
 
     /// Starts the daemon through another program, with further arguments.
     pub fn start_as(&mut self, around: &[&str], arguments: &[&str]) {
-        let log = fs::File::options().create(true).append(true).open(&self.log).expect("open the log");
-        let mut command = Command::new("ip");
-        command.args(["netns", "exec", &self.space]).args(around);
+        let mut command = self.space.command("env");
+        command.args(around);
         command.arg(&self.program).args(["daemon", "--log", "info", "--state-dir"]);
         command.arg(&self.state_dir).args(arguments);
-        command.stdin(Stdio::null()).stdout(log.try_clone().expect("a second handle")).stderr(log);
-        self.daemon = Some(command.spawn().expect("start a daemon"));
+        self.replaced.extend(self.daemon.replace(Process::start(&mut command, &self.log)));
     }
 
     /// Waits until the daemon answers: what it shows may be old, when most others are away.
@@ -270,25 +237,22 @@ impl Node {
 
     /// `kill -9`, as a power cut of this process alone.
     pub fn kill9(&mut self) {
-        if let Some(mut daemon) = self.daemon.take() {
-            let _ = daemon.kill();
-            let _ = daemon.wait();
-        }
+        self.daemon = None;
     }
 
     /// Ends the containers, which outlive their daemon.
     fn end_containers(&self) {
         let all = self.state_dir.join("containers");
         for name in fs::read_dir(&all).into_iter().flatten().flatten() {
-            let mut command = Command::new("ip");
-            command.args(["netns", "exec", &self.space, "lxc-stop", "--kill", "--lxcpath"]).arg(&all);
+            let mut command = self.space.command("lxc-stop");
+            command.args(["--kill", "--lxcpath"]).arg(&all);
             let _ = command.arg("--name").arg(name.file_name()).output();
         }
     }
 
     /// Whether the daemon has ended by itself by now.
     pub fn has_died(&mut self) -> bool {
-        let ended = self.daemon.as_mut().is_none_or(|daemon| daemon.try_wait().is_ok_and(|status| status.is_some()));
+        let ended = self.daemon.as_mut().is_none_or(|daemon| daemon.0.try_wait().is_ok_and(|status| status.is_some()));
         if ended {
             self.daemon = None;
         }
@@ -297,7 +261,7 @@ impl Node {
 
     /// The exit code of a daemon that has ended by itself by now; -1 where a signal ended it.
     pub fn ended(&mut self) -> Option<i32> {
-        let status = self.daemon.as_mut()?.try_wait().expect("its status")?;
+        let status = self.daemon.as_mut()?.0.try_wait().expect("its status")?;
         self.daemon = None;
         Some(status.code().unwrap_or(-1))
     }
@@ -335,7 +299,7 @@ impl Node {
     }
 
     pub fn pid(&self) -> u32 {
-        self.daemon.as_ref().expect("a running daemon").id()
+        self.daemon.as_ref().expect("a running daemon").0.id()
     }
 
     /// Runs `seedbed` with this member's state directory, in this machine's network.
@@ -353,9 +317,9 @@ impl Node {
     pub fn type_in(&self, dir: &Path, line: &str) -> Output {
         let programs = Path::new(PROGRAM).parent().expect("its directory").to_string_lossy();
         let line = format!("PATH='{programs}':$PATH\n{line}");
-        let mut command = Command::new("ip");
-        command
-            .args(["netns", "exec", &self.space, "sh", "-c", &line])
+        self.space
+            .command("sh")
+            .args(["-c", &line])
             .current_dir(dir)
             .env("SEEDBED_DIR", &self.state_dir)
             .env("LXD_DIR", &self.state_dir)
@@ -366,12 +330,8 @@ impl Node {
     }
 
     pub fn spawn(&self, arguments: &[&str]) -> Child {
-        let mut command = Command::new("ip");
-        command
-            .args(["netns", "exec", &self.space])
-            .arg(&self.program)
-            .args(arguments)
-            .env("SEEDBED_DIR", &self.state_dir);
+        let mut command = self.space.command(&self.program);
+        command.args(arguments).env("SEEDBED_DIR", &self.state_dir);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command.spawn().expect("start a command")
     }
@@ -390,7 +350,7 @@ impl Node {
 
     fn must(&self, arguments: &[&str], code: i32, out: Output) -> String {
         let (data, talk) = (String::from_utf8_lossy(&out.stdout), String::from_utf8_lossy(&out.stderr));
-        // The cause comes first, because the summary of `tests/run` shows only the first lines.
+        // The cause comes first, because the summary of `tests/steps.sh` shows only the first lines.
         let (name, status) = (&self.name, out.status);
         assert_eq!(status.code(), Some(code), "{name}: seedbed {arguments:?}: {status}\n{talk}\n{data}");
         data.into_owned()
@@ -398,15 +358,15 @@ impl Node {
 
     /// Starts any program in this machine's network, without waiting for it.
     pub fn spawn_program(&self, words: &[&str]) -> Child {
-        let mut command = Command::new("ip");
-        command.args(["netns", "exec", &self.space]).args(words);
+        let mut command = self.space.command(words[0]);
+        command.args(&words[1..]);
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         command.spawn().expect("start a program")
     }
 
     /// Runs any program in this machine's network.
     pub fn shell(&self, line: &str) -> String {
-        let out = Command::new("ip").args(["netns", "exec", &self.space, "sh", "-c", line]).output().expect("run sh");
+        let out = self.space.command("sh").args(["-c", line]).output().expect("run sh");
         String::from_utf8_lossy(&out.stdout).into_owned() + &String::from_utf8_lossy(&out.stderr)
     }
 
@@ -490,14 +450,8 @@ const USUAL: Duration = Duration::from_secs(3);
 const SLOW_WAITS: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/slow-waits.txt");
 
 /// Waits for a condition; fails the test when it does not come.
-pub fn wait_for(what: &str, limit: Duration, mut holds: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !holds() {
-        assert!(begun.elapsed() < limit, "waited {limit:?} in vain for {what}");
-        // Each look costs the unoptimised daemons milliseconds, which the other tests would lack.
-        std::thread::sleep((begun.elapsed() / 4).clamp(Duration::from_millis(20), Duration::from_millis(250)));
-    }
-    let took = begun.elapsed();
+pub fn wait_for(what: &str, limit: Duration, holds: impl FnMut() -> bool) {
+    let took = wait_within(what, limit, Duration::from_millis(250), holds);
     if took > 10 * USUAL {
         let mut file = fs::File::options().create(true).append(true).open(SLOW_WAITS).expect("a file of slow waits");
         writeln!(file, "waited {took:?} for {what}, which usually takes less than {USUAL:?}").expect("a line");
@@ -507,9 +461,4 @@ pub fn wait_for(what: &str, limit: Duration, mut holds: impl FnMut() -> bool) {
 /// Whether a path below a member's state directory exists.
 pub fn exists(node: &Node, below: &str) -> bool {
     Path::new(&node.state_dir).join(below).exists()
-}
-
-fn ip(arguments: &[&str]) {
-    let out = Command::new("ip").args(arguments).output().expect("run ip");
-    assert!(out.status.success(), "ip {arguments:?}: {}", String::from_utf8_lossy(&out.stderr));
 }

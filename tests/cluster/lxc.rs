@@ -35,6 +35,10 @@ fn lxds_own_client_manages_a_cluster_through_any_member() {
         );
         let mut monitor = three.spawn_program(&["sh", "-c", &monitor]);
         let heard = || std::fs::read_to_string(&events).unwrap_or_default();
+        wait_for("the monitor to listen", Duration::from_secs(90), || {
+            lab.sh(0, "lxc profile create probe; lxc profile delete probe", &[]);
+            heard().contains("profile-created")
+        });
         for node in ["node1", "node2", "node3"] {
             ok(lab, one, &format!("storage create data dir --target {node}"));
             ok(lab, two, &format!("network create br7 --target {node}"));
@@ -77,7 +81,7 @@ fn lxds_own_client_manages_a_cluster_through_any_member() {
             let said = ok(lab, two, line);
             assert!(said.contains(expected), "lxc {line}\n{said}");
         }
-        wait_for("the last event", Duration::from_secs(20), || heard().contains("storage-pool-deleted"));
+        wait_for("the last event", Duration::from_secs(90), || heard().contains("storage-pool-deleted"));
         for action in ["storage-pool-created", "profile-renamed", "project-renamed", "config-updated"] {
             assert_eq!(heard().matches(&format!("action: {action}")).count(), 1, "{action}\n{}", heard());
         }

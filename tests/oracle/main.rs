@@ -2,6 +2,9 @@
 
 mod questions;
 mod server;
+#[path = "../cluster/wire.rs"]
+#[expect(dead_code, reason = "no question needs an ETag")]
+mod wire;
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -109,12 +112,10 @@ const SAMPLE: [(&str, &str); 6] = [
 ];
 
 #[test]
-#[ignore = "needs LXD or Incus: make oracle"]
+#[ignore = "needs LXD and Incus: make oracle"]
 fn installed_servers_answer_as_they_did() {
-    let mut n_asked = 0;
     for (product, name) in PRODUCTS {
-        let Some(server) = Server::start(product) else { continue };
-        n_asked += 1;
+        let server = Server::start(product);
         questions::prepare_profile(&server);
         let recorded = recorded(name);
         for (entity, key) in SAMPLE {
@@ -123,7 +124,6 @@ fn installed_servers_answer_as_they_did() {
             assert_eq!(before, Some(&row), "{name} {entity} {key}: make oracle records the answers anew");
         }
     }
-    assert!(n_asked > 0, "neither LXD nor Incus is installed, or nobody may make namespaces here");
 }
 
 fn recorded(name: &str) -> BTreeMap<(String, String), String> {
@@ -145,7 +145,7 @@ fn record() {
     let (product_only, entities_only) = (only("SEEDBED_ORACLE"), only("SEEDBED_ORACLE_ENTITIES"));
     let is_wanted = |entity: &str| entities_only.is_empty() || entities_only.split(',').any(|one| one == entity);
     for (product, name) in PRODUCTS.into_iter().filter(|(_, name)| product_only.is_empty() || product_only == *name) {
-        let Some(server) = Server::start(product) else { continue };
+        let server = Server::start(product);
         questions::prepare(&server);
         let known: BTreeSet<(String, String)> =
             questions::keys().into_iter().map(|(entity, key)| (entity.to_owned(), key)).collect();

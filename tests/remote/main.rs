@@ -1,7 +1,7 @@
 //! Seedbed against real LXD and Incus.
 //!
 //! `SEEDBED_REMOTE` chooses the product and the number of members: `lxd-1`, which is the default, `lxd-3`, `incus-1`, `incus-2` or
-//! `incus7-1`. `make test` runs `lxd-1` and `incus-1`. `make test-remote` runs all five, with the tests that are ignored otherwise.
+//! `incus7-1`. CI runs `lxd-1` and `incus-1`. `make test-remote` runs the other three, and the ignored tests.
 
 mod access;
 mod certificates;

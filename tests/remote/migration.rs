@@ -6,15 +6,10 @@ mod waits;
 
 use std::collections::BTreeSet;
 
+use seedbed_test_support::lab::Namespace;
 use serde_json::{Value, json};
 
 use crate::server::{Process, Server, assert_has, eventually, with};
-
-/// The daemon sees the cgroups of the machine, and ends with its containers.
-const DAEMON: &str =
-    "mount --rbind /sys/fs/cgroup cgroup; mount -t sysfs sysfs /sys; mount --rbind cgroup /sys/fs/cgroup
-umount -l cgroup; mount -t tmpfs none /run; ip link set lo up; ip address add 10.87.0.1/32 dev lo
-exec seedbed --state-dir \"$PWD/new\" daemon";
 
 const SITE: &str = r#"
 config: {user.site: old}
@@ -43,13 +38,16 @@ const MIGRATE: &str = "seedbed --state-dir new migrate --from local";
 struct Destination<'a> {
     server: &'a Server,
     _daemon: Process,
+    _namespace: Namespace,
 }
 
 impl<'a> Destination<'a> {
     fn start(server: &'a Server) -> Self {
-        server.write("new.sh", DAEMON);
-        let line = "unshare --net --mount --pid --fork --kill-child --mount-proc sh -e new.sh";
-        let new = Self { server, _daemon: server.spawn_program("new.log", line) };
+        let namespace = Namespace::create();
+        let mut command = namespace.isolated_command(&server.path(""), "ip address add 10.87.0.1/32 dev lo", "seedbed");
+        command.arg("--state-dir").arg(server.path("new")).arg("daemon");
+        let daemon = Process::start(&mut command, &server.path("new.log"));
+        let new = Self { server, _daemon: daemon, _namespace: namespace };
         new.run("waitready --timeout 120");
         new
     }

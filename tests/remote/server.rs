@@ -1,50 +1,29 @@
-//! A real LXD or Incus, alone or as a cluster. Each member has its own network without a route out, and its own mounts and
-//! processes, so that nothing is left when its daemon ends.
+//! Drives a real LXD or Incus, alone or as a cluster, on the machines of `seedbed_test_support::lab`.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Command, Stdio};
 
-use seedbed_test_support::{lxd_program, repository_file};
+use seedbed_test_support::lab::{Namespace, Network, PATIENCE, Product};
+pub use seedbed_test_support::lab::{Process, eventually};
 use serde_json::Value;
 use tempfile::TempDir;
-
-/// As long as anything may take on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(180);
-
-/// `/sys` has to show the interfaces of the namespace, and still the cgroups of the machine.
-const DAEMON: &str =
-    "mount --rbind /sys/fs/cgroup cgroup; mount -t sysfs sysfs /sys; mount --rbind cgroup /sys/fs/cgroup
-umount -l cgroup; mount -t tmpfs none /run; mount --bind \"srv$MEMBER\" /srv
-mount --bind subids /etc/subuid; mount --bind subids /etc/subgid; exec \"$0\" --group root";
 
 pub struct Server {
     pub is_incus: bool,
     /// `lxd`, `incus` or `incus7`: the directory below `target` with its programs.
     pub product: String,
-    /// For each member, a process that only keeps its network.
-    networks: Vec<Process>,
     daemons: Vec<Option<Process>>,
+    machines: Vec<Namespace>,
+    network: Network,
     dir: TempDir,
-}
-
-/// A process that is killed with its value.
-pub struct Process(pub Child);
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }
 
 /// Runs a test on a new, empty server.
 pub fn with(test: impl FnOnce(&mut Server)) {
-    match Server::start() {
-        Some(mut server) => test(&mut server),
-        None => seedbed_test_support::skip("it needs root, and the daemon that `make test` unpacks"),
+    if let Some(mut server) = Server::start() {
+        test(&mut server);
     }
 }
 
@@ -52,7 +31,7 @@ pub fn with(test: impl FnOnce(&mut Server)) {
 pub fn with_standalone(count: usize, test: impl FnOnce(&mut Server)) {
     let chosen = chosen();
     let Some(mut servers) = Server::start_as(&format!("{}-1", chosen.split('-').next().expect("a product"))) else {
-        return seedbed_test_support::skip("it needs root, and the daemon that `make test` unpacks");
+        return;
     };
     (2..=count).for_each(|member| servers.add_member(member));
     test(&mut servers);
@@ -60,15 +39,6 @@ pub fn with_standalone(count: usize, test: impl FnOnce(&mut Server)) {
 
 fn chosen() -> String {
     std::env::var_os("SEEDBED_REMOTE").unwrap_or_else(|| "lxd-1".into()).into_string().expect("PRODUCT-MEMBERS")
-}
-
-/// Waits until something holds.
-pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !holds() {
-        assert!(begun.elapsed() < PATIENCE, "never happened: {what}");
-        std::thread::sleep(Duration::from_millis(100));
-    }
 }
 
 #[track_caller]
@@ -83,34 +53,30 @@ impl Server {
         Self::start_as(&chosen())
     }
 
-    /// Starts the server that this value of `SEEDBED_REMOTE` stands for.
+    /// Starts the server that this value of `SEEDBED_REMOTE` stands for, or reports the test as skipped.
     pub fn start_as(chosen: &str) -> Option<Self> {
         let (product, members) = chosen.split_once('-').expect("PRODUCT-MEMBERS");
+        let programs = Product(product);
+        if !programs.can_run() {
+            return None;
+        }
         let dir = tempfile::Builder::new().prefix("seedbed-remote").tempdir().expect("a directory");
         let mut server = Self {
-            is_incus: product.starts_with("incus"),
+            is_incus: programs.is_incus(),
             product: product.to_owned(),
-            networks: Vec::new(),
+            machines: Vec::new(),
+            network: Network::create(),
             daemons: Vec::new(),
             dir,
         };
-        if !rustix::process::geteuid().is_root() || !server.daemon().exists() {
-            return None;
-        }
         // The users of containers pass through it.
         fs::set_permissions(server.dir.path(), fs::Permissions::from_mode(0o711)).expect("permissions");
-        for name in ["bin", "cgroup", "client"] {
+        for name in ["bin", "client"] {
             fs::create_dir(server.path(name)).expect("a directory");
         }
         symlink(env!("CARGO_BIN_EXE_seedbed"), server.path("bin/seedbed")).expect("a link");
-        let client = if server.is_incus {
-            repository_file(format!("target/{product}/usr/bin/incus"))
-        } else {
-            "/usr/bin/lxc".into()
-        };
-        symlink(client, server.path("bin/lxc")).expect("a link");
-        symlink(server.daemon(), server.path("bin/daemon")).expect("a link");
-        server.write("subids", "root:1000000:1000000000\n");
+        symlink(programs.client(), server.path("bin/lxc")).expect("a link");
+        symlink(programs.daemon(), server.path("bin/daemon")).expect("a link");
         server.write("client/config.yml", "{}\n");
         (1..=members.parse().expect("a number")).for_each(|member| server.add_member(member));
         if server.is_clustered() {
@@ -119,16 +85,8 @@ impl Server {
         Some(server)
     }
 
-    fn daemon(&self) -> PathBuf {
-        if self.is_incus {
-            repository_file(format!("target/{}/usr/libexec/incus/incusd", self.product))
-        } else {
-            lxd_program()
-        }
-    }
-
     pub fn members(&self) -> usize {
-        self.networks.len()
+        self.machines.len()
     }
 
     pub fn is_clustered(&self) -> bool {
@@ -137,30 +95,17 @@ impl Server {
 
     /// Member N has the address 10.86.0.N, and the free interface `spare`.
     fn add_member(&mut self, member: usize) {
-        let holder = Command::new("unshare").args(["--net", "cat"]).stdin(Stdio::piped()).spawn().expect("unshare");
-        let (pid, network_of) =
-            (holder.id(), |process: &str| fs::read_link(format!("/proc/{process}/ns/net")).expect("a network"));
-        eventually("a network", || network_of(&pid.to_string()) != network_of("self"));
-        self.networks.push(Process(holder));
+        self.machines.push(self.network.add_machine(member, &format!("10.86.0.{member}")));
         self.daemons.push(None);
-        self.sh(&match member {
-            1 => "ip link add eth0 type bridge".to_owned(),
-            _ => format!("ip link add to{member} master eth0 up type veth peer name eth0 netns {pid}"),
-        });
-        let script = "ip link set lo up; ip address add 10.86.0.$MEMBER/24 dev eth0; ip link set eth0 up
-            ip link add spare up type veth peer name spare-far; mkdir -p node$MEMBER srv$MEMBER/bulk srv$MEMBER/bulk$MEMBER";
+        let script =
+            "ip link add spare up type veth peer name spare-far; mkdir -p srv$MEMBER/bulk srv$MEMBER/bulk$MEMBER";
         self.sh_on(member, script);
         self.start_member(member);
     }
 
     pub fn start_member(&mut self, member: usize) {
-        let log = fs::File::create(self.path(&format!("node{member}.log"))).expect("a log");
-        let mut command = self.command(member, "unshare");
-        command
-            .args(["--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", DAEMON])
-            .arg(self.daemon());
-        self.daemons[member - 1] = Some(Process(command.stdout(Stdio::null()).stderr(log).spawn().expect("a daemon")));
-        self.sh_on(member, &format!("daemon waitready --timeout {}", PATIENCE.as_secs()));
+        let (state_dir, setup) = (self.path(&format!("node{member}")), format!("mount --bind srv{member} /srv"));
+        self.daemons[member - 1] = Some(Product(&self.product).start(&self.machines[member - 1], &state_dir, &setup));
     }
 
     pub fn kill_member(&mut self, member: usize) {
@@ -196,8 +141,8 @@ impl Server {
 
     /// A program in the network of a member. `lxc` is the client of the product, and the remote `local` is that member.
     fn command(&self, member: usize, program: &str) -> Command {
-        let (mut command, product) = (Command::new("nsenter"), if self.is_incus { "INCUS" } else { "LXD" });
-        command.arg(format!("--net=/proc/{}/ns/net", self.networks[member - 1].0.id())).arg(program);
+        let product = if self.is_incus { "INCUS" } else { "LXD" };
+        let mut command = self.machines[member - 1].command_with_host_mounts(program);
         command.current_dir(self.dir.path()).stdin(Stdio::null()).env_clear();
         command.env("PATH", format!("{}:/usr/sbin:/usr/bin:/sbin:/bin", self.path("bin").display()));
         command.env("HOME", self.dir.path()).env("MEMBER", member.to_string());

@@ -1,7 +1,6 @@
 //! Files, health checks, order and counts on a server.
 
 use crate::server::{Server, assert_has, with};
-use seedbed_test_support::skip;
 
 fn site(text: &str, more: &str) -> String {
     format!(
@@ -119,7 +118,7 @@ instances:
 
 #[test]
 fn the_files_of_a_stopped_instance_reach_its_new_root() {
-    let Some(server) = Server::start_as("incus-1") else { return skip("it needs root, and Incus") };
+    let Some(server) = Server::start_as("incus-1") else { return };
     ["tiny", "newer"].into_iter().for_each(|alias| server.import_image(alias));
     let site = |image: &str| {
         format!(
@@ -136,7 +135,7 @@ instances: [{{name: svc-idle, image: {image}, rebuild: allow, files: {{/etc/app/
 #[test]
 #[ignore = "waits for the timers of the server: make test-remote"]
 fn an_apply_outlasts_a_file_server_that_has_lost_its_socket() {
-    let Some(server) = Server::start_as("incus-1") else { return skip("it needs root, and Incus") };
+    let Some(server) = Server::start_as("incus-1") else { return };
     server.import_image("tiny");
     let site = |text: &str| {
         format!(

@@ -1,4 +1,6 @@
-//! What the unit tests of several crates share.
+//! What the tests of several crates share.
+
+pub mod lab;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -8,7 +10,7 @@ pub fn repository_file(path: impl AsRef<Path>) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
 }
 
-/// Reports why a test is skipped on this machine, in a line that `tests/run` counts. With `SEEDBED_REQUIRE_ROOT`, which CI sets,
+/// Reports why a test is skipped on this machine, in a line that `tests/steps.sh` counts. With `SEEDBED_REQUIRE_ROOT`, which CI sets,
 /// the test fails instead, because the harness counts a skipped test as passed.
 ///
 /// # Panics
@@ -21,9 +23,4 @@ pub fn skip(reason: &str) {
         std::env::var_os("SEEDBED_REQUIRE_ROOT").is_none(),
         "SEEDBED_REQUIRE_ROOT is set, and this test cannot run: {reason}"
     );
-}
-
-/// The daemon of LXD, where `make test` has unpacked it.
-pub fn lxd_program() -> PathBuf {
-    repository_file("target/lxd/usr/bin/lxd")
 }

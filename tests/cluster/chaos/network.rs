@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::disk::can_run;
 use crate::health::members::{catch_up, leader, with_members};
 use crate::lab::{Lab, Node, wait_for};
+use seedbed_test_support::lab::Namespace;
 
 /// A rule of nftables that drops packets which arrive at a machine.
 pub struct Filter<'a>(&'a Node);
@@ -54,22 +55,27 @@ impl<'a> Delay<'a> {
             "ip link add slow{port} up type bridge; ip tuntap add near{port} mode tap; ip tuntap add far{port} mode tap
              ip link set near{port} master slow{port} up; ip link set far{port} master lab up"
         );
-        shell(&lab.hub, &taps);
+        shell(&lab.network.hub, &taps);
         let dir = tempfile::tempdir_in(lab.dir.path()).expect("a directory").keep().join("switch");
         delay.spawn(&format!("exec vde_switch --hub --tap near{port} --sock {}", dir.display()));
-        wait_for("vde_switch", Duration::from_secs(60), || shell(&lab.hub, "ss -xl").contains(&*dir.to_string_lossy()));
+        wait_for("vde_switch", Duration::from_secs(60), || {
+            shell(&lab.network.hub, "ss -xl").contains(&*dir.to_string_lossy())
+        });
         delay.spawn(&format!("exec wirefilter -v {}:tap://far{port} -d 55+5", dir.display()));
         wait_for("wirefilter", Duration::from_secs(60), || {
-            shell(&lab.hub, &format!("ip link show far{port}")).contains("LOWER_UP")
+            shell(&lab.network.hub, &format!("ip link show far{port}")).contains("LOWER_UP")
         });
-        shell(&lab.hub, &format!("ip link set v{port} master slow{port}"));
+        shell(&lab.network.hub, &format!("ip link set v{port} master slow{port}"));
         delay
     }
 
     /// Both programs end with their standard input.
     fn spawn(&mut self, line: &str) {
-        let child =
-            command(&self.lab.hub, line).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
+        let child = command(&self.lab.network.hub, line)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn();
         self.programs.push(child.expect("a program"));
     }
 }
@@ -83,17 +89,17 @@ impl Drop for Delay<'_> {
         let port = self.port;
         let line =
             format!("ip link set v{port} master lab; for it in far near slow; do ip link del ${{it}}{port}; done");
-        let _ = command(&self.lab.hub, &line).status();
+        let _ = command(&self.lab.network.hub, &line).status();
     }
 }
 
-fn command(space: &str, line: &str) -> Command {
-    let mut command = Command::new("ip");
-    command.args(["netns", "exec", space, "sh", "-ec", line]);
+fn command(space: &Namespace, line: &str) -> Command {
+    let mut command = space.command("sh");
+    command.args(["-ec", line]);
     command
 }
 
-fn shell(space: &str, line: &str) -> String {
+fn shell(space: &Namespace, line: &str) -> String {
     let out = command(space, line).output().expect("run sh");
     assert!(out.status.success(), "{line}: {}", String::from_utf8_lossy(&out.stderr));
     String::from_utf8_lossy(&out.stdout).into_owned()

@@ -40,7 +40,7 @@ fn with_firewall(rules: &str, test: impl FnOnce(&Site<'_>)) {
         site.on_member(rules);
         let keys = ["ipv4.address=10.77.0.1/24", "ipv4.nat=true", "ipv6.address=fd77::1/64", "ipv6.nat=true"];
         lab.nodes[0].run_ok(&[&["network", "create", "br7"], &keys[..]].concat());
-        let guest = &lab.nodes[1].space;
+        let guest = lab.nodes[1].space.name();
         site.must(0, &format!("ip link add port up master br7 type veth peer name lan netns {guest}"));
         site.must(1, "ip link delete eth0; ip link set lan up; ip addr add 10.77.0.9/24 dev lan");
         site.must(1, "ip addr add fd77::9/64 dev lan nodad; ip route add default via 10.77.0.1");

@@ -16,6 +16,7 @@ use flate2::read::GzEncoder;
 use parking_lot::Mutex;
 use rustix::thread::move_into_link_name_space;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use seedbed_test_support::lab::Namespace;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
@@ -114,8 +115,8 @@ impl ImageServer {
 }
 
 /// Listens on port 443 of a namespace, without blocking.
-pub fn listen(space: &str) -> TcpListener {
-    let space = File::open(format!("/run/netns/{space}")).expect("the namespace");
+pub fn listen(space: &Namespace) -> TcpListener {
+    let space = File::open(space.path()).expect("the namespace");
     let listener = thread::spawn(move || {
         move_into_link_name_space(space.as_fd(), None).expect("entered");
         TcpListener::bind("0.0.0.0:443").expect("the port")

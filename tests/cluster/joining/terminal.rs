@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{Read as _, Write as _};
-use std::process::{Child, Command};
+use std::process::Child;
 use std::sync::mpsc::{Receiver, channel};
 
 use rustix::pty::{OpenptFlags, ioctl_tiocgptpeer, openpt, unlockpt};
@@ -25,8 +25,8 @@ impl Terminal {
         let keyboard = File::from(openpt(flags).expect("a terminal"));
         unlockpt(&keyboard).expect("unlocked");
         let far = || ioctl_tiocgptpeer(&keyboard, flags).expect("its other end");
-        let mut command = Command::new("ip");
-        command.args(["netns", "exec", node.space.as_str(), env!("CARGO_BIN_EXE_seedbed"), "--color", "never"]);
+        let mut command = node.space.command(env!("CARGO_BIN_EXE_seedbed"));
+        command.args(["--color", "never"]);
         command.args(arguments).env("SEEDBED_DIR", &node.state_dir);
         let child = command.stdin(far()).stdout(far()).stderr(far()).spawn().expect("started");
         let ((sender, output), mut display) = (channel(), keyboard.try_clone().expect("a second handle"));

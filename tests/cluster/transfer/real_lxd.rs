@@ -1,34 +1,16 @@
-//! Backups that go to a real LXD and come back. `make interop` installs it, and runs this.
+//! Backups that go to a real LXD and come back. `make interop` unpacks it, and runs this.
 
-use std::process::{Child, Command, Stdio};
+use seedbed_test_support::lab::{Namespace, Product};
 
 use super::{ODD_FILES, described, pool, root, run, sh, with_cluster};
-
-/// An LXD with a network, mounts and processes of its own. It goes away with its value.
-struct Lxd(Child);
-
-impl Drop for Lxd {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
 
 #[test]
 #[ignore = "needs the daemon of LXD: make interop"]
 fn lxd_reads_our_backups_and_images_and_we_read_its_backups() {
     with_cluster(|lab| {
         let (one, home, dir) = (&lab.nodes[0], lab.dir.path(), lab.dir.path().display());
-        let mut daemon = Command::new("unshare");
-        daemon.args(["-n", "-m", "-p", "-f", "--kill-child", "--mount-proc", "sh", "-c"]);
-        daemon
-            .arg("ip link set lo up; mount -t sysfs sysfs /sys; mount -t tmpfs none /run/lock; exec lxd --group root");
-        let _lxd = Lxd(daemon
-            .env("LXD_DIR", home.join("lxd"))
-            .stdin(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("LXD"));
+        let namespace = Namespace::create();
+        let _lxd = Product("lxd").start(&namespace, &home.join("lxd"), "");
         let there = |script: &str| sh(home, &format!("export LXD_CONF={dir}/lxc LXD_DIR={dir}/lxd; set -x; {script}"));
 
         let files = |name: &str| pool(one).join(format!("custom/default_{name}/files"));
@@ -44,9 +26,7 @@ fn lxd_reads_our_backups_and_images_and_we_read_its_backups() {
             &[&format!("image export ours {dir}/ours"), "init --empty empty", &format!("export empty {dir}/empty.tgz")],
         );
 
-        there(
-            "lxd waitready --timeout 120; lxc storage create its dir; lxc profile device add default root disk path=/ pool=its",
-        );
+        there("lxc storage create its dir; lxc profile device add default root disk path=/ pool=its");
         there(
             "lxc import c1.tgz; lxc storage volume import its home.tgz; lxc image import ours.tar.gz --alias ours; lxc init ours c3",
         );

@@ -1,7 +1,7 @@
 //! A headless Chromium in a machine of the laboratory, driven by the DevTools protocol over a pipe.
 
 use std::io::{BufRead as _, BufReader, Write as _};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
@@ -32,8 +32,8 @@ pub struct Browser {
 impl Browser {
     /// Starts one, and signs in at a member with a link of `seedbed ui`.
     pub fn signed_in(lab: &Lab, node: &Node) -> Self {
-        let mut command = Command::new("ip");
-        command.args(["netns", "exec", node.space.as_str(), "sh", "-c", START]);
+        let mut command = node.space.command("sh");
+        command.args(["-c", START]);
         command.env("HOME", lab.dir.path()).env("TMPDIR", lab.dir.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut process = command.spawn().expect("start chromium");
         let (output, (sender, messages)) = (process.stdout.take().expect("piped"), channel::<Value>());

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use seedbed_test_support::{repository_file, skip};
+use seedbed_test_support::repository_file;
 use serde_json::json;
 
 use super::round_trip::{assert_rebuilds, export, fill};
@@ -28,7 +28,7 @@ fn run(server: &Server, version: &str, arguments: &str, code: i32, parts: &[&str
 
 #[test]
 fn later_versions_of_lxd_are_exported_and_rebuilt() {
-    let Some(server) = Server::start_as("lxd-1") else { return skip("it needs root, and LXD") };
+    let Some(server) = Server::start_as("lxd-1") else { return };
     fill(&server);
     server.sh("lxc config set web user.stand-in.security.protection.start=true
         for name in shop plain team; do lxc project set $name user.stand-in.features.storage.buckets=true; done");
@@ -52,7 +52,7 @@ fn later_versions_of_lxd_are_exported_and_rebuilt() {
 
 #[test]
 fn a_future_lxd_is_managed_as_far_as_it_is_known() {
-    let Some(server) = Server::start_as("lxd-1") else { return skip("it needs root, and LXD") };
+    let Some(server) = Server::start_as("lxd-1") else { return };
     server.sh("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=lxd -keyout 6.9.key -out 6.9.crt");
     let _stand_ins = ["6.9", "6.99"].map(|version| stand_in(&server, version));
     a_refused_list_is_unknown_by_itself(&server);
