@@ -2,26 +2,30 @@
 # `make deny` looks at what the program is built from.
 # `make demo` shows the main job on this machine, `make test` runs the main tests, `make test-all` all of them, `make bench` measures beside LXD and etcd.
 
-# Debian packages that the daemon, its tests and its build use at run time.
-PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-certificates libxml2-utils faketime \
-    attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools libarchive-tools tmux openssl
-# What the commands of the book use besides.
-PACKAGES += curl git openssh-client
+# Debian packages that the daemon, its build and the tests of `make test` use.
+QUICK_PACKAGES := gcc libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-certificates libxml2-utils procps \
+    attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools libarchive-tools xz-utils openssl \
+    curl git openssh-client shellcheck python3-venv
+# The other tests need more.
+PACKAGES := $(QUICK_PACKAGES) g++ faketime tmux
 # The ssh server of a private repository. This package starts no service.
 PACKAGES += dropbear-bin
 # The firewalls beside which bridges are tested. Installing ufw does not enable it.
 PACKAGES += iptables ufw
-# The fixtures of earlier releases are compressed.
-PACKAGES += xz-utils
 # Tests delay packets with these.
 PACKAGES += vde-switch vde-wirefilter
 # What the daemon of LXD needs besides. It is unpacked, not installed.
 PACKAGES += libdqlite0 rsync
-# The linters of scripts.
-PACKAGES += shellcheck python3-venv
 
 # A shell that has not been restarted since rustup ran does not know cargo; one that is not root's does not know `ip`.
 export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin
+
+# The long targets draw from this number, and their command lines show it. SEED=N repeats a run.
+SEED := $(or $(SEED),$(shell date +%s))
+
+# Scripts test the shared build, unless PROGRAM=FILE names another. The default of PROGRAM is the release that is packaged.
+GIVEN_PROGRAM := $(PROGRAM)
+TEST_PROGRAM := $(or $(GIVEN_PROGRAM),target/debug/seedbed)
 
 FUZZ_SECONDS ?= 60
 FUZZ_OPTIONS ?=
@@ -41,26 +45,38 @@ demo: packages cargo
 	./target/demo/seedbed sandbox examples/three-members.yaml \
 	    $$(examples/busybox-image.sh target/busybox.tar.gz && echo --image target/busybox.tar.gz $(if $(FAILOVER),--failover))
 
-# tests/compile lints the code while it builds it.
-# A plain `cargo test` is built incrementally and without optimising: sooner there after an edit, and slower to run.
-test: export CARGO_INCREMENTAL = 0
-test: export RUSTC_WORKSPACE_WRAPPER = $(CURDIR)/tests/compile
-test: packages toolchain lint-scripts lxd incus
-	cargo fmt --check
-	cargo build --bins --tests --bench load
-	tests/run
-	$(MAKE) preseeds-quick laws-quick backups-quick failover-quick PROGRAM=target/debug/seedbed
+.PHONY: test-quick test-rest test-all test-docs test-program test-programs ci-tools lint-format
+test test-quick lint-scripts: PACKAGES := $(QUICK_PACKAGES)
+test: lint-format lint-scripts test-quick
 
-# Every target that tests, one after the other. Only `corpus` and `oracle` are left out: they need files and servers from outside.
-TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian service backups failover \
-    deb-test test-machine check-portable reproducible soak chaos preseeds laws-members laws-remote
-.PHONY: test-all test-docs
+test-quick: packages toolchain
+	tests/run quick
+
+# The Rust tests that `make test` leaves to CI.
+test-rest: packages toolchain lxd incus
+	tests/run rest
+
+ci-tools: packages toolchain lxd incus client-tools
+
 test-all:
-	@failed=; for target in $(TEST_TARGETS); do $(MAKE) $$target || failed="$$failed $$target"; done; \
-	[ -z "$$failed" ] || { echo "These targets FAILED:$$failed" >&2; exit 1; }
+	tests/run-suites all
+
+suite-%:
+	tests/run-suites $*
+
+# Without a test among its targets, cargo would choose other features of the dependencies, and compile everything again.
+test-program: packages toolchain
+	$(if $(GIVEN_PROGRAM),,tests/cargo build --bin seedbed --test architecture)
+
+# Builds, and so lints, all Rust code.
+test-programs: packages toolchain
+	tests/cargo build --bins --tests --bench load
+
+lint-format: toolchain
+	cargo fmt --check
 
 test-docs: toolchain
-	cargo test --doc
+	tests/cargo test --doc
 
 .PHONY: lint-scripts
 lint-scripts: packages
@@ -89,44 +105,52 @@ cargo-deny: toolchain
 	    CARGO_PROFILE_DEV_DEBUG=false cargo install --quiet --locked --debug --force --version $(DENY_VERSION) cargo-deny; \
 	}
 
-# The same half hour that `make test` has in 45 seconds, at its real length, after more seeds of both simulations
-# and hostile inputs of their full size.
-# SEEDBED_SOAK_SEED=N repeats a run, SEEDBED_SEED=N and SEEDBED_SIM_SEED=N a seed.
 SOAK_SECONDS ?= 1800
 SIM_SEEDS ?= 5000
-soak: packages toolchain
-	SEEDBED_SIM_SEEDS=$(SIM_SEEDS) cargo test --test simulation every_seed -- --nocapture
-	SEEDBED_HOSTILE_FULL=1 cargo test --test cli hostile -- --nocapture
-	SEEDBED_SOAK_SEED=$${SEEDBED_SOAK_SEED:-$$(date +%s)} SEEDBED_SOAK_SECONDS=$(SOAK_SECONDS) cargo test --test cluster soak -- --nocapture
+.PHONY: simulations hostile soak-clusters
+soak: simulations hostile soak-clusters
 
-# The faults of `make test` drawn by chance, for hours: CHAOS_RUNS times CHAOS_SECONDS on new clusters of 3 and of 5, whose small disks
+# New seeds for the simulations, and for the property tests of manifests and plans.
+simulations: packages toolchain
+	SEEDBED_FIRST_SEED=$(SEED) SEEDBED_SIM_SEEDS=$(SIM_SEEDS) tests/cargo test --test simulation every_seed -- --nocapture
+	PROPTEST_RNG_SEED=$(SEED) tests/cargo test --test manifests --test plan
+
+# Hostile inputs of their full size.
+hostile: packages toolchain
+	SEEDBED_HOSTILE_FULL=1 tests/cargo test --test cli hostile -- --nocapture
+
+# The half hour that CI has in 45 seconds, at its real length.
+soak-clusters: packages toolchain
+	SEEDBED_SOAK_SEED=$${SEEDBED_SOAK_SEED:-$(SEED)} SEEDBED_SOAK_SECONDS=$(SOAK_SECONDS) tests/cargo test --test cluster soak -- --nocapture
+
+# The faults of CI drawn by chance, for hours: CHAOS_RUNS times CHAOS_SECONDS on new clusters of 3 and of 5, whose small disks
 # would not hold more. Then five members are restarted in all 120 orders. SEEDBED_CHAOS_SEED=N repeats a run.
 CHAOS_SECONDS ?= 600
 CHAOS_RUNS ?= 12
 chaos: export SEEDBED_CHAOS_SECONDS = $(CHAOS_SECONDS)
 chaos: packages toolchain
 	for run in $$(seq $(CHAOS_RUNS)); do \
-	    SEEDBED_CHAOS_SEED=$${SEEDBED_CHAOS_SEED:-$$(date +%s)} cargo test --test cluster whatever_happens_nothing -- --nocapture || exit 1; \
+	    SEEDBED_CHAOS_SEED=$${SEEDBED_CHAOS_SEED:-$$(($(SEED) + run))} tests/cargo test --test cluster whatever_happens_nothing -- --nocapture || exit 1; \
 	done
-	cargo test --test cluster restarted_in_every_order -- --nocapture
+	tests/cargo test --test cluster restarted_in_every_order -- --nocapture
 
 # promtool checks examples/monitoring, and Prometheus answers each panel of the dashboard from a cluster.
 .PHONY: monitoring
 monitoring: PACKAGES += prometheus
 monitoring: packages toolchain
-	cargo test --test cluster monitoring::examples -- --ignored
+	tests/cargo test --test cluster monitoring::examples -- --ignored
 
 # Debian 12 with systemd boots, pulled from a simplestreams server of the tests. Its root is built once, in about a minute.
 .PHONY: debian
 debian: PACKAGES += mmdebstrap
 debian: packages toolchain
 	test -f target/debian-12.squashfs || tests/cluster/images/debian-root target/debian-12.squashfs
-	cargo test --test cluster images::debian -- --ignored
+	tests/cargo test --test cluster images::debian -- --ignored
 
 # The tutorial with real nginx and PostgreSQL, and the tests that need the program `sops`. Some minutes.
 .PHONY: service service-image
 service: service-image
-	PATH="$(CURDIR)/target/sops/bin:$$PATH" cargo test --test cluster service:: -- --skip drill:: --ignored --nocapture --test-threads 1
+	PATH="$(CURDIR)/target/sops/bin:$$PATH" tests/cargo test --test cluster service:: -- --skip drill:: --ignored --nocapture --test-threads 1
 
 service backups bench-backups service-image: PACKAGES += mmdebstrap age
 service-image: packages toolchain
@@ -137,13 +161,13 @@ service-image: packages toolchain
 .PHONY: ansible
 ansible: PACKAGES += ansible-core
 ansible: packages toolchain
-	cargo test --test cluster book::examples::the_play -- --ignored
+	tests/cargo test --test cluster book::examples::the_play -- --ignored
 
-# Asks a real LXD 5.0.2 and Incus 6.0.4, where they are installed, about every key with good and bad values, writes what
+# Asks a real LXD 5.0.2 and Incus 6.0.4 about every key with good and bad values, writes what
 # they say into tests/oracle and holds the key table to it. About twenty minutes; SEEDBED_ORACLE=lxd-5.0.2 asks one of them.
-oracle: packages toolchain
-	cargo test --test oracle -- --ignored record --nocapture
-	cargo test --test oracle -- --include-ignored --skip record
+oracle: packages toolchain lxd incus
+	tests/cargo test --test oracle -- --ignored record --nocapture
+	tests/cargo test --test oracle -- --include-ignored --skip record
 
 # The web page with 10,000 objects, in outages and under axe-core, and its pictures for docs/pictures, which are left in
 # target/tmp. Some minutes.
@@ -152,20 +176,29 @@ AXE_VERSION := 4.14.1
 ui: PACKAGES += fonts-inter $(if $(shell command -v npm),,npm)
 ui: packages toolchain
 	npm install --prefix target/axe --ignore-scripts --no-audit --no-fund axe-core@$(AXE_VERSION)
-	cargo test --test cluster ui:: -- --ignored --nocapture --test-threads 1
+	tests/cargo test --test cluster ui:: -- --ignored --nocapture --test-threads 1
 
-# Seedbed against real servers. `make test` has LXD and Incus alone; this adds OVN, clusters of both, and Incus 7. Needs root.
-.PHONY: test-remote bench-remote lxd incus incus7
-test-remote: PACKAGES += python3 ovn-central openvswitch-switch
-test-remote: export SEEDBED_REQUIRE_ROOT = 1
-test-remote: packages toolchain lxd incus incus7
-	tests/remote/install-incus
-	cargo test --test cluster the_client_of_incus -- --ignored
-	failed=; on() { server=$$1; shift; SEEDBED_REMOTE=$$server cargo test --test remote -- "$$@" || failed="$$failed $$server"; }; \
-	for server in lxd-1 incus-1; do on $$server --include-ignored --skip members::; done; \
-	for server in lxd-3 incus-2; do on $$server --include-ignored --skip stand_in:: --skip formation::; done; \
-	on incus7-1 --skip members:: --skip ovn:: --skip stand_in::; \
-	[ -z "$$failed" ] || { echo "Tests FAILED on:$$failed" >&2; exit 1; }
+# Seedbed against real servers. CI has LXD and Incus alone; this adds OVN, clusters of both, and Incus 7. Needs root.
+REMOTE_TARGETS := $(addprefix test-remote-,standalone lxd-3 incus-2 incus7)
+.PHONY: test-remote $(REMOTE_TARGETS) bench-remote lxd incus incus7
+test-remote:
+	$(MAKE) --keep-going $(REMOTE_TARGETS)
+
+$(REMOTE_TARGETS): PACKAGES += ovn-central openvswitch-switch
+$(REMOTE_TARGETS): export SEEDBED_REQUIRE_ROOT = 1
+$(REMOTE_TARGETS): packages toolchain lxd incus
+
+test-remote-standalone:
+	PATH="$(CURDIR)/target/incus/usr/bin:$$PATH" tests/cargo test --test cluster the_client_of_incus -- --ignored
+	failed=0; for server in lxd-1 incus-1; do \
+	    SEEDBED_REMOTE=$$server tests/cargo test --test remote -- --ignored --skip members:: || failed=1; \
+	done; exit $$failed
+
+test-remote-lxd-3 test-remote-incus-2: test-remote-%:
+	SEEDBED_REMOTE=$* tests/cargo test --test remote -- --include-ignored --skip stand_in:: --skip formation::
+
+test-remote-incus7: incus7
+	SEEDBED_REMOTE=incus7-1 tests/cargo test --test remote -- --skip members:: --skip ovn:: --skip stand_in::
 
 # Profiles on a real LXD, beside the bare API calls, a loop of `lxc` and Ansible. Needs root and some minutes.
 bench-remote: PACKAGES += ansible python3 time
@@ -181,7 +214,7 @@ incus7: packages
 	tests/remote/unpack-incus7
 
 # The tests of the web page drive a browser.
-test ui: PACKAGES += chromium curl openssl python3
+ci-tools test-rest ui: PACKAGES += chromium
 
 # Upgrades from the real programs of the releases, which are built once from the git history. Needs root.
 .PHONY: test-upgrade
@@ -190,24 +223,28 @@ test-upgrade: packages toolchain
 	tests/fixtures/build-release a5b9871b
 	tests/fixtures/build-release 47866fb4
 	tests/fixtures/build-release 6b3c8e9a
-	SEEDBED_REQUIRE_ROOT=1 cargo test --test cluster releases::programs -- --ignored --test-threads 1
+	SEEDBED_REQUIRE_ROOT=1 tests/cargo test --test cluster releases::programs -- --ignored --test-threads 1
 
 # Sends backups and an image to a real LXD, takes its backups in, and validates against it. Less than a minute.
 .PHONY: interop
-interop: PACKAGES += lxd xz-utils
-interop: packages toolchain
-	cargo test --test cluster real_lxd -- --ignored
+interop: packages toolchain lxd
+	PATH="$(CURDIR)/target/lxd/usr/bin:$$PATH" tests/cargo test --test cluster real_lxd -- --ignored
 
 # Other people's clients: pylxd, Ansible, `incus`, schemathesis on /1.0/openapi.json, and `lxc` side by side with a real LXD. Needs root and
 # some minutes. ONLY=pylxd runs one of them; EXAMPLES and SEED are the knobs of schemathesis. With PROGRAM=FILE, nothing is built.
-# The daemon of LXD is installed only for the tests that compare with it.
-clients: PACKAGES += $(if $(filter ansible pylxd,$(ONLY)),,lxd)
-clients: packages toolchain
-	[ -n "$(PROGRAM)" ] || cargo build
-	$(if $(filter-out incus,$(ONLY)),,tests/remote/install-incus)
+CLIENT_TESTS := target/clients/bin/python -W ignore::ResourceWarning -m unittest discover --verbose --start-directory tests/clients
+.PHONY: clients-quick client-tools
+clients: test-program client-tools $(if $(filter ansible pylxd,$(ONLY)),,lxd incus)
+	SEED=$(SEED) $(CLIENT_TESTS) --pattern 'test_*$(ONLY)*.py'
+
+clients-quick: test-program client-tools
+	failed=0; for client in ansible pylxd; do \
+	    timeout --foreground 600 $(CLIENT_TESTS) --pattern test_$$client.py || failed=1; \
+	done; exit $$failed
+
+client-tools: packages
 	[ -d target/clients ] || python3 -m venv target/clients
 	target/clients/bin/pip install --quiet --no-compile --requirement tests/clients/requirements.txt
-	target/clients/bin/python -W ignore::ResourceWarning -m unittest discover --verbose --start-directory tests/clients --pattern 'test_*$(ONLY)*.py'
 
 # Takes about an hour. ROUNDS, ONLY, IDLE and QUICK are the knobs: see tests/bench/run.
 bench: packages toolchain
@@ -250,7 +287,7 @@ fuzz: fuzz-targets
 	    mkdir -p target/fuzz/corpus/$$target && \
 	    cargo fuzz run $(FUZZ_OPTIONS) --fuzz-dir tests/fuzz --sanitizer none --target-dir target/fuzz $$target \
 	        target/fuzz/corpus/$$target tests/fuzz/corpus/$$target -- -max_total_time=$$seconds \
-	        -timeout=10 -rss_limit_mb=1024 -max_len=16384 -dict=tests/fuzz/words.dict -print_final_stats=1 || exit 1; \
+	        -seed=$(SEED) -timeout=10 -rss_limit_mb=1024 -max_len=16384 -dict=tests/fuzz/words.dict -print_final_stats=1 || exit 1; \
 	done
 
 .PHONY: fuzz-targets

@@ -6,9 +6,10 @@ BUILT := $(if $(filter file,$(origin PROGRAM)),release)
 STATIC_TARGET ?= x86_64-unknown-linux-musl
 DEB_VERSION := 3.8.0
 DEB := target/debian/seedbed.deb
+TEST_DEB := target/test-package/seedbed.deb
 STAGE := target/stage
 
-.PHONY: release install uninstall sbom cargo-deb deb deb-test static reproducible wheel test-install check-portable
+.PHONY: release install uninstall sbom cargo-deb deb test-package deb-test static reproducible wheel test-install check-portable
 
 release: toolchain
 	packaging/release
@@ -42,13 +43,19 @@ deb: packages sbom cargo-deb $(BUILT)
 	SOURCE_DATE_EPOCH=$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct || date +%s)} \
 	    cargo deb --package seedbed --no-build --no-strip --compress-system $(DEB_OPTIONS) --output $(DEB)
 
+# The package with the program of the tests. It has its own path, so that nobody installs it as a release.
+test-package: test-program
+	mkdir -p $(dir $(TEST_DEB))
+	$(MAKE) deb DEB=$(TEST_DEB) DEB_OPTIONS=--fast PROGRAM=$(TEST_PROGRAM)
+
 # Boots a Debian 12 that has only what the package depends on, and installs, uses, upgrades and removes it there. Needs root.
 deb-test: PACKAGES += mmdebstrap
-deb-test: packages
-	$(MAKE) deb
-	tests/cluster/images/debian-root target/debian-clean.squashfs \
-	    "$$(dpkg-deb --field $(DEB) Depends | sed -E 's/ [(|][^,]*//g; s/ //g'),apt"
-	cargo test --test cluster images::package -- --ignored
+deb-test: test-package
+	depends="$$(dpkg-deb --field $(TEST_DEB) Depends | sed -E 's/ [(|][^,]*//g; s/ //g'),apt"; \
+	[ -f target/debian-clean.squashfs ] && grep -sqxF "$$depends" target/debian-clean.txt || { \
+	    tests/cluster/images/debian-root target/debian-clean.squashfs "$$depends" && echo "$$depends" >target/debian-clean.txt; \
+	}
+	tests/cargo test --test cluster images::package -- --ignored
 
 # One file that runs in any image of a pipeline.
 static: PACKAGES := musl-tools openssl
@@ -72,7 +79,7 @@ wheel: packages toolchain
 
 # Installs outside of the checkout, and uses what was installed. ONLY names one way: wheel, hook or cargo.
 test-install: PACKAGES := python3-venv git
-test-install: packages toolchain
+test-install: packages toolchain $(if $(filter hook cargo,$(ONLY)),,test-program)
 	tests/install/run $(ONLY)
 
 PORTABLE_TARGETS := aarch64-apple-darwin x86_64-apple-darwin x86_64-unknown-freebsd

@@ -1,49 +1,127 @@
-//! `tests/run` decides whether the build is green, so it must run every suite and lose no failure. It runs here with a
-//! `cargo` that only notes its arguments.
+//! The runners decide whether the build is green, so they must run every test and lose no failure. They run here in a
+//! scratch repository, with stand-ins for cargo, make and the steps.
 
 use std::fs;
-use std::os::unix::fs::symlink;
 use std::process::Command;
+
+use tempfile::TempDir;
 
 use super::root;
 
-/// Whether `tests/run` passes when the call of cargo with the argument `failing` fails, and the arguments of all calls.
-fn run(failing: &str) -> (bool, String) {
-    let dir = tempfile::tempdir().expect("a directory");
-    symlink(root().join("tests/architecture/noting-cargo"), dir.path().join("cargo")).expect("a link");
-    let (path, calls) = (std::env::var_os("PATH").unwrap_or_default(), dir.path().join("calls"));
-    let output = Command::new(root().join("tests/run"))
-        .env("PATH", format!("{}:{}", dir.path().display(), path.display()))
-        .envs([("REAL_CARGO", env!("CARGO")), ("FAILING", failing)])
-        .env("CALLS", &calls)
-        .output()
-        .expect("it starts");
-    (output.status.success(), fs::read_to_string(calls).unwrap_or_default())
+struct Checkout(TempDir);
+
+impl Checkout {
+    fn new() -> Self {
+        let checkout = Self(tempfile::tempdir().expect("a directory"));
+        checkout.sh(
+            true,
+            r#"mkdir bin tests .ci; ln -s "$REPOSITORY/tests/architecture/noting-cargo" bin/cargo
+            for file in .ci/run tests/{run,run-suites,cargo,steps.sh}; do ln -s "$REPOSITORY/$file" $file; done
+            printf '%s\n' 'plan all' 'lib except slow' 'cluster only main' >tests/quick.txt
+            printf '%s\n' calls target >.gitignore
+            git init -q; git add .; git -c user.name=t -c user.email=t@example.org commit -qm first"#,
+        );
+        checkout
+    }
+
+    /// Runs a script. Returns the calls that the stand-ins have noted, and the output.
+    #[track_caller]
+    fn sh(&self, must_pass: bool, script: &str) -> (String, String) {
+        let output = Command::new("bash")
+            .args(["-ec", &format!("exec 2>&1; unset SEED PROGRAM ${{!GIT_*}}; export GIT_CONFIG_GLOBAL=/dev/null\nPATH=$PWD/bin:$PATH; : >calls\n{script}")])
+            .current_dir(self.0.path())
+            .env("REAL_CARGO", env!("CARGO"))
+            .env("REPOSITORY", root())
+            .output()
+            .expect("it starts");
+        let text = String::from_utf8_lossy(&output.stdout).into_owned();
+        assert_eq!(output.status.success(), must_pass, "{script}\n{text}");
+        (fs::read_to_string(self.0.path().join("calls")).expect("the calls"), text)
+    }
 }
 
-/// The suites as cargo finds them: `tests/NAME.rs` and `tests/NAME/main.rs`.
-fn suites() -> Vec<String> {
+/// The test targets as cargo finds them: `tests/NAME.rs` and `tests/NAME/main.rs`.
+fn targets() -> Vec<String> {
     let paths = fs::read_dir(root().join("tests")).expect("the tests").map(|entry| entry.expect("an entry").path());
-    let suites = paths.filter(|path| path.extension().is_some_and(|it| it == "rs") || path.join("main.rs").exists());
-    suites.filter_map(|path| Some(format!("--test {}", path.file_stem()?.to_str()?))).collect()
+    let targets = paths.filter(|path| path.extension().is_some_and(|it| it == "rs") || path.join("main.rs").exists());
+    targets.filter_map(|path| Some(format!("--test={}", path.file_stem()?.to_str()?))).collect()
 }
 
 #[test]
-fn every_suite_runs_and_any_failure_fails_the_run() {
-    let parts = [suites(), vec!["--lib".to_owned()]].concat();
+fn every_target_runs_and_any_failure_fails_the_run() {
+    let (checkout, parts) = (Checkout::new(), [targets(), vec!["--lib".to_owned()]].concat());
     assert!(parts.len() > 5, "found only {parts:?}");
     for failing in parts.iter().map(String::as_str).chain(["nothing"]) {
-        let (has_passed, calls) = run(failing);
-        assert_eq!(has_passed, failing == "nothing", "when {failing} fails");
+        let both = format!("export FAILING={failing}; tests/run quick || code=1; tests/run rest; exit ${{code:-0}}");
+        let (calls, _) = checkout.sh(failing == "nothing", &both);
         for part in &parts {
-            // One run for LXD, and one for Incus.
-            let runs = if part == "--test remote" { 2 } else { 1 };
+            // Two are divided between the sizes, and one runs on LXD and on Incus.
+            let runs = if ["--lib", "--test=cluster", "--test=remote"].contains(&part.as_str()) { 2 } else { 1 };
             assert_eq!(calls.matches(&format!(" {part} ")).count(), runs, "{part} when {failing} fails:\n{calls}");
         }
+    }
+    for failing in ["metadata", "build"] {
+        assert_eq!(checkout.sh(false, &format!("FAILING={failing} tests/run quick")).0, "");
     }
 }
 
 #[test]
-fn a_run_that_finds_no_suite_fails() {
-    assert_eq!(run("metadata"), (false, " metadata --no-deps --format-version 1 \n".to_owned()));
+fn the_sizes_complement_each_other_and_the_quick_one_builds_only_its_targets() {
+    let checkout = Checkout::new();
+    let (quick, _) =
+        checkout.sh(true, "tests/run quick; grep -x 'test --no-run --lib --test=cluster --test=plan' builds");
+    assert!(quick.contains("--lib -- --skip=slow ") && quick.contains("cluster -- main "), "{quick}");
+    let (rest, _) = checkout.sh(true, "tests/run rest");
+    assert!(rest.contains("--lib -- slow ") && rest.contains("cluster -- --skip=main "), "{rest}");
+}
+
+#[test]
+fn an_entry_that_selects_nothing_is_refused() {
+    for entry in
+        ["cluster only renamed", "cluster only ignored", "lib except gone", "gone all", "lib only main", "cli only"]
+    {
+        let (_, output) = Checkout::new().sh(false, &format!("echo {entry} >>tests/quick.txt; tests/run quick"));
+        assert!(output.contains("tests/quick.txt: "), "{output}");
+    }
+}
+
+#[test]
+fn suites_resume_with_their_seed_unless_the_sources_have_changed() {
+    let checkout = Checkout::new();
+    checkout.sh(
+        true,
+        r#"printf '%s\n' 'one sh step a' 'one sh step b' 'two sh step c' >tests/suites.txt
+        echo 'printf "$1$SEED " >>calls; [ $1 != b ] || eval "$DURING_B"' >step"#,
+    );
+    let interrupt = || {
+        let (calls, _) = checkout.sh(false, r#"SEED=7 DURING_B="kill $$" exec tests/run-suites all"#);
+        assert_eq!(calls, "a7 b7 ");
+    };
+    interrupt();
+    assert_eq!(checkout.sh(false, "DURING_B=false tests/run-suites all").0, "b7 c7 ");
+    let (calls, output) = checkout.sh(true, "tests/run-suites all");
+    assert!(calls == "b7 " && output.contains("SEED=7 "), "{calls}\n{output}");
+    for change in ["echo >>tests/quick.txt", "echo >>step", "export SEED=8", "export PROGRAM=step"] {
+        interrupt();
+        let (calls, _) = checkout.sh(true, &format!("{change}; tests/run-suites all"));
+        assert!(calls.starts_with('a') && !calls.starts_with("a7 "), "{change}: {calls}");
+    }
+    assert_eq!(checkout.sh(true, "SEED=9 tests/run-suites two").0, "c9 ");
+    checkout.sh(false, "tests/run-suites three");
+}
+
+#[test]
+fn ci_goes_on_after_a_failure_and_bounds_the_size_of_the_program() {
+    let checkout = Checkout::new();
+    let (all, _) = checkout.sh(
+        true,
+        r#"printf '%s\n' '#!/bin/sh' 'echo "$*" >>calls; [ "$*" != "$FAILING" ]' >bin/make; chmod +x bin/make
+        mkdir -p target/debug; touch target/debug/seedbed; .ci/run"#,
+    );
+    for failing in all.lines().filter(|call| !["ci-tools", "test-programs"].contains(call)) {
+        let (calls, output) = checkout.sh(false, &format!("FAILING='{failing}' .ci/run"));
+        assert_eq!(calls.len(), all.len(), "{calls}");
+        assert!(output.lines().any(|line| line.starts_with("== FAILED") && line.ends_with(failing)), "{output}");
+    }
+    assert!(checkout.sh(false, "truncate -s 1G target/debug/seedbed; .ci/run").1.contains("PROGRAM_BYTES_MAX"));
 }

@@ -1,9 +1,10 @@
 # Tests on Debian 12 guests under QEMU: tests/README.md. They need root.
-# PROGRAM=FILE packages a program that is built already, and ONLY=PATTERN selects tests by name.
+# PROGRAM=FILE packages another program than that of the tests, and ONLY=PATTERN selects tests by name.
 
-MACHINE_TESTS := cd tests/machine && python3 -m unittest --verbose
+MACHINE_TESTS = cd tests/machine && MACHINE_DEB="$(CURDIR)/$(TEST_DEB)" python3 -m unittest --verbose
+STORAGE_MODULES := test_volumes test_pools
 
-.PHONY: test-machine test-machine-smoke bench-machine machine-packages machine-smoke-guest machine-guest
+.PHONY: test-machine test-machine-system test-machine-storage test-machine-smoke bench-machine machine-packages machine-smoke-guest machine-guest
 
 # QEMU's packages must be of one release, and the machine may have qemu-utils from the backports.
 machine-packages:
@@ -18,13 +19,17 @@ machine-guest: machine-packages
 machine-smoke-guest: machine-packages
 	tests/machine/build --without-zfs
 
-test-machine: machine-guest
-	$(MAKE) deb DEB_OPTIONS=--fast
+test-machine: machine-guest test-package
 	$(MACHINE_TESTS) $(if $(ONLY),-k '$(ONLY)')
 
+# The same tests in two parts.
+test-machine-storage: machine-guest test-package
+	$(MACHINE_TESTS) $(STORAGE_MODULES)
+test-machine-system: machine-guest test-package
+	$(MACHINE_TESTS) $(filter-out $(STORAGE_MODULES),$(basename $(notdir $(wildcard tests/machine/test_*.py))))
+
 # The quick part: one guest, without ZFS.
-test-machine-smoke: machine-smoke-guest
-	$(MAKE) deb DEB_OPTIONS=--fast
+test-machine-smoke: machine-smoke-guest test-package
 	$(MACHINE_TESTS) $$(grep -v '^#' smoke.txt)
 
 # Launch, snapshot and delete on zfs, beside LXD in the same guest.

@@ -1,19 +1,20 @@
 # Preseeds beside a real LXD and Incus. With PROGRAM=FILE, nothing is built for that.
 
 .PHONY: corpus preseeds preseeds-quick
-test corpus preseeds preseeds-quick: PACKAGES += python3-yaml
-corpus preseeds preseeds-quick: laws-program lxd incus
-PRESEEDS = tests/preseeds/run --program $(LAWS_PROGRAM)
+ci-tools corpus preseeds preseeds-quick: PACKAGES += python3-yaml
+corpus preseeds preseeds-quick: test-program lxd incus
+PRESEEDS = tests/preseeds/run --program $(TEST_PROGRAM)
 
 # A collection of other people's files, which is not in the repository: make corpus CORPUS=DIR. Needs root.
 corpus:
-	SEEDBED_CORPUS="$(CORPUS)" cargo test --test manifests corpus:: -- --ignored
-	SEEDBED_CORPUS="$(CORPUS)" cargo test --test plan collections::
+	SEEDBED_CORPUS="$(CORPUS)" tests/cargo test --test manifests corpus:: -- --ignored
+	SEEDBED_CORPUS="$(CORPUS)" tests/cargo test --test plan collections::
 	$(PRESEEDS) "$(CORPUS)"/*.yaml
 
-# Forty new seeds. Needs root.
+# New seeds. Needs root.
+PRESEED_SEEDS ?= 40
 preseeds:
-	first=$$(date +%s); $(PRESEEDS) --seeds $$(seq $$first $$((first + 39)))
+	$(PRESEEDS) --seeds $$(seq $(SEED) $$(($(SEED) + $(PRESEED_SEEDS) - 1)))
 
 preseeds-quick:
 	@if [ "$$(id -u)" != 0 ] && [ -z "$$SEEDBED_REQUIRE_ROOT" ]; then echo "No preseed was compared: that needs root."; else \

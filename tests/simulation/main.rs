@@ -42,7 +42,7 @@ const SEEDS_FOR_A_BUG: Range<u64> = 0..300;
 fn every_seed_keeps_every_invariant() {
     let seeds: Vec<u64> = match number_of("SEEDBED_SEED") {
         Some(seed) => vec![seed],
-        None => (0..number_of("SEEDBED_SIM_SEEDS").unwrap_or(SEEDS)).collect(),
+        None => seeds(SEEDS),
     };
     let runs = in_threads(&seeds, |seed| World::run(seed, &bugs::NONE).map_err(|violation| told(seed, &violation)));
     let failures: Vec<&String> = runs.iter().filter_map(|run| run.as_ref().err()).collect();
@@ -81,6 +81,12 @@ fn told(seed: u64, violation: &Violation) -> String {
     format!(
         "seed {seed} breaks `{invariant}` {detail}\nto run it alone: SEEDBED_SEED={seed} cargo test --test simulation"
     )
+}
+
+/// `SEEDBED_SIM_SEEDS` seeds, or else `count`, from `SEEDBED_FIRST_SEED` on.
+fn seeds(count: u64) -> Vec<u64> {
+    let first = number_of("SEEDBED_FIRST_SEED").unwrap_or(0);
+    (first..first + number_of("SEEDBED_SIM_SEEDS").unwrap_or(count)).collect()
 }
 
 #[expect(clippy::disallowed_methods, reason = "the environment is how seeds are given on the command line")]

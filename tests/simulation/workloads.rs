@@ -17,7 +17,7 @@ use crate::member::Member;
 use crate::neighbours::{Neighbour, root_of};
 use crate::people::{Known, expect, spec_of};
 use crate::world::{ROUNDS_MAX, World};
-use crate::{faults, in_threads, number_of, told};
+use crate::{faults, in_threads, number_of, seeds, told};
 
 const SEEDS: u64 = 60;
 const STEPS: u32 = 1_200;
@@ -25,8 +25,7 @@ const COPIES: u32 = 2;
 
 #[test]
 fn every_seed_keeps_images_and_moving_instances() {
-    let all = || (0..number_of("SEEDBED_SIM_SEEDS").unwrap_or(SEEDS)).collect();
-    let seeds: Vec<u64> = number_of("SEEDBED_SEED").map_or_else(all, |seed| vec![seed]);
+    let seeds: Vec<u64> = number_of("SEEDBED_SEED").map_or_else(|| seeds(SEEDS), |seed| vec![seed]);
     let runs = in_threads(&seeds, |seed| Workloads::run(seed, &bugs::NONE).map_err(|broken| told(seed, &broken)));
     let failures: Vec<&str> = runs.iter().filter_map(|run| run.as_ref().err()).map(String::as_str).collect();
     assert!(failures.is_empty(), "{} of {} seeds fail:\n{}", failures.len(), seeds.len(), failures.join("\n"));

@@ -16,7 +16,7 @@ fn the_package_is_installed_upgraded_and_removed_without_surprises() {
         wait_for("the boot", TIMEOUT, || {
             site.run(0, "lxc exec d1 -- systemctl is-active multi-user.target").contains("exit 0")
         });
-        for files in ["target/debian/seedbed.deb", "tests/cluster/images/package-checks", "examples/systemd/*"] {
+        for files in ["target/test-package/seedbed.deb", "tests/cluster/images/package-checks", "examples/systemd/*"] {
             site.ok(0, &format!("lxc file push {TOP}/{files} d1/srv/"), "");
         }
         let mut page = Page::read("docs/installing.md");

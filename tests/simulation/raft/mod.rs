@@ -30,11 +30,10 @@ use std::collections::BTreeMap;
 use bugs::Bug;
 use process::{Outcome, Run, Violation, variable};
 
-use crate::in_threads;
+use crate::{in_threads, seeds};
 
 /// How many seeds are run, unless the environment says another number.
 const SEEDS: u64 = 300;
-const SEEDS_OF_THE_CALLER: &str = "SEEDBED_SIM_SEEDS";
 
 /// A planted bug must show within so many seeds.
 const SEEDS_FOR_A_BUG: u64 = 100;
@@ -62,7 +61,7 @@ const EVENTS: &[&str] = &[
 fn every_seed_keeps_what_raft_promises() {
     let number = |name| variable(name).map(|text| text.parse().expect("a number"));
     let one: Option<u64> = number(process::SEED);
-    let seeds = one.map_or_else(|| (0..number(SEEDS_OF_THE_CALLER).unwrap_or(SEEDS)).collect(), |seed| vec![seed]);
+    let seeds = one.map_or_else(|| seeds(SEEDS), |seed| vec![seed]);
     let outcomes = in_threads(&seeds, |seed| {
         let mut outcome = process::run(seed, "");
         // Nobody reads what happened where all went well.
