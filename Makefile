@@ -204,7 +204,7 @@ test-remote-incus7: incus7
 bench-remote: PACKAGES += ansible python3 time
 bench-remote: packages toolchain lxd
 	cargo build --release --locked --package seedbed-lite
-	unshare --net --mount --pid --fork --kill-child --mount-proc tests/bench/remote.py target/release/seedbed-lite
+	tests/bench/remote.py target/release/seedbed-lite
 
 lxd incus: packages
 	tests/remote/unpack $@
