@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # What the tests of backups share. They use the real restic.
-# shellcheck source=tests/laws/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../laws/checks.sh"
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../lab/checks.sh"
 
 count() { seedbed backup list "$@" -f json | json 'len(it)'; }
 counts() { [ "$(count "${@:2}")" = "$1" ]; }

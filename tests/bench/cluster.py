@@ -1,21 +1,24 @@
-"""A throw-away cluster of daemons in network namespaces of its own, and what drives it."""
-import collections, json, os, re, shutil, signal, socket, statistics, subprocess, time
+"""A throw-away cluster in the lab, formed by the seed's preseed files, and what drives it."""
+import collections, os, shutil, statistics, subprocess, sys, time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from lab.servers import LAB, PROGRAM, Server, call
 
 clock = time.perf_counter
 LXD = {
-    "start_cmd": "exec env LXD_DIR={dir} unshare -m ip netns exec {ns} lxd --logfile {log}",
+    "host": "lxd",
     "ready_cmd": "LXD_DIR={dir} lxd waitready --timeout 60",
-    "preseed_cmd": "LXD_DIR={dir} nsenter --net=/run/netns/{ns} lxd init --preseed",
+    "preseed_cmd": "LXD_DIR={dir} nsenter --net=/run/netns/{name} lxd init --preseed",
     "list_cmd": "LXD_DIR={dir} lxc cluster list",
     "import_cmd": "LXD_DIR={dir} lxc image import {image} --alias bb",
     "launch_cmd": "LXD_DIR={dir} lxc launch bb {c} --target {target} --storage {pool}",
     "exec_cmd": "LXD_DIR={dir} lxc exec {c} -- true",
     "delete_cmd": "LXD_DIR={dir} lxc delete -f {c}",
-    "sock": "{dir}/unix.socket", "cert": "{dir}/cluster.crt", "leader_role": "database-leader",
-    "voter_role": "database", "join": "full",
+    "leader_role": "database-leader", "voter_role": "database", "join": "full",
 }
 SEEDBED = {
-    "start_cmd": "exec ip netns exec {ns} {bin} daemon --state-dir {dir} >>{log} 2>&1",
+    "host": "linux",
     "ready_cmd": "SEEDBED_DIR={dir} {bin} waitready --timeout 60",
     "preseed_cmd": "SEEDBED_DIR={dir} {bin} init --preseed",
     "list_cmd": "SEEDBED_DIR={dir} {bin} cluster list",
@@ -24,10 +27,8 @@ SEEDBED = {
     "exec_cmd": "SEEDBED_DIR={dir} {bin} exec {c} -- true",
     "delete_cmd": "SEEDBED_DIR={dir} {bin} delete --force {c}",
     "apply_cmd": "SEEDBED_DIR={dir} {bin} apply --yes --timeout 120s {file}",
-    "sock": "{dir}/unix.socket", "cert": "{dir}/cluster.crt", "leader_role": "database-leader",
-    "voter_role": "database", "join": "seed",
+    "leader_role": "database-leader", "voter_role": "database", "join": "seed",
 }
-BIN = os.path.abspath(os.environ.get("PROGRAM") or os.path.join(os.path.dirname(__file__), "../../target/release/seedbed"))
 CONFIG = "config:\n  core.https_address: {addr}:8443\n  images.auto_update_interval: 15\n"
 BOOT = CONFIG + "  core.trust_password: sekret\n"
 BODY = """storage_pools:
@@ -69,135 +70,29 @@ def sh(cmd, stdin=None, timeout=180):
     return clock() - t, rc, (out.strip().splitlines() or [""])[-1][:200]
 
 
-class Conn:
-    """Keep-alive HTTP/1.1 over a unix socket, written to cost little beside a fast daemon."""
-
-    def __init__(self, path, timeout=60):
-        self.path, self.timeout, self.s = path, timeout, None
-
-    def close(self):
-        if self.s:
-            self.s.close()
-        self.s = None
-
-    def req(self, method, url, body=None):
-        """(status, metadata or error text)"""
-        data = b"" if body is None else json.dumps(body).encode()
-        head = f"{method} {url} HTTP/1.1\r\nHost: x\r\nContent-Length: {len(data)}\r\n\r\n".encode()
-        try:
-            if self.s is None:
-                self.s = socket.socket(socket.AF_UNIX)
-                self.s.settimeout(self.timeout)
-                self.s.connect(self.path)
-            self.s.sendall(head + data)
-            code, raw = self._read()
-        except OSError as e:
-            self.close()
-            return 0, f"{type(e).__name__}: {e}"
-        try:
-            j = json.loads(raw)
-        except ValueError:
-            return code, raw[:200].decode("utf8", "replace")
-        return (code, j.get("metadata")) if code < 400 else (code, j.get("error"))
-
-    def _read(self):
-        buf = b""
-        while b"\r\n\r\n" not in buf:
-            buf += self._recv()
-        head, body = buf.split(b"\r\n\r\n", 1)
-        low = head.lower()
-        code = int(head[9:12])
-        m = re.search(rb"content-length: *(\d+)", low)
-        if m:
-            n = int(m.group(1))
-            while len(body) < n:
-                body += self._recv()
-        elif b"transfer-encoding: chunked" in low:
-            out = b""
-            while True:
-                while b"\r\n" not in body:
-                    body += self._recv()
-                size, rest = body.split(b"\r\n", 1)
-                n = int(size.split(b";")[0], 16)
-                while len(rest) < n + 2:
-                    rest += self._recv()
-                out, body = out + rest[:n], rest[n + 2:]
-                if n == 0:
-                    body = out
-                    break
-        if b"connection: close" in low:
-            self.close()
-        return code, body
-
-    def _recv(self):
-        d = self.s.recv(65536)
-        if not d:
-            raise ConnectionError("closed by peer")
-        return d
-
-
-class Node:
+class Node(Server):
     def __init__(self, cl, i):
-        self.cl, self.i, self.name, self.ns, self.addr = cl, i, f"node{i}", cl.spaces[i], f"10.78.0.{i}"
-        self.dir = f"{cl.work}/n{i}"
-        self.log, self.proc = self.dir + ".log", None
-        os.makedirs(self.dir, exist_ok=True)
-        self.sock = self.fmt("sock")
+        super().__init__(LAB / f"node{i}", cl.impl["host"], cl.impl.get("bin", PROGRAM))
+        self.cl, self.i, self.addr = cl, i, f"10.87.0.{i}"
+        call("connect", self.name)
 
     def fmt(self, key, **kw):
         t = self.cl.impl.get(key)
-        return t and t.format(dir=self.dir, ns=self.ns, name=self.name, addr=self.addr, log=self.log, bin=self.cl.impl.get("bin", BIN),
-                              sock=getattr(self, "sock", ""), **kw)
-
-    def start(self):
-        with open(self.dir + ".out", "ab") as out:
-            self.proc = subprocess.Popen(self.fmt("start_cmd"), shell=True, start_new_session=True,
-                                         stdin=subprocess.DEVNULL, stdout=out, stderr=out)
-        return clock()
-
-    def wait_ready(self, t0, limit=60):
-        """Seconds from t0 until GET /1.0 is answered with 200."""
-        while clock() - t0 < limit:
-            if Conn(self.sock, 10).req("GET", "/1.0")[0] == 200:
-                return clock() - t0
-            time.sleep(0.005)
-        raise RuntimeError(f"{self.name} of {self.cl.impl['name']} not ready in {limit} s")
-
-    def kill9(self):
-        os.kill(self.proc.pid, signal.SIGKILL)
-        self.proc.wait()
-
-    def conn(self, timeout=60):
-        return Conn(self.sock, timeout)
+        return t and t.format(dir=self.dir, name=self.name, addr=self.addr, bin=self.program, sock=self.sock, **kw)
 
     def preseed(self, text):
         return sh(self.fmt("preseed_cmd"), stdin=text)
 
 
 class Cluster:
-    def __init__(self, impl, work, size, rec):
-        self.impl, self.work, self.rec = impl, f"{work}/{impl['name']}", rec
-        shutil.rmtree(self.work, ignore_errors=True)
-        os.makedirs(self.work)
-        self.net_up(size)
+    def __init__(self, impl, size, rec):
+        self.impl, self.work, self.rec = impl, f"{LAB}/work-{impl['name']}", rec
+        os.mkdir(self.work)
         self.nodes = [Node(self, i) for i in range(1, size + 1)]
         self.seq = 0
 
-    def net_up(self, size):
-        bx = self.impl.get("prefix", "bx")
-        self.spaces = [f"{bx}hub"] + [f"{bx}{i}" for i in range(1, size + 1)]
-        self.clear()
-        cmds = [f"netns add {n}" for n in self.spaces] + [f"-n {n} link set lo up" for n in self.spaces]
-        cmds += [f"-n {bx}hub link add bxlab type bridge", f"-n {bx}hub link set bxlab up"]
-        for i in range(1, size + 1):
-            cmds += [f"-n {bx}hub link add v{i} type veth peer name eth0 netns {bx}{i}",
-                     f"-n {bx}hub link set v{i} master bxlab up",
-                     f"-n {bx}{i} addr add 10.78.0.{i}/24 dev eth0", f"-n {bx}{i} link set eth0 up"]
-        for c in cmds:
-            subprocess.run(["ip"] + c.split(), check=True)
-
     def link(self, node, state):
-        subprocess.run(["ip", "-n", self.spaces[0], "link", "set", f"v{node.i}", state], check=True)
+        subprocess.run(["ip", "link", "set", node.name, state], check=True)
         return clock()
 
     def boot_yaml(self):
@@ -206,7 +101,7 @@ class Cluster:
 
     def join_yaml(self, n):
         first = self.nodes[0]
-        with open(first.fmt("cert")) as f:
+        with open(first.dir / "cluster.crt") as f:
             pem = f.read().replace("\n", "\n\n")        # the quoting that the LXD guide asks for
         style = self.impl["join"]                       # seed: as in the guide; full: + server_address
         text = (CONFIG + BODY).format(addr=n.addr, name=n.name)
@@ -220,6 +115,8 @@ class Cluster:
     def form(self):
         """From nothing to every member Online with pool, bridge and profile."""
         add = self.rec.add
+        for n in self.nodes:
+            n.prepare()
         t0 = clock()
         starts = [n.start() for n in self.nodes]
         for n, t in zip(self.nodes, starts):
@@ -281,21 +178,11 @@ class Cluster:
         return conn.req("POST", "/1.0/profiles", {"name": f"{prefix}{self.seq}", "config": {"user.n": str(self.seq)}})
 
     def destroy(self):
-        self.clear()
         for n in self.nodes:
-            if n.proc:
-                n.proc.wait()
-        shutil.rmtree(self.work, ignore_errors=True)
-
-    def clear(self):
-        """Ends what runs in our own namespaces, then removes them."""
-        for ns in [x for x in self.spaces if os.path.exists("/run/netns/" + x)]:
-            for pid in subprocess.run(["ip", "netns", "pids", ns], capture_output=True, text=True).stdout.split():
-                try:
-                    os.kill(int(pid), signal.SIGKILL)
-                except ProcessLookupError:
-                    pass
-            subprocess.run(["ip", "netns", "del", ns])
+            n.kill9()
+        for n in self.nodes:
+            n.remove()
+        shutil.rmtree(self.work)
 
 
 class Rec:

@@ -8,12 +8,12 @@ HOST is `linux` or `fake`. Each daemon has a network namespace, and all share th
 import signal
 import statistics
 import sys
-import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
 
 from cluster import SEEDBED, Cluster, Node, Rec, sh
+from lab.servers import enter
 from one_member import cpu_s
 
 IDLE_S = 5
@@ -89,10 +89,9 @@ def failover(cluster: Cluster) -> str:
     return f"{until_written(cluster, voting):.1f} s"
 
 
-def measure(host: str, count: int, work: str) -> str:
-    start = SEEDBED["start_cmd"].replace(" daemon ", f" daemon --host {host} ")
-    figures = Rec(SEEDBED | {"name": "members", "prefix": "bm", "start_cmd": start})
-    cluster = Cluster(figures.impl, work, count, figures)
+def measure(host: str, count: int) -> str:
+    figures = Rec(SEEDBED | {"name": "members", "host": host})
+    cluster = Cluster(figures.impl, count, figures)
     try:
         cluster.form()
         joins = figures.vals["form.join_s"]
@@ -112,11 +111,8 @@ def measure(host: str, count: int, work: str) -> str:
 
 
 if __name__ == "__main__":
-    # The daemons have sessions of their own, and only `destroy` ends them.
-    for ending in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(ending, lambda number, _: sys.exit(128 + number))
+    enter()
     columns = "first joins, last joins | idle leader | 5 pools and 5 bridges | stall: load, recovery | failover"
     print(f"| members on `{sys.argv[1]}` | {columns} |\n|---|---|---|---|---|---|")
     for size in sys.argv[2:]:
-        with tempfile.TemporaryDirectory(prefix="seedbed-members") as top:
-            print(measure(sys.argv[1], int(size), top), flush=True)
+        print(measure(sys.argv[1], int(size)), flush=True)

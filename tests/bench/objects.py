@@ -6,16 +6,15 @@ that only the store and the loops count. COUNTS (10000,100000), IDLE (60) and LA
 count, and a table at the end. PROGRAM is target/release/seedbed unless named.
 """
 
-import http.client
 import json
 import os
-import socket
 import statistics
-import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
+
+from one_member import Daemon
 
 COUNTS = [int(count) for count in os.environ.get("COUNTS", "10000,100000").split(",")]
 IDLE_S = int(os.environ.get("IDLE", "60"))
@@ -25,33 +24,6 @@ NETWORK_EVERY = 100
 # So many profiles have their root disk on the pool that is asked for.
 USERS = 10
 PAGES = {"overview_ms": "/ui", "object_page_ms": "/ui/objects/storage-pool/data", "drift_page_ms": "/ui/drift", "history_page_ms": "/ui/history"}
-
-
-class Unix(http.client.HTTPConnection):
-    """The daemon's socket, kept open."""
-
-    def __init__(self, path):
-        super().__init__("localhost", timeout=600)
-        self.socket_path = str(path)
-
-    def connect(self):
-        self.sock = socket.socket(socket.AF_UNIX)
-        self.sock.settimeout(self.timeout)
-        self.sock.connect(self.socket_path)
-
-    def ask(self, method, path, body=None):
-        self.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
-        answer = json.loads(self.getresponse().read())
-        if answer.get("type") == "error":
-            raise RuntimeError(f"{method} {path}: {answer['error']}")
-        return answer["metadata"]
-
-    def page(self, path):
-        self.request("GET", path)
-        response = self.getresponse()
-        response.read()
-        if response.status != 200:
-            raise RuntimeError(f"GET {path}: {response.status}")
 
 
 def manifest(first, last):
@@ -72,7 +44,7 @@ def apply(daemon, text):
     for last in (False, False, True):
         try:
             return daemon.ask("POST", "/1.0/seedbed/apply?wait=1", {"yaml": text})
-        except RuntimeError as error:
+        except ConnectionError as error:
             if last or "the outcome is unknown" not in str(error):
                 raise
 
@@ -87,11 +59,6 @@ def times_ms(rounds, action):
     return statistics.median(times)
 
 
-def cpu_s(pid):
-    fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def news(daemon, number):
     """One change, and what a watcher of the status is told of it."""
     before = daemon.ask("GET", "/1.0/seedbed/objects?key=config/server")["revision"]
@@ -102,13 +69,8 @@ def news(daemon, number):
 
 
 def measure(program, count, top):
-    state = top / "state"
-    env = dict(os.environ, SEEDBED_DIR=str(state))
-    with open(top / "log", "w") as log:
-        process = subprocess.Popen([program, "daemon", "--host", "fake", "--state-dir", state], stdout=log, stderr=log)
-    try:
-        subprocess.run([program, "waitready", "--timeout", "30"], env=env, check=True)
-        daemon = Unix(state / "unix.socket")
+    with Daemon(top, str(program)) as member:
+        daemon = member.conn(600)
         start = time.monotonic()
         for first in range(0, count, BATCH):
             apply(daemon, manifest(first, min(first + BATCH, count)))
@@ -117,19 +79,15 @@ def measure(program, count, top):
         figures["write_ms"] = times_ms(200, create)
         figures["used_by_ms"] = times_ms(50, lambda _: daemon.ask("GET", "/1.0/storage-pools/data"))
         assert len(daemon.ask("GET", "/1.0/storage-pools/data")["used_by"]) == USERS
-        run = lambda _: subprocess.run([program, "status", "--format", "csv"], env=env, check=True, stdout=subprocess.DEVNULL)
-        figures["status_ms"] = times_ms(3, run)
+        figures["status_ms"] = statistics.median(member.run("status", "--format", "csv").wall_s for _ in range(3)) * 1e3
         for name, path in PAGES.items():
-            figures[name] = times_ms(3, lambda _: daemon.page(path))
+            figures[name] = times_ms(3, lambda _: daemon.ask("GET", path))
         figures["news_ms"] = statistics.median(news(daemon, number) for number in range(5))
         time.sleep(5)
-        before = cpu_s(process.pid)
+        before = member.cpu_s()
         time.sleep(IDLE_S)
-        figures["idle_cpu_percent"] = (cpu_s(process.pid) - before) / IDLE_S * 100
+        figures["idle_cpu_percent"] = (member.cpu_s() - before) / IDLE_S * 100
         return figures
-    finally:
-        process.terminate()
-        process.wait()
 
 
 ROWS = {

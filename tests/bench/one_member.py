@@ -2,12 +2,14 @@
 
 import os
 import subprocess
+import sys
 import time
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from cluster import BIN, Conn
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from lab.servers import PROGRAM, Server
 
 TICKS = os.sysconf("SC_CLK_TCK")
 
@@ -27,41 +29,25 @@ def cpu_s(pid: int) -> float:
     return sum(map(int, fields[11:15])) / TICKS
 
 
-class Daemon:
+class Daemon(Server):
     """Runs for the length of a `with` block."""
 
-    def __init__(self, top: Path) -> None:
+    def __init__(self, top: Path, program: str = PROGRAM) -> None:
         self.state = top / "state"
-        self.env = dict(os.environ, SEEDBED_DIR=str(self.state))
-        with open(top / "log", "w") as log:
-            command = [BIN, "daemon", "--host", "fake", "--state-dir", self.state]
-            self.process = subprocess.Popen(command, stdout=log, stderr=log)
-        self.run("waitready", "--timeout", "30")
-        self.conn = Conn(str(self.state / "unix.socket"), 600)
-
-    def __enter__(self) -> "Daemon":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.process.terminate()
-        self.process.wait()
+        super().__init__(self.state, "fake", program)
 
     def ask(self, method: str, path: str, body: object = None) -> Any:
-        self.conn.close()
-        status, answer = self.conn.req(method, path, body)
-        if not 200 <= status < 300:
-            raise RuntimeError(f"{method} {path}: {status} {answer}")
-        return answer
+        return self.conn(600).ask(method, path, body)
 
     def cpu_s(self) -> float:
-        return cpu_s(self.process.pid)
+        return cpu_s(self.proc.pid)
 
     def run(self, *arguments: object) -> Cost:
         """Runs a command, which must succeed."""
         # This resets the peak of the daemon.
-        Path(f"/proc/{self.process.pid}/clear_refs").write_text("5")
+        Path(f"/proc/{self.proc.pid}/clear_refs").write_text("5")
         before, start = self.cpu_s(), time.monotonic()
-        command = [BIN, *map(str, arguments)]
+        command = [self.program, *map(str, arguments)]
         client = subprocess.Popen(
             command, env=self.env, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE
         )
@@ -70,6 +56,6 @@ class Daemon:
         _, status, used = os.wait4(client.pid, 0)
         if status != 0:
             raise RuntimeError(f"{' '.join(command)}: {said}")
-        own = Path(f"/proc/{self.process.pid}/status").read_text()
+        own = Path(f"/proc/{self.proc.pid}/status").read_text()
         peak_kib = max(used.ru_maxrss, int(own.split("VmHWM:")[1].split()[0]))
         return Cost(used.ru_utime + used.ru_stime + self.cpu_s() - before, time.monotonic() - start, peak_kib / 1024)

@@ -1,71 +1,36 @@
 #!/usr/bin/env python3
 """remote.py PROGRAM: applies 200 profiles to a real LXD with Seedbed, the bare API calls, a loop of `lxc` and Ansible.
 
-`make bench-remote` runs it in namespaces of its own. Each round has a new LXD for each tool. Prints a table of medians.
+`make bench-remote` runs it as root. Each round has a new LXD for each tool. Prints a table of medians.
 With ONLY=watch, it only compares `watch` with `apply`.
 """
 
-import http.client
 import json
 import os
-import socket
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from lab.api import Conn
+from lab.servers import LAB, Server, enter
+
 PROFILES = 200
 ROUNDS = int(os.environ.get("ROUNDS", "3"))
-LXD = str(Path(__file__).resolve().parents[2] / "target/lxd/usr/bin/lxd")
 STAGES = ("first", "again", "one changed")
 
 Profile = dict[str, Any]
 Tool = Callable[[Path, list[Profile]], None]
 
 
-class Api(http.client.HTTPConnection):
-    def __init__(self, home: Path) -> None:
-        super().__init__("lxd")
-        self.sock = socket.socket(socket.AF_UNIX)
-        self.sock.connect(str(home / "unix.socket"))
-
-    def call(self, method: str, path: str, body: Profile | None = None) -> Any:
-        self.request(method, path, None if body is None else json.dumps(body))
-        answer = json.loads(self.getresponse().read())
-        if answer["type"] == "error":
-            raise RuntimeError(answer["error"])
-        return answer["metadata"]
-
-
-def environment_of(home: Path) -> dict[str, str]:
-    return {**os.environ, "LXD_DIR": str(home), "LXD_CONF": str(home / "client"), "HOME": str(home)}
-
-
 def run(home: Path, *command: str, text: str = "", check: bool = True) -> None:
-    environment = environment_of(home)
-    done = subprocess.run(command, input=text, text=True, env=environment, cwd=home, capture_output=True, check=False)
+    done = subprocess.run(command, input=text, text=True, cwd=home, capture_output=True, check=False)
     if check and done.returncode:
         raise RuntimeError(f"{command}: {done.stdout}{done.stderr}")
-
-
-@contextmanager
-def server() -> Iterator[Path]:
-    with tempfile.TemporaryDirectory() as name:
-        home, quiet = Path(name), subprocess.DEVNULL
-        command = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", LXD]
-        daemon = subprocess.Popen(command, env={**os.environ, "LXD_DIR": name}, stdout=quiet, stderr=quiet)
-        try:
-            run(home, LXD, "waitready", "--timeout", "120")
-            yield home
-        finally:
-            daemon.kill()
-            daemon.wait()
-            time.sleep(0.5)
 
 
 def profiles(count: int, first_cpu: str = "1") -> list[Profile]:
@@ -78,13 +43,13 @@ def profiles(count: int, first_cpu: str = "1") -> list[Profile]:
 
 
 def floor(home: Path, wanted: list[Profile]) -> None:
-    api = Api(home)
-    found = {profile["name"]: profile for profile in api.call("GET", "/1.0/profiles?recursion=1")}
+    api = Conn(str(home / "unix.socket"))
+    found = {profile["name"]: profile for profile in api.ask("GET", "/1.0/profiles?recursion=1")}
     for profile in wanted:
         if profile["name"] not in found:
-            api.call("POST", "/1.0/profiles", profile)
+            api.ask("POST", "/1.0/profiles", profile)
         elif found[profile["name"]]["config"] != profile["config"]:
-            api.call("PUT", f"/1.0/profiles/{profile['name']}", profile)
+            api.ask("PUT", f"/1.0/profiles/{profile['name']}", profile)
 
 
 def seedbed(home: Path, wanted: list[Profile]) -> None:
@@ -116,14 +81,15 @@ def ansible(home: Path, wanted: list[Profile]) -> None:
 
 def stages(tool: Tool, count: int) -> tuple[list[float], int]:
     """The seconds of each stage, and the most memory of Seedbed in MiB."""
-    with server() as home:
+    with Server(LAB / "node1", "lxd") as server:
+        home = server.dir
         seconds = []
         for wanted in (profiles(count), profiles(count), profiles(count, "2")):
             begun = time.monotonic()
             tool(home, wanted)
             seconds.append(time.monotonic() - begun)
         for profile in (wanted[0], wanted[-1]):
-            if Api(home).call("GET", f"/1.0/profiles/{profile['name']}")["config"] != profile["config"]:
+            if server.conn().ask("GET", f"/1.0/profiles/{profile['name']}")["config"] != profile["config"]:
                 raise RuntimeError(f"{tool.__name__} has not applied {profile['name']}")
         memory = home / "memory"
         return seconds, max(map(int, memory.read_text().split())) // 1024 if memory.exists() else 0
@@ -138,7 +104,8 @@ def row(name: str, tool: Tool, count: int, rounds: int) -> None:
 
 def watched(count: int) -> None:
     """Prints the seconds from saving one of `count` files until it has converged, by `apply` and by `watch`."""
-    with server() as home:
+    with Server(LAB / "node1", "lxd") as server:
+        home = server.dir
         (home / "site").mkdir()
 
         def save(profile: Profile) -> None:
@@ -154,7 +121,7 @@ def watched(count: int) -> None:
             save(profiles(1, str(number))[0])
             wait()
             seconds = time.monotonic() - begun
-            if Api(home).call("GET", "/1.0/profiles/p0")["config"]["limits.cpu"] != str(number):
+            if server.conn().ask("GET", "/1.0/profiles/p0")["config"]["limits.cpu"] != str(number):
                 raise RuntimeError("p0 was not applied")
             # A controller reads its own change back.
             time.sleep(3)
@@ -163,7 +130,7 @@ def watched(count: int) -> None:
         applies = [change(2 + n, lambda: run(home, program, "apply", *options)) for n in range(ROUNDS)]
         command = [program, "watch", *options, "--interval", "1h"]
         pipes: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
-        with subprocess.Popen(command, env=environment_of(home), cwd=home, **pipes) as watch:
+        with subprocess.Popen(command, cwd=home, **pipes) as watch:
 
             def wait_for(text: str) -> None:
                 if not any(text in line for line in watch.stdout or []):
@@ -182,8 +149,7 @@ def watched(count: int) -> None:
 def main() -> None:
     if len(sys.argv) != 2:
         sys.exit(__doc__)
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    subprocess.run(["mount", "-t", "tmpfs", "none", "/run"], check=True)
+    enter()
     watched(1000)
     if os.environ.get("ONLY") == "watch":
         return

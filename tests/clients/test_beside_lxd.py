@@ -7,11 +7,11 @@ import re, unittest
 
 import yaml
 
-import lab
+import common
 
 
 def rows(name):
-    return [line for line in (lab.HERE / name).read_text().splitlines() if line and not line.startswith("#")]
+    return [line for line in (common.HERE / name).read_text().splitlines() if line and not line.startswith("#")]
 
 
 def fields(value, path):
@@ -27,10 +27,10 @@ def fields(value, path):
 
 def transcript(product):
     found = {}
-    with lab.formed(product) as cluster:
+    with common.formed(product) as cluster:
         for number, line in enumerate(rows("commands.txt")):
             must_fail, line = line.startswith("!"), line.lstrip("! ")
-            done = lab.run(cluster.nodes[0], line)
+            done = common.run(cluster.nodes[0], line)
             assert bool(done.returncode) == must_fail, f"{product['name']}: {line}\n{done.stdout}{done.stderr}"
             out = done.stdout.replace(cluster.work, "DIR")
             is_data = re.search(r" show|-f json|query", line)
@@ -43,7 +43,7 @@ def transcript(product):
 
 class BesideLxd(unittest.TestCase):
     def test_every_difference_has_its_reason(self):
-        theirs, ours = transcript(lab.LXD), transcript(lab.SEEDBED)
+        theirs, ours = transcript(common.LXD), transcript(common.SEEDBED)
         reasons = [tuple(row.split("\t")) for row in rows("differences.tsv")]
         keys = sorted(theirs.keys() | ours.keys())
         differing = [key for key in keys if theirs.get(key) != ours.get(key)]

@@ -3,13 +3,13 @@
 import json
 import unittest
 
-import lab
+import common
 
 
 class Incus(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(lab.formed(lab.SEEDBED))
+        cls.cluster = cls.enterClassContext(common.formed(common.SEEDBED))
         cls.incus(f"image import {cls.cluster.image} --alias busybox")
 
     @classmethod
@@ -17,7 +17,7 @@ class Incus(unittest.TestCase):
         """Runs commands, each through another member. Returns the output of the last one."""
         for number, line in enumerate(lines):
             node = cls.cluster.nodes[number % 3]
-            out = lab.ok(node, f"export INCUS_DIR={node.dir} INCUS_CONF={cls.cluster.work}/incus; incus {line}")
+            out = common.ok(node, f"export INCUS_CONF={cls.cluster.work}/incus; incus {line}")
         return out.strip()
 
     def test_the_life_of_a_container(self):

@@ -3,7 +3,7 @@ import http.client, json, os, re, socket, unittest
 
 import openapi_spec_validator
 
-import lab
+import common
 
 SETUP = """set -e
 lxc image import ../busybox.tar --alias sample
@@ -24,8 +24,8 @@ SPARED = r"^(PUT|PATCH|POST|DELETE) /1\.0(/cluster|/cluster/certificate|/cluster
 
 class OpenApi(unittest.TestCase):
     def setUp(self):
-        self.node = self.enterContext(lab.formed(lab.IMAGINED, 1)).nodes[0]
-        lab.ok(self.node, SETUP)
+        self.node = self.enterContext(common.formed(common.IMAGINED, 1)).nodes[0]
+        common.ok(self.node, SETUP)
         self.document = json.loads(self.request("GET", "/1.0/openapi.json")[1])
         first = lambda collection: self.node.conn().req("GET", f"/1.0/{collection}")[1][0].rsplit("/", 1)[1]
         self.names = {
@@ -87,7 +87,7 @@ class OpenApi(unittest.TestCase):
         # The objects are read before they are changed, and changed before they are deleted.
         for methods in ("GET", "PUT|PATCH|POST", "DELETE"):
             with self.subTest(methods):
-                said = lab.ok(self.node, f"""schemathesis run https://{self.node.addr}:8443/1.0/openapi.json --tls-verify false \
+                said = common.ok(self.node, f"""schemathesis run https://{self.node.addr}:8443/1.0/openapi.json --tls-verify false \
                     --request-cert client.crt --request-cert-key client.key --checks {CHECKS} --phases fuzzing --no-shrink \
                     --max-examples {os.environ.get("EXAMPLES", 10)} --seed {os.environ.get("SEED", 1)} --no-color \
                     --suppress-health-check all --include-method-regex '{methods}' --exclude-name-regex '{SPARED}'""", 3600)

@@ -3,13 +3,13 @@ import pathlib, unittest, urllib.parse
 
 import pylxd
 
-import lab
+import common
 
 
 class Pylxd(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.lab = cls.enterClassContext(lab.formed(lab.SEEDBED))
+        cls.lab = cls.enterClassContext(common.formed(common.SEEDBED))
         cls.client = pylxd.Client(endpoint="http+unix://" + urllib.parse.quote(cls.lab.nodes[0].sock, safe=""))
         cls.image = cls.client.images.create(pathlib.Path(cls.lab.image).read_bytes())
         cls.image.add_alias("busybox", "small")

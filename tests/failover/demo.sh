@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # What `make demo FAILOVER=1` runs.
-# shellcheck source=tests/laws/checks.sh
-. "$(dirname "$0")/../laws/checks.sh"
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
 examples=$here/../../examples
 
 "$examples/busybox-image.sh" "$PWD/busybox.tar.gz"

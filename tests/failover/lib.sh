@@ -1,10 +1,8 @@
 # shellcheck shell=bash
 # What the tests of replication share. Their containers count (counter-init.sh), and an observer records each number with the
 # member that it came from. DRIVER is btrfs or zfs.
-# shellcheck source=tests/laws/checks.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../laws/checks.sh"
-# shellcheck source=tests/laws/power.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../laws/power.sh"
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../lab/checks.sh"
 
 # site MEMBER…: a cluster with the image `counter` and the bridge `lan`, and the observer.
 site() {

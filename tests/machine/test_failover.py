@@ -154,7 +154,7 @@ class Failover(GuestTest):
     def setUpClass(cls):
         super().setUpClass()
         kit = cls.guest.lan.kit
-        for folder in ("laws", "failover"):
+        for folder in ("lab", "failover"):
             shutil.copytree(REPOSITORY / "tests" / folder, kit / "tests" / folder, dirs_exist_ok=True)
         (kit / "member").write_text(PROGRAM)
         (kit / "member").chmod(0o755)

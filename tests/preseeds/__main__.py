@@ -6,11 +6,12 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import yaml
+from lab.servers import TOP, enter
 
 from .compare import Verdict, ask, on_member, text_of, with_remote
 from .corpus import fitted
 from .draw import Drawing
-from .machine import TOP, Preseed, started
+from .machine import Machine, Preseed
 
 
 def judged(program: str, verdict: Verdict, respelled: Preseed, may_lack: bool = False) -> list[str]:
@@ -31,7 +32,7 @@ def of_file(program: str, path: Path) -> list[str] | str:
 def of_seed(program: str, seed: int) -> list[str] | str:
     """Odd seeds ask LXD, and even ones Incus. Every fifth also draws keys that Seedbed's members refuse."""
     product, may_lack = "lxd" if seed % 2 else "incus", seed % 5 == 0
-    with started(product, {}) as server:
+    with Machine(product, {}) as server:
         preseed, respelled = Drawing(seed, server, may_lack).preseeds(product)
     (TOP / "target/preseeds").mkdir(parents=True, exist_ok=True)
     (TOP / f"target/preseeds/{seed}.yaml").write_text(text_of(preseed))
@@ -52,6 +53,7 @@ def main() -> int:
     parser.add_argument("--none-left-out", action="store_true", help="fail if the real programs refuse one")
     options = parser.parse_args()
     program, cases = str(options.program.resolve()), options.files + options.seeds
+    enter(program)
 
     def outcome_of(case: Path | int) -> list[str] | str:
         outcome = of_seed(program, case) if isinstance(case, int) else of_file(program, case)

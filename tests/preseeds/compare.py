@@ -8,7 +8,7 @@ import yaml
 
 from . import stored
 from .draw import ROWS
-from .machine import INIT, Machine, Preseed, started
+from .machine import INIT, Machine, Preseed
 
 # The findings with which Seedbed names a capability that its members lack.
 LACKS = re.compile(r"error\[SB0(32|47|50)\]")
@@ -30,7 +30,7 @@ def text_of(preseed: Preseed) -> str:
 
 def ask(product: str, preseed: Preseed) -> Verdict | str:
     """The verdict, or why the server refuses the preseed."""
-    with started(product, preseed) as machine:
+    with Machine(product, preseed) as machine:
         done = machine.run([*INIT[product], "--preseed"], text_of(preseed))
         if done.returncode:
             return done.stderr
@@ -55,7 +55,7 @@ def differences(expected: dict[str, str], found: dict[str, str]) -> Iterator[str
 def with_remote(program: str, verdict: Verdict, respelled: Preseed) -> Iterator[str]:
     """The faults of `apply --remote` on a new server."""
     text = text_of(verdict.preseed)
-    with started(verdict.product, verdict.preseed) as machine:
+    with Machine(verdict.product, verdict.preseed) as machine:
         remote = ["--remote", machine.socket]
         if faults := list(failure(machine, [program, "apply", "-", *remote], text)):
             yield from faults
@@ -73,7 +73,7 @@ def with_remote(program: str, verdict: Verdict, respelled: Preseed) -> Iterator[
 def on_member(program: str, verdict: Verdict, respelled: Preseed, may_lack: bool = False) -> Iterator[str]:
     """The faults of `init --preseed` on Seedbed's own daemon."""
     text, init = text_of(verdict.preseed), [program, "init", "--preseed", "--trust-certificates"]
-    with started(program, verdict.preseed) as machine:
+    with Machine(program, verdict.preseed) as machine:
         empty = stored.read(machine, text)
         if faults := list(failure(machine, init, text)):
             is_refused = may_lack and LACKS.search(faults[0]) and stored.read(machine, text) == empty

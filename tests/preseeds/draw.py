@@ -6,7 +6,9 @@ from fnmatch import fnmatch
 from random import Random
 from typing import Any, NamedTuple
 
-from .machine import TOP, Machine, Preseed
+from lab.servers import TOP
+
+from .machine import Machine, Preseed
 
 
 class Row(NamedTuple):
@@ -69,12 +71,12 @@ class Drawing:
         self.dice, self.server, self.with_refused = Random(seed), server, with_refused
 
     def create(self, collection: str, body: dict[str, Any]) -> str:
-        answer = self.server.request("POST", collection, body)
-        assert answer["type"] == "sync", answer
+        status, answer = self.server.request("POST", collection, body)
+        assert status in (200, 201), answer
         return f"{collection}/{body['name']}"
 
     def takes(self, path: str, body: dict[str, Any]) -> bool:
-        return self.server.request("PUT", path, body)["type"] != "error"
+        return self.server.request("PUT", path, body)[0] < 400
 
     def keys(self, entity: str, count: int, path: str, device: str = "") -> dict[str, Value]:
         """Tries so many keys on the object at `path`, and returns those that it has taken."""

@@ -131,7 +131,7 @@ def take_down(world, member, keeps_power):
         world.lab.must(f"kill_member {member}")
     else:
         world.promise.may_restart |= {it.key for it in world.latest.hosts.containers if it.member == member}
-        world.lab.must(f'. "$here/power.sh"; power_off {member}')
+        world.lab.must(f"power_off {member}")
     world.down.add(member)
     world.faults[member] = f"start_member {member}"
     world.lab.must(f"await_silence {member}")

@@ -1,24 +1,15 @@
 """What the cluster has stored, read from its REST API and its web page."""
 
-import http.client
-import json
-import socket
 import ssl
 import urllib.request
+
+from lab.api import Conn
 
 from ..site import volume_key
 
 
 def get(path):
-    connection = http.client.HTTPConnection("seedbed")
-    with socket.socket(socket.AF_UNIX) as connection.sock:
-        connection.sock.settimeout(120)
-        connection.sock.connect("node1/unix.socket")
-        connection.request("GET", path)
-        answer = json.load(connection.getresponse())
-    if answer["type"] == "error":
-        raise ConnectionError(f"GET {path}: {answer['error']}")
-    return answer["metadata"] or []
+    return Conn("node1/unix.socket", 120).ask("GET", path) or []
 
 
 def is_drawn(stored, project):

@@ -23,7 +23,7 @@ EXEMPT = {
     "*.locations": PRINTED,
     "*.status": PRINTED,
     "networks.managed": PRINTED,
-    "cluster": "lab.sh and server.sh form the cluster, and each export declares it",
+    "cluster": "tests/lab forms the cluster, and each export declares it",
     "instances.stop": "clients set it, as `stop --force` does in a history",
     "images.members": "an image has no keys of single members",
     "images.type": "it chooses an image for virtual machines, which the lab cannot run",

@@ -1,9 +1,8 @@
 # shellcheck shell=bash
-# The commands of lab.sh that differ when HOST is lxd or incus. Seedbed then has no daemon, and manages the real one that
+# The commands of the lab that differ when HOST is lxd or incus. Seedbed then has no daemon, and manages the real one that
 # `make test` has unpacked. One member is a standalone server.
 
-unpacked=$(realpath "${here:?}/../../target/$HOST")
-if [ "$HOST" = lxd ]; then daemon=$unpacked/usr/bin/lxd; else daemon=$unpacked/usr/libexec/incus/incusd; fi
+if [ "$HOST" = lxd ]; then daemon=lxd; else daemon=incusd; fi
 
 # Makes PROGRAM one that names the server, unless its arguments do.
 prepare_clients() {
@@ -12,7 +11,6 @@ prepare_clients() {
         "$HOST" "$PROGRAM" >"$LAB/seedbed"
     chmod +x "$LAB/seedbed"
     PROGRAM=$LAB/seedbed
-    mkdir "$LXD_CONF" && echo '{}' >"$LXD_CONF/config.yml"
 }
 
 # The client of the product, in the words of LXD's.
@@ -27,7 +25,7 @@ lxc() {
     "storage volume snapshot") set -- storage volume snapshot create "${@:4}" ;;
     "storage volume restore") set -- storage volume snapshot "${@:3}" ;;
     esac
-    INCUS_CONF=$LXD_CONF "$unpacked/usr/bin/incus" "$@"
+    INCUS_CONF=$LXD_CONF incus "$@"
 }
 
 at() { LXD_DIR=$LAB/$1 INCUS_DIR=$LAB/$1 "${@:2}"; }
@@ -41,12 +39,7 @@ create_bridge() {
 
 start_member() {
     mkdir -p "$1"
-    echo root:1000000:1000000000 >subids
-    # shellcheck disable=SC2016
-    at "$1" setsid --fork unshare --mount --uts nsenter --net="/run/netns/$1" sh -ec 'echo $$ >"$0.pid"
-        echo "$0" >/proc/sys/kernel/hostname; mount --bind subids /etc/subuid; mount --bind subids /etc/subgid
-        mount -t sysfs none /mnt; mount --rbind /sys/fs/cgroup /mnt/fs/cgroup; mount --move /mnt /sys; exec "$@"' \
-        "$1" "$daemon" --group root >>"$1.out" 2>&1 </dev/null
+    setsid --fork "${here:?}/serve" "$HOST" "$LAB/$1" "$daemon" >>"$1.out" 2>&1 </dev/null
     at "$1" "$daemon" waitready --timeout 120
 }
 

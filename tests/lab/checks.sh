@@ -2,7 +2,7 @@
 # What scripted tests share. Each runs in a laboratory of lab.sh, with real containers.
 export PROGRAM=${PROGRAM:-target/debug/seedbed} HOST=linux DRIVER=${DRIVER:-btrfs}
 self=$(realpath "$0")
-# shellcheck source=tests/laws/lab.sh
+# shellcheck source=tests/lab/lab.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lab.sh" && enter bash "$self" "$@"
 set -eE
 trap 'fail "lines $LINENO ${BASH_LINENO[*]}: $BASH_COMMAND"' ERR

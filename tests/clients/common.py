@@ -1,40 +1,37 @@
 """Clusters of Seedbed or LXD for the tests with other people's clients, formed by the seed's preseed files."""
-import contextlib, io, os, pathlib, platform, subprocess, sys, tarfile, tempfile
+import contextlib, io, os, pathlib, platform, subprocess, sys, tarfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "bench"))
 import cluster
+from lab.servers import LAB, enter
 
-cluster.BIN = str(HERE.parents[1] / (os.environ.get("PROGRAM") or "target/debug/seedbed"))
+enter(str(HERE.parents[1] / (os.environ.get("PROGRAM") or "target/debug/seedbed")))
 SEEDBED = {**cluster.SEEDBED, "name": "seedbed"}
-IMAGINED = {**SEEDBED, "start_cmd": SEEDBED["start_cmd"].replace(" daemon ", " daemon --host fake ")}
-# `ip netns exec` would hide the cgroups, and LXD needs a /sys that shows the interfaces of its namespace.
-LXD = {**cluster.LXD, "name": "lxd", "start_cmd": """exec env LXD_DIR={dir} nsenter --net=/run/netns/{ns} unshare -m sh -ec '
-    mount --rbind /sys/fs/cgroup /mnt; mount -t sysfs sysfs /sys; mount --rbind /mnt /sys/fs/cgroup; exec lxd --logfile {log}'"""}
+IMAGINED = {**SEEDBED, "host": "fake"}
+LXD = {**cluster.LXD, "name": "lxd"}
 
 
 @contextlib.contextmanager
 def formed(product, size=3):
-    """A cluster in network namespaces of its own. Its `image` is a file that it has not imported yet."""
-    with tempfile.TemporaryDirectory(prefix="clients") as work:
-        os.chmod(work, 0o711)
-        lab = cluster.Cluster({**product, "prefix": f"sbc{os.getpid()}-"}, work, size, cluster.Rec(product["name"]))
+    """A cluster in the lab. Its `image` is a file that it has not imported yet."""
+    lab = cluster.Cluster(product, size, cluster.Rec(product["name"]))
+    try:
+        lab.form()
+        lab.image = busybox(f"{LAB}/busybox.tar")
+        yield lab
+    finally:
         try:
-            lab.form()
-            lab.image = busybox(f"{work}/busybox.tar")
-            yield lab
+            run(lab.nodes[0], "lxc list -f csv -c n | xargs -r lxc delete --force", timeout=60)
         finally:
-            try:
-                run(lab.nodes[0], "lxc list -f csv -c n | xargs -r lxc delete --force", timeout=60)
-            finally:
-                lab.destroy()
+            lab.destroy()
 
 
 def run(node, line, timeout=300):
     """A line of shell on a member, with the programs of this virtual environment."""
-    env = {**os.environ, "LXD_DIR": node.dir, "LXD_CONF": f"{node.cl.work}/lxc", "HOME": node.cl.work, "LC_ALL": "C.UTF-8",
-           "PATH": f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}", "no_proxy": "*"}
-    done = subprocess.run(["nsenter", f"--net=/run/netns/{node.ns}", "sh", "-c", line], env=env, cwd=node.cl.work,
+    env = {**node.env, "LXD_CONF": f"{node.cl.work}/lxc", "HOME": node.cl.work, "LC_ALL": "C.UTF-8",
+           "PATH": f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}"}
+    done = subprocess.run([*node.inside, "sh", "-c", line], env=env, cwd=node.cl.work,
                           stdin=subprocess.DEVNULL, capture_output=True, timeout=timeout)
     done.stdout, done.stderr = done.stdout.decode(), done.stderr.decode()  # text=True would lose carriage returns
     return done

@@ -1,0 +1,1 @@
+"""Starts namespaces and servers for all scripts: see README.md."""
