@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 
 use crate::lab::{Lab, Node, wait_for, with};
 
-const RELEASES: [&str; 3] = [FORMAT_0, "a5b9871b", "47866fb4"];
+const RELEASES: [&str; 4] = [FORMAT_0, "a5b9871b", "47866fb4", "6b3c8e9a"];
 /// The release without instances, volumes and backups.
 const FORMAT_0: &str = "bc97785";
 const SECRET_VARIABLE: &str = "environment.DB_PASSWORD";
-const TIMEOUT: Duration = Duration::from_secs(90);
+pub const TIMEOUT: Duration = Duration::from_secs(90);
 
 pub fn fixture(release: &str, name: &str) -> String {
     format!("{}/tests/fixtures/{release}/{name}", env!("CARGO_MANIFEST_DIR"))
@@ -46,7 +46,7 @@ pub fn start_on(host: &str, node: &mut Node, recorded: &Value) {
 }
 
 /// Whether `now` has everything that `then` has. A later release may add fields.
-fn keeps(now: &Value, then: &Value) -> bool {
+pub fn keeps(now: &Value, then: &Value) -> bool {
     match then.as_object() {
         Some(fields) => fields.iter().all(|(name, value)| keeps(&now[name], value)),
         None => now == then,
@@ -80,7 +80,7 @@ fn lasting(object: &Value) -> Value {
     object
 }
 
-fn stored(node: &Node) -> Vec<Value> {
+pub fn stored(node: &Node) -> Vec<Value> {
     let mut state = None;
     wait_for("the objects", TIMEOUT, || {
         state = node.get("/1.0/seedbed/objects");
@@ -90,9 +90,15 @@ fn stored(node: &Node) -> Vec<Value> {
 }
 
 fn assert_has_all(node: &Node, recorded: &Value, is_expected: impl Fn(&Value) -> bool) {
+    let count = recorded["objects"].as_array().expect("a list").len();
+    assert!(count > 25, "only {count} objects were recorded");
+    assert_has_objects(node, recorded, is_expected);
+}
+
+/// The member has the recorded objects, and no others.
+pub fn assert_has_objects(node: &Node, recorded: &Value, is_expected: impl Fn(&Value) -> bool) {
     let (now, then) = (stored(node), recorded["objects"].as_array().expect("a list"));
     let then: Vec<Value> = then.iter().map(lasting).collect();
-    assert!(then.len() > 25, "only {} objects were recorded", then.len());
     for then in then.iter().filter(|object| is_expected(object)) {
         let found = now.iter().find(|object| object["key"] == then["key"]).unwrap_or(&Value::Null);
         assert!(keeps(found, then), "{} has\n{found}\nin the place of\n{then}", node.name);
@@ -104,7 +110,7 @@ fn assert_has_all(node: &Node, recorded: &Value, is_expected: impl Fn(&Value) ->
 }
 
 /// The audit log and the history end with what the release has shown, hashes included.
-fn assert_has_past(node: &Node, recorded: &Value) {
+pub fn assert_has_past(node: &Node, recorded: &Value) {
     for list in ["audit", "history"] {
         let now = node.get(&format!("/1.0/seedbed/{list}")).expect("a list");
         for then in recorded[list].as_array().into_iter().flatten() {

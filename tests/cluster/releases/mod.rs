@@ -4,3 +4,4 @@ mod dormant;
 mod fixtures;
 mod inputs;
 mod programs;
+mod services;
