@@ -16,7 +16,9 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_kinds::tables::value::read_size;
 use seedbed_kinds::{Resource as _, directives, effective_key, secrets};
-use seedbed_model::{ClusterState, Config, Generation, Key, MemberName, Object, Phase, ProjectName, ReadSet, Spec};
+use seedbed_model::{
+    ClusterState, CollectMap as _, Config, Generation, Key, MemberName, Object, Phase, ProjectName, ReadSet, Spec,
+};
 use seedbed_service::blocking::block_in_place;
 use seedbed_service::{Replica, store_failed};
 
@@ -58,7 +60,7 @@ impl<'a> BackupSet<'a> {
         let expanded = instance::expanded(&subject.key, &spec, state);
         let volume = |device| state.get(&attached(device, &subject.key.project, state)?.located(member_of(subject)?));
         let volumes: BTreeMap<&Key, &Object> =
-            expanded.devices.values().filter_map(volume).map(|it| (&it.key, it)).collect();
+            expanded.devices.values().filter_map(volume).map(|it| (&it.key, it)).collect_map();
         Self { subject, volumes: volumes.into_values().collect(), expanded }
     }
 
@@ -89,7 +91,7 @@ impl<'a> BackupSet<'a> {
         let describe = |object: &Object| {
             let fields = DESCRIBED.into_iter().filter_map(|it| Some((it.to_owned(), json!(object.spec.0.get(it)?))));
             let mut described = DescribedObject {
-                spec: Spec(fields.collect()),
+                spec: Spec(fields.collect_map()),
                 secrets: object.applied.iter().flat_map(secrets::marked).map(str::to_owned).collect(),
                 ..DescribedObject::default()
             };
@@ -105,7 +107,7 @@ impl<'a> BackupSet<'a> {
             described.size = limits.value("size").and_then(read_size).filter(|size| *size > 0);
             (object.key.to_string(), described)
         };
-        BackupDescription { objects: self.objects().map(describe).collect() }
+        BackupDescription { objects: self.objects().map(describe).collect_map() }
     }
 }
 

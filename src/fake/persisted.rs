@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use seedbed_host::HostError;
-use seedbed_model::ReasonCode;
+use seedbed_model::{CollectMap as _, ReasonCode};
 
 /// A table of at most so many entries is always written whole.
 const SMALL: usize = 16;
@@ -39,7 +39,7 @@ impl<K: Ord + Serialize + DeserializeOwned, V: Serialize + DeserializeOwned> Per
         let text = file.as_deref().and_then(|file| std::fs::read_to_string(file).ok()).unwrap_or_default();
         let maps = serde_json::Deserializer::from_str(&text).into_iter::<BTreeMap<K, Option<V>>>();
         let last: BTreeMap<K, Option<V>> = maps.map_while(Result::ok).reduce(extended).unwrap_or_default();
-        let entries = last.into_iter().filter_map(|(key, value)| Some((key, value?))).collect();
+        let entries = last.into_iter().filter_map(|(key, value)| Some((key, value?))).collect_map();
         Self { file, table: Mutex::new(Table { entries, appends_left: 0 }) }
     }
 
@@ -73,7 +73,7 @@ impl<K: Ord + Serialize, V: Serialize> Table<K, V> {
             replace(file, &serde_json::to_vec(&self.entries)?)?;
             self.appends_left = 4 * self.entries.len();
         } else {
-            let changed: BTreeMap<&K, Option<&V>> = keys.iter().map(|key| (key, self.entries.get(key))).collect();
+            let changed: BTreeMap<&K, Option<&V>> = keys.iter().map(|key| (key, self.entries.get(key))).collect_map();
             File::options().append(true).open(file)?.write_all(&serde_json::to_vec(&changed)?)?;
             self.appends_left = appends_left - 1;
         }

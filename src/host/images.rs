@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{ByteStream, HostError, HostFuture};
-use seedbed_model::ReasonCode;
+use seedbed_model::{CollectMap as _, ReasonCode};
 
 /// The image files of one machine.
 pub trait Images: Send + Sync {
@@ -181,7 +181,7 @@ fn null_as_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(fro
 /// The same for a map and for each of its keys.
 fn without_nulls<'de, D: Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<BTreeMap<String, T>, D::Error> {
     let map: BTreeMap<String, Option<T>> = null_as_default(from)?;
-    Ok(map.into_iter().filter_map(|(key, value)| Some((key, value?))).collect())
+    Ok(map.into_iter().filter_map(|(key, value)| Some((key, value?))).collect_map())
 }
 
 impl Fingerprint {

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::Notice;
 use seedbed_host::{HostError, ObservedVolume, VolumeStep};
-use seedbed_model::{ReasonCode, Revision, Spec, Timestamp};
+use seedbed_model::{CollectMap as _, ReasonCode, Revision, Spec, Timestamp};
 
 /// A spec of any kind that has snapshots.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,7 +73,7 @@ pub fn steps(
     let left = volume.snapshots.iter().filter(is_left).map(|name| VolumeStep::RemoveSnapshot { name: name.clone() });
     let is_open = |request: &Revision| *request > volume.fulfilled && !has(*request, volume);
     let make = |request: Revision| (request, VolumeStep::Snapshot { name: request.to_string(), request });
-    let mut requested: BTreeMap<Revision, VolumeStep> = wanted.iter().copied().filter(is_open).map(make).collect();
+    let mut requested: BTreeMap<Revision, VolumeStep> = wanted.iter().copied().filter(is_open).map(make).collect_map();
     if let Some(RestoreRequest { snapshot, request }) = restore.filter(|it| it.request > volume.fulfilled) {
         if is_lost(snapshot, volume) {
             return Err(HostError::permanent(

@@ -19,7 +19,7 @@ use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{AFTER, FILES};
 use seedbed_kinds::profile::{Profile, is_heritable};
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
-use seedbed_model::{Code, Declared, Finding, Key};
+use seedbed_model::{Code, CollectMap as _, Declared, Finding, Key};
 
 /// What a file is to the rest of its set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -78,7 +78,7 @@ pub fn of(sources: &[Source], loaded: &Loaded, roles: &DocumentRoles, omitted: &
         let role = roles.get(&source.path).map_or(least, |role| least.max(*role));
         (source.path.clone(), FileOutline { role, bytes: 0 })
     };
-    let mut outlines: FileOutlines = sources.iter().map(of_text).collect();
+    let mut outlines: FileOutlines = sources.iter().map(of_text).collect_map();
     let mut raise = |file: &str, role: FileRole, bytes: usize| {
         if let Some(outline) = outlines.get_mut(file) {
             *outline = FileOutline { role: outline.role.max(role), bytes: outline.bytes + bytes };

@@ -11,8 +11,8 @@ use seedbed_kinds::profile::{Profile, ProfileSpec};
 use seedbed_kinds::project::{Project, ProjectSpec};
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    Change, Command, Config, Expect, Key, MemberId, MemberName, PlacementPolicy, ProjectName, Put, Spec, Stage,
-    Timestamp, Write,
+    Change, CollectMap as _, Command, Config, Expect, Key, MemberId, MemberName, PlacementPolicy, ProjectName, Put,
+    Spec, Stage, Timestamp, Write,
 };
 use seedbed_service::{CLUSTER_CERTIFICATE, CLUSTER_ID, EXTENSIONS, Pair, Release};
 use seedbed_store::{Store, StoreError};
@@ -26,7 +26,7 @@ pub async fn ensure(store: &Store, name: &MemberName, server: &Pair, at: Timesta
         return Ok(());
     }
     let member = member(MemberId(1), server);
-    let own = [(name.clone(), Config::default())].into_iter().collect();
+    let own = [(name.clone(), Config::default())].into_iter().collect_map();
     let changes = vec![
         put(Key::member(name), PlacementPolicy::Record, spec(&member)?, BTreeMap::new()),
         put(Key::membership(), PlacementPolicy::Record, membership(Clustering::Off)?, BTreeMap::new()),

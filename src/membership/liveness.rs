@@ -14,8 +14,8 @@ use crate::state::Membership;
 use seedbed_api::{ApiError, internal};
 use seedbed_kinds::member::id_of;
 use seedbed_model::{
-    Config, Key, LivenessReport, LogFault, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX,
-    StaleReason, millis,
+    CollectMap as _, Config, Key, LivenessReport, LogFault, MemberId, MemberLiveness, MemberName, Object, Phase,
+    SILENT_MS_MAX, StaleReason, millis,
 };
 use seedbed_reconcile::MemberSet;
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
@@ -195,7 +195,7 @@ fn roll(
     }
     let peers = node.store.peers();
     let faults = faults(&peers, records, before.report.faults, age_ms);
-    let confirmed = peers.iter().filter_map(|peer| Some((peer.peer.id, peer.confirmed?))).collect();
+    let confirmed = peers.iter().filter_map(|peer| Some((peer.peer.id, peer.confirmed?))).collect_map();
     Ok(Some(LivenessReport {
         at: server.replica.now(),
         term: leadership.term,
@@ -215,7 +215,7 @@ fn faults(
     age_ms: u64,
 ) -> BTreeMap<MemberName, LogFault> {
     let names: BTreeMap<MemberId, MemberName> =
-        records.iter().map(|record| (id_of(record), MemberName(record.key.name.clone()))).collect();
+        records.iter().map(|record| (id_of(record), MemberName(record.key.name.clone()))).collect_map();
     let named = |peer: &PeerStatus| names.get(&peer.peer.id).cloned();
     // Followers are always an entry or two behind: one that has ever had all entries counts as healed.
     let all = peers.iter().filter_map(|peer| peer.confirmed).max();
@@ -228,7 +228,7 @@ fn faults(
         Some((name, LogFault::PutBack { age_ms: then_ms, is_healed }.later(age_ms)?))
     });
     let mut faults: BTreeMap<MemberName, LogFault> =
-        carried_over.filter(|(name, _)| names.values().any(|it| it == name)).collect();
+        carried_over.filter(|(name, _)| names.values().any(|it| it == name)).collect_map();
     faults.extend(peers.iter().filter_map(|peer| Some((named(peer)?, peer.fault.clone()?))));
     faults
 }

@@ -6,6 +6,8 @@ use std::ops::{Deref, DerefMut};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::CollectMap as _;
+
 /// Configuration keys and their values. Values keep the text that the user wrote (`010` stays `010`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
@@ -53,9 +55,6 @@ impl<'a> FromIterator<(&'a str, &'a str)> for Config {
 
 impl FromIterator<(String, String)> for Config {
     fn from_iter<I: IntoIterator<Item = (String, String)>>(pairs: I) -> Self {
-        // Collecting into the map would compile a whole sort for each type of iterator.
-        let mut config = Self::default();
-        config.0.extend(pairs);
-        config
+        Self(pairs.into_iter().collect_map())
     }
 }

@@ -9,6 +9,7 @@ use super::health::MemberConditions;
 use super::log_fault::LogFault;
 use super::name::MemberName;
 use super::number::{MemberId, Term, Timestamp};
+use crate::CollectMap as _;
 
 /// When each member was last heard from.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,7 +112,7 @@ impl LivenessReport {
             let silent_ms = if seen.reachable { 0 } else { seen.silent_ms.saturating_add(age_ms) };
             LastSeen { heard: earlier(now, silent_ms), reachable: seen.reachable }
         };
-        Liveness { at: now, members: self.members.iter().map(|(name, it)| (name.clone(), seen(it))).collect() }
+        Liveness { at: now, members: self.members.iter().map(|(name, it)| (name.clone(), seen(it))).collect_map() }
     }
 }
 

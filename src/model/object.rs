@@ -14,6 +14,7 @@ use super::management::Management;
 use super::name::MemberName;
 use super::number::{Generation, Revision, Timestamp, Version};
 use super::spec::Spec;
+use crate::CollectMap as _;
 
 /// An object that a manifest declared or a client created, with its placements.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -209,7 +210,7 @@ impl Object {
     /// The member-specific keys of the members that are to have the object, for a [`Put`](super::Put) that leaves it
     /// where it is. A lost object has none.
     pub fn member_configs(&self) -> BTreeMap<MemberName, Config> {
-        self.assigned().map(|(member, placement)| (member.clone(), placement.config.clone())).collect()
+        self.assigned().map(|(member, placement)| (member.clone(), placement.config.clone())).collect_map()
     }
 
     /// Whether the object was lost together with its members: nothing is left of it until somebody places it anew.

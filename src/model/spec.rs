@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::config::Config;
+use crate::CollectMap as _;
 
 /// The part of an object that all members share: a JSON object in the form of its kind.
 ///
@@ -49,7 +50,7 @@ impl Spec {
 
     /// Replaces the `config` map.
     pub fn set_config(&mut self, config: &Config) {
-        let map = config.iter().map(|(key, value)| (key.clone(), Value::String(value.clone()))).collect();
+        let map = config.iter().map(|(key, value)| (key.clone(), Value::String(value.clone()))).collect_map();
         self.0.insert("config".to_owned(), Value::Object(map));
     }
 

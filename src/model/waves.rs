@@ -13,6 +13,7 @@ use super::config::Config;
 use super::name::MemberName;
 use super::number::Revision;
 use super::spec::Spec;
+use crate::CollectMap as _;
 
 /// A request for a rollout in waves.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -64,7 +65,7 @@ impl Waves {
     #[must_use]
     pub fn begun(self, id: Revision, held: impl Fn(&MemberName) -> KeptContent) -> Self {
         let later = self.order.iter().skip(1).flatten();
-        let kept = later.map(|member| (member.clone(), held(member))).collect();
+        let kept = later.map(|member| (member.clone(), held(member))).collect_map();
         Self { id, kept, ..self }
     }
 

@@ -11,7 +11,7 @@ use super::diff::merge::is_of_members;
 use super::diff::placement::DeclaredConfigs;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::{Rng, effective_key};
-use seedbed_model::{ClusterState, Declared, Desired, Key, Object, Phase, Policy};
+use seedbed_model::{ClusterState, CollectMap as _, Declared, Desired, Key, Object, Phase, Policy};
 
 /// The changes that restore the last applied declarations of these objects; their `before` is the current value.
 /// Undeclared objects have no drift, and neither have objects that are being removed.
@@ -40,12 +40,12 @@ pub fn last_desired<'a>(objects: impl Iterator<Item = &'a Object>, state: &Clust
     let is_effective =
         |object: &&Object| effective_key(&object.key, |project| stored_features(project, state)) == object.key;
     let declared = objects.filter(is_effective).filter_map(|object| Some((object.key.clone(), last_declared(object)?)));
-    Desired { objects: declared.collect() }
+    Desired { objects: declared.collect_map() }
 }
 
 /// The last applied declaration of one object; empty when it has none.
 pub fn last_desired_of(object: &Object) -> Desired {
-    Desired { objects: last_declared(object).map(|declared| (object.key.clone(), declared)).into_iter().collect() }
+    Desired { objects: last_declared(object).map(|declared| (object.key.clone(), declared)).into_iter().collect_map() }
 }
 
 fn last_declared(object: &Object) -> Option<Declared> {

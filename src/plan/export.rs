@@ -10,8 +10,8 @@ use seedbed_kinds::instance::service::AFTER;
 use seedbed_kinds::instance::without_image_keys;
 use seedbed_kinds::{self as kinds, Export as Exported, Kind, directives, secrets};
 use seedbed_model::{
-    ApplyMode, ClusterState, Config, Declared, Desired, Generation, Key, Management, MemberName, Object, Phase,
-    Placement, PlacementPolicy, Policy, Spec,
+    ApplyMode, ClusterState, CollectMap as _, Config, Declared, Desired, Generation, Key, Management, MemberName,
+    Object, Phase, Placement, PlacementPolicy, Policy, Spec,
 };
 
 /// A cluster, or a part of it, as a manifest.
@@ -87,7 +87,7 @@ pub(super) fn declare(object: &Object) -> Declared {
     // An instance without the field would get the default profile.
     let is_set = |field: &str, value: &serde_json::Value| !is_unset(value) || field == "profiles" && value.is_array();
     let declared_values = object.spec.0.iter().filter(|(field, value)| is_chosen(field) && is_set(field, value));
-    let mut spec = Spec(declared_values.map(|(field, value)| (field.clone(), value.clone())).collect());
+    let mut spec = Spec(declared_values.map(|(field, value)| (field.clone(), value.clone())).collect_map());
     let mut config = spec.config();
     // The same alias may stand for another image where the declaration is applied.
     let own_keys = without_image_keys(object);
@@ -104,7 +104,7 @@ pub(super) fn declare(object: &Object) -> Declared {
     }
     let before = DeclaredConfigs::read(object.applied.as_ref());
     let own = object.placements.iter().map(|(member, placement)| (member.clone(), own(&object.key, placement)));
-    let mut members = with_shared(own.collect(), before.members.get(MemberName::EVERY));
+    let mut members = with_shared(own.collect_map(), before.members.get(MemberName::EVERY));
     // Its data is on this member. A volume in Ceph has none in its key, and belongs to none.
     if matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed) && !kinds::is_local(&object.key)
     {

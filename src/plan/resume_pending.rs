@@ -7,8 +7,8 @@ use super::diff::placement::DeclaredConfigs;
 use super::impact::liveness::offline;
 use seedbed_kinds as kinds;
 use seedbed_model::{
-    Change, ClusterState, Config, Expect, Key, Liveness, MemberName, Object, Phase, PlacementPolicy, Put, Stage,
-    Timestamp, Write,
+    Change, ClusterState, CollectMap as _, Config, Expect, Key, Liveness, MemberName, Object, Phase, PlacementPolicy,
+    Put, Stage, Timestamp, Write,
 };
 
 /// The creates that can continue now.
@@ -60,7 +60,7 @@ fn live(object: &Object, members: &[MemberName]) -> Put {
     let owned = DeclaredConfigs::read(object.applied.as_ref());
     let members = if object.placement_policy == PlacementPolicy::Everywhere { members } else { &[] };
     let mut placements: BTreeMap<MemberName, Config> =
-        members.iter().map(|member| (member.clone(), owned.own(member))).collect();
+        members.iter().map(|member| (member.clone(), owned.own(member))).collect_map();
     placements.extend(object.member_configs());
     Put {
         key: object.key.clone(),

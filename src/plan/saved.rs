@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::change::PlannedChange;
 use super::report::{Plan, PlannedWrite};
-use seedbed_model::{Change, ClusterState, Expect, Key};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Expect, Key};
 
 impl Plan {
     /// The preconditions and changes of the plan's write. They contain values, secrets included.
@@ -32,7 +32,7 @@ impl Plan {
     #[doc(hidden)]
     pub fn reveal(&mut self, state: &ClusterState) {
         let mut by_key: BTreeMap<Key, &mut PlannedChange> =
-            self.changes.iter_mut().rev().map(|planned| (planned.key.clone(), planned)).collect();
+            self.changes.iter_mut().rev().map(|planned| (planned.key.clone(), planned)).collect_map();
         for change in &self.planned_write.changes {
             let Change::Put(put) = change else { continue };
             let Some(planned) = by_key.get_mut(&put.key) else { continue };

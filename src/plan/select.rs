@@ -18,8 +18,8 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{Resource as _, Strength, effective_key};
 use seedbed_model::{
-    ApplyMode, ClusterState, Code, Declared, Desired, Finding, Key, PartialState, Policy, ReadSet, Selection,
-    SyncPolicy, format_0,
+    ApplyMode, ClusterState, Code, CollectMap as _, Declared, Desired, Finding, Key, PartialState, Policy, ReadSet,
+    Selection, SyncPolicy, format_0,
 };
 
 /// The selected part of a desired state.
@@ -231,7 +231,7 @@ impl<'a> DeclaredSet<'a> {
 
     fn selected(&self, mut chosen: ChosenKeys, untouched: BTreeSet<Key>) -> Selected {
         let pick = |key: &Key| Some((key.clone(), self.desired.objects.get(key)?.clone()));
-        let mut objects: BTreeMap<Key, Declared> = chosen.keys.iter().filter_map(pick).collect();
+        let mut objects: BTreeMap<Key, Declared> = chosen.keys.iter().filter_map(pick).collect_map();
         // Implied objects need no selection, unless they exist and were excluded.
         chosen.needed_by.retain(|key, _| !self.implied.contains_key(key));
         let policy = Policy { apply: Some(ApplyMode::Ignore), ..Policy::default() };
@@ -245,7 +245,7 @@ impl<'a> DeclaredSet<'a> {
         {
             declared.spec.0.entry(RENAMED_FROM).or_insert_with(|| "".into());
         }
-        let needed_by = chosen.needed_by.into_iter().map(|(key, by)| (self.effective(&key), by)).collect();
+        let needed_by = chosen.needed_by.into_iter().map(|(key, by)| (self.effective(&key), by)).collect_map();
         Selected { desired: Desired { objects }, needed_by, left_out }
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::status_update::StatusUpdate;
 use super::task::{Task, TaskVersion};
 use super::work_queue::{Gates, Trigger};
-use seedbed_model::{Key, MemberName, Object, PlacementReport, Timestamp};
+use seedbed_model::{CollectMap as _, Key, MemberName, Object, PlacementReport, Timestamp};
 
 /// A report that was sent, but does not show in the state, is sent again after this time.
 const RESEND_MS: u64 = 5_000;
@@ -118,7 +118,7 @@ impl Attempts {
     /// a resync shows which objects are gone.
     pub fn keep(&mut self, me: &MemberName, objects: &[Object], trigger: Trigger) {
         let here = objects.iter().filter(|object| object.placements.contains_key(me));
-        let present: BTreeMap<&Key, &Object> = here.map(|object| (&object.key, object)).collect();
+        let present: BTreeMap<&Key, &Object> = here.map(|object| (&object.key, object)).collect_map();
         self.0.retain(|key, attempt| match present.get(key) {
             Some(object) => attempt.version.is_of(object),
             None => trigger == Trigger::Change && attempt.next == Next::AtResync,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::lister::Lister;
 use seedbed_kinds::{ContentInput, Inputs};
-use seedbed_model::{Key, KindName, MemberName, Version};
+use seedbed_model::{CollectMap as _, Key, KindName, MemberName, Version};
 use seedbed_store::StoreError;
 
 /// The inputs of each object at its last attempt, by their digests.
@@ -21,7 +21,7 @@ pub(super) struct InputWatch {
 impl InputWatch {
     /// Records the inputs with which `user` was reconciled.
     pub fn saw(&mut self, user: &Key, inputs: &Inputs) {
-        let seen: BTreeMap<Key, String> = inputs.iter().map(|input| (input.key.clone(), input.digest())).collect();
+        let seen: BTreeMap<Key, String> = inputs.iter().map(|input| (input.key.clone(), input.digest())).collect_map();
         let grants = inputs.grant_versions();
         self.kinds.extend(seen.keys().chain(grants.keys()).map(|input| input.kind.clone()));
         match grants.is_empty() {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::leader_duty::server_config;
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::Finalization;
-use seedbed_model::{Key, Level, MemberId, Object, Phase, Revision};
+use seedbed_model::{CollectMap as _, Key, Level, MemberId, Object, Phase, Revision};
 use seedbed_store::{Store, StoreError};
 
 /// The levels in the members' records. The records are only read again when one of them has changed.
@@ -45,7 +45,7 @@ impl Levels {
         read: impl FnOnce() -> Result<Vec<Object>, StoreError>,
     ) -> Result<(), StoreError> {
         if self.revision != Some(revision) {
-            self.spoken = read()?.iter().filter_map(spoken).collect();
+            self.spoken = read()?.iter().filter_map(spoken).collect_map();
             self.revision = Some(revision);
         }
         Ok(())

@@ -6,8 +6,8 @@ use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::server::offline_threshold_ms;
 use seedbed_model::{
-    Config, Key, LastSeen, Liveness, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX, Timestamp,
-    millis,
+    CollectMap as _, Config, Key, LastSeen, Liveness, MemberId, MemberLiveness, MemberName, Object, Phase,
+    SILENT_MS_MAX, Timestamp, millis,
 };
 use seedbed_plan::roles::Candidate;
 use seedbed_store::{Leadership, PeerStatus, Role, Store, StoreError};
@@ -29,7 +29,7 @@ impl MemberSet {
     /// Reads the current members; `None` when this member no longer leads.
     pub fn read(store: &Store, leadership: &Leadership, config: &Config) -> Result<Option<Self>, StoreError> {
         let Some(leader) = leadership.leader.as_ref().map(|leader| leader.id) else { return Ok(None) };
-        let peers: BTreeMap<MemberId, PeerStatus> = store.peers().into_iter().map(|it| (it.peer.id, it)).collect();
+        let peers: BTreeMap<MemberId, PeerStatus> = store.peers().into_iter().map(|it| (it.peer.id, it)).collect_map();
         let leading_ms = millis(leadership.since.elapsed());
         let records = store.list(Key::MEMBER)?;
         let joined = records.iter().filter(|record| record.phase == Phase::Created);
@@ -59,7 +59,7 @@ impl MemberSet {
             silent_ms: member.silent_ms,
             reachable: member.silent_ms <= SILENT_MS_MAX,
         };
-        self.members.iter().map(|member| (member.name.clone(), seen(member))).collect()
+        self.members.iter().map(|member| (member.name.clone(), seen(member))).collect_map()
     }
 
     pub(super) fn liveness(&self, at: Timestamp) -> Liveness {
@@ -67,7 +67,7 @@ impl MemberSet {
             heard: Timestamp(at.0.saturating_sub_unsigned(member.silent_ms)),
             reachable: member.candidate.is_reachable,
         };
-        Liveness { at, members: self.members.iter().map(|member| (member.name.clone(), seen(member))).collect() }
+        Liveness { at, members: self.members.iter().map(|member| (member.name.clone(), seen(member))).collect_map() }
     }
 }
 

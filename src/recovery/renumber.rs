@@ -17,7 +17,7 @@ use seedbed_client::{Client, ClientError};
 use seedbed_kinds::member::id_of;
 use seedbed_membership::state::Membership;
 use seedbed_membership::state_dir::StateDir;
-use seedbed_model::{Config, Key, MemberName, Object, address_covers};
+use seedbed_model::{CollectMap as _, Config, Key, MemberName, Object, address_covers};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::cluster::listen::listen_on;
 use seedbed_service::cluster::listen::{moved, own_change};
@@ -241,7 +241,7 @@ async fn announce(
     run: RunMode,
 ) -> BTreeMap<MemberName, ClientError> {
     let calls: Vec<_> = members.into_iter().map(|(name, client)| announce_to(name, client, address, run)).collect();
-    join_all(calls).await.into_iter().flatten().collect()
+    join_all(calls).await.into_iter().flatten().collect_map()
 }
 
 async fn announce_to(

@@ -19,7 +19,7 @@ use seedbed_membership::error::DaemonError;
 use seedbed_membership::error::api_error;
 use seedbed_membership::state_dir::StateDir;
 use seedbed_membership::{certificate, initial_records};
-use seedbed_model::{ClusterState, MemberName, Object};
+use seedbed_model::{ClusterState, CollectMap as _, MemberName, Object};
 use seedbed_service::{Pair, store_failed};
 use seedbed_store::{Epoch, Peer};
 
@@ -190,7 +190,7 @@ impl StoppedMember {
     /// When this is no member of a cluster, or its database cannot be read.
     pub fn addresses(&self) -> Result<BTreeMap<MemberName, String>, ApiError> {
         let (state, changes) = (self.cluster()?, addresses::read(&self.dir)?);
-        Ok(members(&state).into_iter().map(|it| (name_of(it), addresses::of(it, &changes))).collect())
+        Ok(members(&state).into_iter().map(|it| (name_of(it), addresses::of(it, &changes))).collect_map())
     }
 
     /// Checks new addresses for all members, and returns them with their ports.

@@ -20,7 +20,9 @@ use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{FILES, files::CONTENT};
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
-use seedbed_model::{ApplyMode, ClusterState, Config, Declared, Key, MemberName, Object, Phase, Spec, own_of};
+use seedbed_model::{
+    ApplyMode, ClusterState, CollectMap as _, Config, Declared, Key, MemberName, Object, Phase, Spec, own_of,
+};
 use seedbed_plan::as_stored;
 
 pub fn report(
@@ -120,7 +122,7 @@ impl DriftComparison<'_> {
         let Some(api) = mapping::of(key) else { return Vec::new() };
         let absent =
             api.kind.absent_values(key, &found).into_iter().map(|(name, means)| (name.to_owned(), means.to_owned()));
-        found.set_config(&Config(absent.collect()).overlaid(&found.config()));
+        found.set_config(&Config(absent.collect_map()).overlaid(&found.config()));
         let [digests, values, found] = [&self.digests, &self.values, &found].map(|spec| leaves(&spec.0));
         let changed = digests.iter().filter(|(path, wanted)| {
             let name = path.last().copied().unwrap_or_default();

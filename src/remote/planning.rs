@@ -20,7 +20,8 @@ use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
 use seedbed_model::{
-    Change, ClusterState, Code, Command, Desired, Finding, Key, Revision, Severity, SyncPolicy, Timestamp,
+    Change, ClusterState, Code, CollectMap as _, Command, Desired, Finding, Key, Revision, Severity, SyncPolicy,
+    Timestamp,
 };
 use seedbed_plan::{
     Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd, select,
@@ -142,7 +143,7 @@ pub fn writes(plan: &Plan) -> BTreeMap<Key, Change> {
         Change::Delete { key } | Change::Forget { key } => Some(key.clone()),
         Change::ForgetMember { .. } | Change::Remember { .. } | Change::RenameMember { .. } => None,
     };
-    entry.changes.into_iter().filter_map(|it| Some((key_of(&it)?, it))).collect()
+    entry.changes.into_iter().filter_map(|it| Some((key_of(&it)?, it))).collect_map()
 }
 
 /// Plans, and prunes no object that the server protects, or for which it knows a user that the planner does not, such as the network of an ACL.

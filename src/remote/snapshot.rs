@@ -25,7 +25,7 @@ use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::tables::shared;
 use seedbed_kinds::zone_record::ZoneRecord;
 use seedbed_kinds::{self as kinds, Resource as _, Routes, Scope};
-use seedbed_model::{Key, MemberName, PlacementPolicy, ProjectName, Timestamp, read_bool};
+use seedbed_model::{CollectMap as _, Key, MemberName, PlacementPolicy, ProjectName, Timestamp, read_bool};
 
 use access::ClientAccess;
 pub use unread::UnreadList;
@@ -242,7 +242,7 @@ impl ServerSnapshot {
     pub(crate) fn into_profiles_but(mut self, keys: &[Key]) -> KnownProfiles {
         keys.iter().for_each(|key| drop(self.objects.remove(key)));
         let profiles = self.objects.into_iter().filter(|(key, _)| is_profile(key));
-        KnownProfiles(profiles.map(|(key, answers)| (key, answers.shared)).collect())
+        KnownProfiles(profiles.map(|(key, answers)| (key, answers.shared)).collect_map())
     }
 
     fn add_item(&mut self, api: &ApiKind, project: &ProjectName, parent: &str, item: Value) {

@@ -17,8 +17,8 @@ use seedbed_kinds::instance::Instance;
 use seedbed_kinds::tables::key_table::{self, KeyScope};
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    Assignment, ClusterState, Condition, ConditionState, Config, Generation, Key, LastSeen, Liveness, MemberName,
-    Object, Phase, Placement, PlacementPhase, PlacementPolicy, ReasonCode, Revision, Spec, Timestamp,
+    Assignment, ClusterState, CollectMap as _, Condition, ConditionState, Config, Generation, Key, LastSeen, Liveness,
+    MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy, ReasonCode, Revision, Spec, Timestamp,
 };
 
 /// Stands for a value that the server reports only as set.
@@ -30,11 +30,11 @@ const INITIAL_SOURCE: &str = "volatile.initial_source";
 /// The objects and members of a server, as if no manifest had been applied.
 pub fn of(snapshot: &ServerSnapshot) -> ClusterState {
     let members = snapshot.members.iter().map(|member| record(Key::member(member), Spec::default()));
-    let enabled = Spec([("enabled".to_owned(), json!(true))].into_iter().collect());
+    let enabled = Spec([("enabled".to_owned(), json!(true))].into_iter().collect_map());
     let cluster = snapshot.info.is_clustered.then(|| record(Key::membership(), enabled));
     let objects =
         snapshot.objects.iter().filter_map(|(key, answers)| Some(object(mapping::of(key)?, key, answers, snapshot)));
-    let objects = members.chain(cluster).chain(objects).map(|object| (object.key.clone(), object)).collect();
+    let objects = members.chain(cluster).chain(objects).map(|object| (object.key.clone(), object)).collect_map();
     ClusterState { objects, ..ClusterState::default() }
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn liveness(snapshot: &ServerSnapshot) -> Liveness {
     let seen = |member: &MemberName| {
         (member.clone(), LastSeen { heard: snapshot.at, reachable: !snapshot.unknown.contains_key(member) })
     };
-    Liveness { at: snapshot.at, members: snapshot.members.iter().map(seen).collect() }
+    Liveness { at: snapshot.at, members: snapshot.members.iter().map(seen).collect_map() }
 }
 
 /// An object that is on no member.
@@ -59,7 +59,7 @@ fn object(api: &ApiKind, key: &Key, answers: &ObjectAnswers, snapshot: &ServerSn
         .own
         .iter()
         .map(|(member, own)| (member.clone(), (split(api, key, own, &answers.shared).1, &own["status"])))
-        .collect();
+        .collect_map();
     if is_on_all_members(key) {
         own.extend(snapshot.unknown.keys().map(|member| (member.clone(), (Config::default(), &Value::Null))));
     } else if placement_policy != PlacementPolicy::Record {
@@ -78,7 +78,7 @@ fn object(api: &ApiKind, key: &Key, answers: &ObjectAnswers, snapshot: &ServerSn
         generation,
         phase,
         placement_policy,
-        placements: placements.collect(),
+        placements: placements.collect_map(),
         references,
         ..record(key.clone(), spec)
     }
@@ -106,7 +106,7 @@ fn placement(config: Config, status: &Value, generation: Generation) -> Placemen
 /// The part of an answer that all members share, and its member-specific keys. `common` is the answer for no member.
 fn split(api: &ApiKind, key: &Key, answer: &Value, common: &Value) -> (Spec, Config) {
     let stored = api.fields.iter().filter(|field| **field != "config" && !answer[field].is_null());
-    let mut spec = Spec(stored.map(|field| ((*field).to_owned(), answer[field].clone())).collect());
+    let mut spec = Spec(stored.map(|field| ((*field).to_owned(), answer[field].clone())).collect_map());
     (api.read)(answer, &mut spec);
     let entities = if is_on_all_members(key) { api.kind.entities(&spec) } else { Vec::new() };
     let (mut shared, mut own) = (Config::default(), Config::default());

@@ -14,8 +14,8 @@ use seedbed_kinds::instance::service::file_record::FileRecord;
 use seedbed_kinds::instance::service::files::DeclaredFile;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{
-    Assignment, Condition, ConditionState, Config, Desired, Generation, Key, Object, Phase, Placement, PlacementPhase,
-    Policy, ProjectName, ReasonCode, Spec, Timestamp,
+    Assignment, CollectMap as _, Condition, ConditionState, Config, Desired, Generation, Key, Object, Phase, Placement,
+    PlacementPhase, Policy, ProjectName, ReasonCode, Spec, Timestamp,
 };
 use seedbed_sync::TargetError;
 
@@ -151,7 +151,7 @@ fn keep_files(declared: &mut Spec, record: &FileRecord) {
         ..DeclaredFile::default()
     };
     let files: BTreeMap<&String, DeclaredFile> =
-        record.deletable.iter().map(|(path, command)| (path, file(command))).collect();
+        record.deletable.iter().map(|(path, command)| (path, file(command))).collect_map();
     secrets::mark(declared, files.keys().map(|path| secrets::of_file(path)));
     declared.0.extend((!files.is_empty()).then(|| (secrets::FILES.to_owned(), serde_json::json!(files))));
 }

@@ -13,7 +13,7 @@ use seedbed_api::replication::{KeptStatus, ReplicaStatus, ReplicationOverview};
 use seedbed_api::{ApiError, internal};
 use seedbed_http::figures::{MetricFamily, gauge, has_samples, seconds};
 use seedbed_kinds::replication::{KeptData, MAX_LOSS, Replication, ReplicationPhase};
-use seedbed_model::{ClusterState, Key, Object, millis};
+use seedbed_model::{ClusterState, CollectMap as _, Key, Object, millis};
 use seedbed_service::peers::fanout;
 use seedbed_status::time::{rfc3339, spoken};
 
@@ -45,8 +45,8 @@ pub fn here(service: &ReplicationService, state: &ClusterState) -> MemberReplica
     MemberReplicas {
         ages: own
             .filter_map(|it| Some((it.instance.to_string(), files::age(host, SnapshotSet::read(host, &it)?.1))))
-            .collect(),
-        failures: service.failures.lock().iter().map(|(key, failure)| (key.to_string(), failure.clone())).collect(),
+            .collect_map(),
+        failures: service.failures.lock().iter().map(|(key, failure)| (key.to_string(), failure.clone())).collect_map(),
         takeover_failures: service.takeover_failures.lock().clone().into_iter().collect(),
         frozen: frozen.map(|lease| lease.instance).collect(),
         lease_failure: service.lease_failure.lock().clone(),
@@ -62,7 +62,7 @@ pub async fn everywhere(service: &ReplicationService) -> Result<ReplicationOverv
     let answers =
         fanout::get_of(server, &members, internal::REPLICAS, LIMIT, async { Ok(here(service, &state)) }).await?;
     let answers: BTreeMap<_, _> =
-        answers.into_iter().filter_map(|(member, answer)| Some((member, answer.ok()?))).collect();
+        answers.into_iter().filter_map(|(member, answer)| Some((member, answer.ok()?))).collect_map();
     let voters = records::voter_count(&server.replica);
     let replicas =
         all.iter().map(|it| status(it, (answers.get(&it.active), answers.get(&it.standby)), voters)).collect();

@@ -12,7 +12,7 @@ use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::replication::{KeptData, MEMBERS, Replication, ReplicationPhase};
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_model::{Change, ClusterState, Expect, Key, MemberName, Object, ReadSet, Spec};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Expect, Key, MemberName, Object, ReadSet, Spec};
 use seedbed_service::blocking::block_in_place;
 use seedbed_service::commit::commit_once;
 use seedbed_service::objects::records::record;
@@ -94,7 +94,7 @@ pub async fn read_current(replica: &Replica, kinds: &[&str]) -> Result<ClusterSt
 
 /// The change that stores a record.
 pub fn put(key: Key, content: &impl Serialize) -> Change {
-    record(key, Spec(json!(content).as_object().cloned().unwrap_or_default().into_iter().collect()))
+    record(key, Spec(json!(content).as_object().cloned().unwrap_or_default().into_iter().collect_map()))
 }
 
 /// The change that drops a record or an object, without any action of its member.

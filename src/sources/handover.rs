@@ -10,7 +10,7 @@ use super::requests::{set_source_status, source_status, with_request};
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
-use seedbed_model::{Change, ClusterState, Code, Desired, Expect, Finding, Key, Management, Object};
+use seedbed_model::{Change, ClusterState, Code, CollectMap as _, Desired, Expect, Finding, Key, Management, Object};
 use seedbed_plan::{namesakes, with_management};
 use seedbed_service::{ServerCore, commit_once, keys_of_source, store_failed, typed};
 use seedbed_sync::{GitLock, ScanFailure, SetLoader};
@@ -78,7 +78,7 @@ impl PruningSource<'_> {
     fn claimed(&self, source: &str, desired: &Desired, dropped: &[Object]) -> Result<BTreeSet<Key>, ApiError> {
         let owned = unlocated(keys_of_source(self.server, source).map_err(store_failed)?.iter());
         let state = ClusterState {
-            objects: dropped.iter().map(|it| (it.key.clone(), it.clone())).collect(),
+            objects: dropped.iter().map(|it| (it.key.clone(), it.clone())).collect_map(),
             ..ClusterState::default()
         };
         let new = desired.objects.iter().filter(|(key, _)| !owned.contains(&key.unlocated()));

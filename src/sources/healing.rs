@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::source_set::SourceSet;
 use seedbed_kinds::records;
-use seedbed_model::{Key, Object, Revision};
+use seedbed_model::{CollectMap as _, Key, Object, Revision};
 use seedbed_plan::Action;
 use seedbed_service::{ServerCore, SinceSource, keys_of_source, since_source, since_source_among};
 use seedbed_sync::round::interrupts;
@@ -97,7 +97,7 @@ impl Healing {
         // A member retries a failed object by itself, with a backoff.
         let drifted = changes.into_iter().filter(|change| change.action != Action::Retry);
         let (severe, plain): (Vec<_>, Vec<_>) = drifted.partition(interrupts);
-        self.unhealed = severe.into_iter().map(|change| (change.key, change.restarts)).collect();
+        self.unhealed = severe.into_iter().map(|change| (change.key, change.restarts)).collect_map();
         let needs_repair = is_one_gone || !plain.is_empty();
         self.has_drift = needs_repair || !self.unhealed.is_empty();
         needs_repair

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::edits::AppliedFiles;
 use seedbed_kinds::source::SourceStatus;
-use seedbed_model::{Declared, Desired, Key};
+use seedbed_model::{CollectMap as _, Declared, Desired, Key};
 use seedbed_sync::Digest;
 use seedbed_sync::round::set_name;
 
@@ -43,7 +43,7 @@ impl Declarations {
     }
 
     pub fn desired(&self) -> Desired {
-        Desired { objects: self.objects.iter().map(|(key, it)| (key.clone(), Declared::clone(it))).collect() }
+        Desired { objects: self.objects.iter().map(|(key, it)| (key.clone(), Declared::clone(it))).collect_map() }
     }
 }
 

@@ -14,8 +14,8 @@ use seedbed_api::{ObjectsReply, RunningStep};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::{self as kinds, Export};
 use seedbed_model::{
-    Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase, Placement,
-    PlacementPolicy, ReasonCode, Revision, Timestamp, natural_order,
+    CollectMap as _, Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase,
+    Placement, PlacementPolicy, ReasonCode, Revision, Timestamp, natural_order,
 };
 use seedbed_plan::RolloutProgress;
 
@@ -206,7 +206,7 @@ impl Row {
             is_record: object.placement_policy == PlacementPolicy::Record,
             is_known: true,
             is_converged: object.is_converged() && !object.placements.values().any(Placement::lacks_health),
-            cells: object.placements.keys().filter_map(|member| Some((member.clone(), cell(member)?))).collect(),
+            cells: object.placements.keys().filter_map(|member| Some((member.clone(), cell(member)?))).collect_map(),
             waves,
         }
     }
@@ -316,7 +316,7 @@ fn stopped_turns(objects: &[Object], silent: &BTreeMap<MemberName, Timestamp>) -
 
 fn silent(liveness: &BTreeMap<MemberName, LastSeen>) -> BTreeMap<MemberName, Timestamp> {
     let silent = liveness.iter().filter(|(_, seen)| !seen.reachable);
-    silent.map(|(member, seen)| (member.clone(), seen.heard)).collect()
+    silent.map(|(member, seen)| (member.clone(), seen.heard)).collect_map()
 }
 
 pub mod diagnosis;

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::{DEGRADED, HELD_BACK, Row, State, StatusView};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::hold;
-use seedbed_model::{Key, Object, Phase, Timestamp, plural};
+use seedbed_model::{CollectMap as _, Key, Object, Phase, Timestamp, plural};
 
 /// The objects that sources own, with their status.
 pub struct SourceObjects {
@@ -31,7 +31,7 @@ impl SourceObjects {
     /// The objects of one source.
     pub fn by(&self, source: &str) -> Vec<(&Object, &Row)> {
         let owned = self.reply.objects.iter().filter(|it| it.management.source.as_deref() == Some(source));
-        let owned: BTreeMap<&Key, &Object> = owned.map(|it| (&it.key, it)).collect();
+        let owned: BTreeMap<&Key, &Object> = owned.map(|it| (&it.key, it)).collect_map();
         self.view.rows.iter().filter_map(|row| Some((*owned.get(&row.key)?, row))).collect()
     }
 

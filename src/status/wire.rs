@@ -5,7 +5,7 @@ use serde_json::{Map, Value, json};
 use super::time::rfc3339;
 use super::{Cell, DisplayTime, Row, StatusNotice, StatusView, WaveProgress};
 use seedbed_api::RunningStep;
-use seedbed_model::Outdated;
+use seedbed_model::{CollectMap as _, Outdated};
 
 impl StatusView {
     /// The status as JSON at a moment.
@@ -52,7 +52,7 @@ impl Row {
     /// The row as JSON.
     pub fn json(&self) -> Value {
         let members: Map<String, Value> =
-            self.cells.iter().map(|(member, cell)| (member.to_string(), cell.json())).collect();
+            self.cells.iter().map(|(member, cell)| (member.to_string(), cell.json())).collect_map();
         let mut value = json!({
             "key": self.key.to_string(),
             "status": self.status(),

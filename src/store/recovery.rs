@@ -13,7 +13,7 @@ use super::raft::codec;
 use super::raft::epoch::Epoch;
 use super::raft::types::{LogId, Node, StoredMembership, common_level, node};
 use super::{disk, log, machine};
-use seedbed_model::{ClusterState, Level, MemberId, Term, Timestamp, Write};
+use seedbed_model::{ClusterState, CollectMap as _, Level, MemberId, Term, Timestamp, Write};
 
 /// A checked copy of the state in a directory of its own. All methods wait for the disk.
 pub struct DatabaseCopy {
@@ -125,7 +125,7 @@ impl DatabaseCopy {
     /// # Errors
     /// When the file cannot be written, or the voter is none of the members.
     pub fn regroup(&mut self, voter: MemberId, members: &[Peer], level: Level) -> Result<(), StoreError> {
-        let nodes: BTreeMap<u64, Node> = members.iter().map(|peer| (peer.id.0, node(peer, level))).collect();
+        let nodes: BTreeMap<u64, Node> = members.iter().map(|peer| (peer.id.0, node(peer, level))).collect_map();
         let group = Membership::<u64, Node>::new(vec![BTreeSet::from([voter.0])], nodes).map_err(|error| {
             StoreError::Membership { doing: format!("make member {voter} the only voter"), detail: error.to_string() }
         })?;

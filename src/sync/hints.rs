@@ -11,6 +11,8 @@ use notify::event::{AccessKind, AccessMode};
 use notify::{EventKind, RecommendedWatcher, RecursiveMode, Watcher as _};
 use tokio::sync::Notify;
 
+use seedbed_model::CollectMap as _;
+
 /// The watches of one tree.
 pub struct Hints {
     watcher: Option<RecommendedWatcher>,
@@ -48,7 +50,7 @@ impl Hints {
     pub fn arm(&mut self, dirs: &BTreeSet<PathBuf>) -> bool {
         let Some(watcher) = &mut self.watcher else { return false };
         let wanted: BTreeMap<PathBuf, Identity> =
-            dirs.iter().filter_map(|dir| Some((dir.clone(), identity(dir)?))).collect();
+            dirs.iter().filter_map(|dir| Some((dir.clone(), identity(dir)?))).collect_map();
         for (dir, _) in self.watched.iter().filter(|(dir, mark)| wanted.get(*dir) != Some(mark)) {
             // This fails when the kernel has removed the watch together with its directory.
             let _gone = watcher.unwatch(dir);

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use seedbed_manifest::Variables;
 use seedbed_model::dotenv::{self, VariableLine};
-use seedbed_model::{Code, Finding};
+use seedbed_model::{Code, CollectMap as _, Finding};
 
 /// The variables, and a warning wherever the two readings differ. A file that is not valid dotenv is read literally.
 ///
@@ -17,7 +17,7 @@ pub fn read(file: &str, text: &str) -> Result<(Variables, Vec<Finding>), (usize,
         (Ok(lines), literal) => {
             let (variables, mut warnings) = last_values(file, lines);
             let last: BTreeMap<_, _> =
-                literal.iter().flatten().map(|(line, (name, value))| (name, (*line, value))).collect();
+                literal.iter().flatten().map(|(line, (name, value))| (name, (*line, value))).collect_map();
             warnings.extend(last.into_iter().filter_map(|(name, (line, value))| {
                 variables.get(name).filter(|read| *read != value).map(|_| both_readings(file, line, name, value))
             }));
@@ -50,7 +50,7 @@ pub fn last_values(file: &str, lines: Vec<VariableLine>) -> (Variables, Vec<Find
             .helping("remove one of the lines")
     };
     let warnings = overridden.into_iter().map(warning).collect();
-    (last.into_iter().map(|(name, (_, value))| (name, value)).collect(), warnings)
+    (last.into_iter().map(|(name, (_, value))| (name, value)).collect_map(), warnings)
 }
 
 /// The name and the text behind `=` of each line; `None` when a line has no name.

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::backend::Backend;
 use seedbed_api::ApiError;
-use seedbed_model::{MemberName, Outdated};
+use seedbed_model::{CollectMap as _, MemberName, Outdated};
 use seedbed_status::DisplayTime;
 
 /// Who asks which member for what.
@@ -71,7 +71,7 @@ pub struct Fields(BTreeMap<String, String>);
 impl Fields {
     /// Reads them as browsers encode them.
     pub fn read(encoded: &[u8]) -> Self {
-        Self(form_urlencoded::parse(encoded).into_owned().collect())
+        Self(form_urlencoded::parse(encoded).into_owned().collect_map())
     }
 
     /// A field; empty when it is missing.

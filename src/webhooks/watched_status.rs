@@ -9,7 +9,7 @@ use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::{self, SourceKind, SourceStatus};
 use seedbed_kinds::webhook::EventKind;
-use seedbed_model::{LastSeen, MemberName, Object, Timestamp};
+use seedbed_model::{CollectMap as _, LastSeen, MemberName, Object, Timestamp};
 use seedbed_service::{LocalMember, ServerCore, offline_after_ms, rfc3339, store_failed, typed};
 
 /// The status of all members and sources.
@@ -25,7 +25,7 @@ pub fn statuses(server: &ServerCore, node: &LocalMember) -> Result<Vec<WatchedSt
     let mut watched: Vec<WatchedStatus> = members.iter().map(of_member).collect();
     let members: Vec<MemberName> = members.into_iter().map(|member| MemberName(member.key.name)).collect();
     let statuses = node.store.list(SourceStatus::KIND).map_err(store_failed)?;
-    let statuses: BTreeMap<&String, &Object> = statuses.iter().map(|status| (&status.key.name, status)).collect();
+    let statuses: BTreeMap<&String, &Object> = statuses.iter().map(|status| (&status.key.name, status)).collect_map();
     for source in node.store.list(SourceKind::KIND).map_err(store_failed)? {
         let status = statuses.get(&source.key.name).map(|status| typed::<SourceStatus>(status)).transpose()?;
         let status = status.unwrap_or_default().seen(&typed(&source)?, &members, &liveness.members);

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::MemberConfigKey;
 use seedbed_model::{
-    Config, Desired, Finding, Key, KindName, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated,
-    Revision, Secret, Selection, SyncPolicy, Timestamp,
+    CollectMap as _, Config, Desired, Finding, Key, KindName, LastSeen, LogFault, MemberConditions, MemberName, Object,
+    Outdated, Revision, Secret, Selection, SyncPolicy, Timestamp,
 };
 
 /// The body of `POST /1.0/seedbed/plan`. The metadata of the response is the plan.
@@ -251,7 +251,7 @@ impl ObjectsReply {
         }
         self.hidden.extend(hidden);
         let mut known: BTreeMap<Key, Object> =
-            std::mem::take(&mut self.objects).into_iter().map(|object| (object.key.clone(), object)).collect();
+            std::mem::take(&mut self.objects).into_iter().map(|object| (object.key.clone(), object)).collect_map();
         gone.iter().for_each(|key| drop(known.remove(key)));
         known.extend(objects.into_iter().map(|object| (object.key.clone(), object)));
         self.objects = known.into_values().collect();

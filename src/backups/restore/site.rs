@@ -13,7 +13,7 @@ use seedbed_api::backup_targets::{SiteRestoreItem, SiteRestorePost};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::backup_target::BackupTarget;
 use seedbed_kinds::backups::{AwaitedRestore, BackupRestore};
-use seedbed_model::{Change, ClusterState, Expect, Key, Object, Timestamp};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Expect, Key, Object, Timestamp};
 use seedbed_service::objects::records::{record, spec_of, validated};
 use seedbed_service::{Caller, ServerCore, commit_once};
 
@@ -69,7 +69,7 @@ fn repositories(
     state: &ClusterState,
 ) -> Result<Vec<seedbed_host::backups::BackupRepository>, ApiError> {
     let mut targets: BTreeMap<&String, Object> =
-        state.of_kind(BackupTarget::KIND).map(|it| (&it.key.name, it.clone())).collect();
+        state.of_kind(BackupTarget::KIND).map(|it| (&it.key.name, it.clone())).collect_map();
     for (name, spec) in &post.targets {
         let key = BackupTarget::key(name);
         targets.insert(name, Object { spec: validated(&key, spec.clone())?, ..Object::blank(key) });

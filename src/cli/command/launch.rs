@@ -10,7 +10,7 @@ use crate::instance::{InProject, image_source, naming_image, operate};
 use crate::session::Session;
 use seedbed_api::{Instance, InstanceSource, Operation, paths};
 use seedbed_client::ClientError;
-use seedbed_model::{Key, PlacementPhase};
+use seedbed_model::{CollectMap as _, Key, PlacementPhase};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::variable;
@@ -112,7 +112,7 @@ async fn reported_failure(key: &Key, session: &Session) -> Option<String> {
 }
 
 fn body(args: &LaunchArgs, source: &InstanceSource) -> Value {
-    let config: BTreeMap<&String, &String> = args.config.iter().map(|(key, value)| (key, value)).collect();
+    let config: BTreeMap<&String, &String> = args.config.iter().map(|(key, value)| (key, value)).collect_map();
     let mut devices = BTreeMap::new();
     if let Some(pool) = &args.storage {
         devices.insert("root", json!({"type": "disk", "path": "/", "pool": pool}));

@@ -7,6 +7,7 @@ use serde_json::json;
 use crate::instance::{InProject, operate};
 use crate::session::Session;
 use seedbed_api::{ImageAlias, ImagePut, PublishPost, PublishSource, paths};
+use seedbed_model::CollectMap as _;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::variable;
@@ -42,7 +43,7 @@ pub async fn run(args: &PublishArgs, session: &Session) -> Result<Exit, Failure>
         source: if name.contains('/') { PublishSource::Snapshot { name } } else { PublishSource::Instance { name } },
         put: ImagePut {
             public: args.public,
-            properties: args.properties.iter().cloned().collect(),
+            properties: args.properties.iter().cloned().collect_map(),
             ..ImagePut::default()
         },
         aliases: args

@@ -20,7 +20,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::source::access::AGE_KEY;
 use seedbed_kinds::source::{ROLLBACK, Reason, STRICT_SYNC, SourceKind, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{ClusterState, Key, Object};
+use seedbed_model::{ClusterState, CollectMap as _, Key, Object};
 use seedbed_plan::users;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -165,7 +165,7 @@ impl Grants {
         let names: Vec<&String> = self.allow_env.iter().filter(|name| !name.is_empty()).collect();
         let env = (!self.allow_env.is_empty()).then(|| ("env".to_owned(), json!(names)));
         let dir = self.secrets_dir.as_ref().map(|dir| ("secrets_dir".to_owned(), json!(dir)));
-        [raw, exec, env, dir].into_iter().flatten().collect()
+        [raw, exec, env, dir].into_iter().flatten().collect_map()
     }
 }
 
@@ -207,7 +207,7 @@ impl Limits {
         let failures = self.max_failures.map(|max| ("max_failures".to_owned(), json!(max)));
         let named: Vec<&String> = self.windows.iter().filter(|window| !window.is_empty()).collect();
         let windows = (!self.windows.is_empty()).then(|| ("windows".to_owned(), json!(named)));
-        [prune, max, heal, canary, failures, windows].into_iter().flatten().collect()
+        [prune, max, heal, canary, failures, windows].into_iter().flatten().collect_map()
     }
 }
 
@@ -345,8 +345,10 @@ fn lost(name: &str, status: &SourceStatus) -> Result<(), Failure> {
 /// Waits until the members have made the objects of a source, and the instances that have its profiles.
 async fn converge(name: &str, status: &SourceStatus, limit: Duration, session: &Session) -> Result<Exit, Failure> {
     let all = session.client.objects(&[]).await.map_err(failure)?.objects;
-    let state =
-        ClusterState { objects: all.into_iter().map(|it| (it.key.clone(), it)).collect(), ..ClusterState::default() };
+    let state = ClusterState {
+        objects: all.into_iter().map(|it| (it.key.clone(), it)).collect_map(),
+        ..ClusterState::default()
+    };
     let is_owned = |object: &&Object| object.management.source.as_deref() == Some(name);
     let mut keys: Vec<Key> = state.objects.values().filter(is_owned).map(|object| object.key.clone()).collect();
     let profiles: Vec<Key> = keys.iter().filter(|key| is_heritable(key)).cloned().collect();

@@ -15,7 +15,7 @@ use seedbed_api::{ApiError, Environment, ServerInfo, ServerPut, paths};
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::program;
-use seedbed_model::{Config, Key};
+use seedbed_model::{CollectMap as _, Config, Key};
 use seedbed_service::cluster::configuration::configuration;
 use seedbed_service::cluster::configure;
 use seedbed_service::cluster::listen::listen_keys;
@@ -144,7 +144,7 @@ fn shown(config: &Config) -> Map<String, Value> {
         let value = if is_secret(key) { json!(true) } else { json!(value) };
         (key.clone(), value)
     };
-    config.iter().map(show).collect()
+    config.iter().map(show).collect_map()
 }
 
 fn is_secret(key: &str) -> bool {

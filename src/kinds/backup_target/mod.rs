@@ -10,7 +10,7 @@ use super::registry::{CellFormat, Column, Handling, KindNames, Problem, Resource
 use super::tables::cron::Cron;
 use super::tables::value;
 use seedbed_host::backups::BackupRepository;
-use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Code, CollectMap as _, Config, Key, MemberName, PlacementPolicy, Spec};
 
 /// The stores of restic, as the prefixes of their addresses.
 const STORES: [&str; 8] = ["sftp", "rest", "s3", "swift", "b2", "azure", "gs", "rclone"];
@@ -86,7 +86,7 @@ impl Resource for BackupTarget {
 
     fn example(&self) -> Spec {
         let fields = [("repository", "/mnt/backups"), ("password_file", "/etc/seedbed/restic.key")];
-        Spec(fields.map(|(field, value)| (field.to_owned(), value.into())).into_iter().collect())
+        Spec(fields.map(|(field, value)| (field.to_owned(), value.into())).into_iter().collect_map())
     }
 
     fn check(&self, key: &Key, spec: &BackupTargetSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{Handling, KindNames, Problem, Resource, UnknownFields, lenient};
-use seedbed_model::{Code, Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
+use seedbed_model::{Code, CollectMap as _, Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
 
 /// The kind.
 pub struct Hold;
@@ -56,7 +56,7 @@ pub fn held<'a>(holds: impl IntoIterator<Item = &'a Object>, now: Timestamp) -> 
         let spec: HoldSpec = object.spec.read().ok()?;
         Some((spec.key.parse().ok()?, spec))
     };
-    of_kind.filter_map(read).filter(|(_, spec)| spec.until > now).collect()
+    of_kind.filter_map(read).filter(|(_, spec)| spec.until > now).collect_map()
 }
 
 /// How long an expired hold stays listed, in milliseconds, so that users can still find it.
@@ -88,7 +88,7 @@ impl Resource for Hold {
     }
 
     fn example(&self) -> Spec {
-        Spec([("key".to_owned(), "profile/web".into()), ("until".to_owned(), 1.into())].into_iter().collect())
+        Spec([("key".to_owned(), "profile/web".into()), ("until".to_owned(), 1.into())].into_iter().collect_map())
     }
 
     fn check(&self, key: &Key, spec: &HoldSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {

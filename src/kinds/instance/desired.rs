@@ -25,7 +25,7 @@ use seedbed_host::{
     Bandwidth, DesiredContainer, DesiredVolume, Device, DirectNic, Disk, DiskSource, HostError, IdRange, Limits, Mac,
     Nic, NicFilter, Reservation, VolumeId, VolumeKind,
 };
-use seedbed_model::{Condition, Config, Object, ReasonCode};
+use seedbed_model::{CollectMap as _, Condition, Config, Object, ReasonCode};
 
 /// The reason of an instance whose root is in another storage pool than its root disk names.
 pub const ROOT_ELSEWHERE: ReasonCode = ReasonCode::CannotChange;
@@ -71,7 +71,7 @@ pub fn desired(local: &Local<InstanceSpec>) -> Result<DesiredContainer, HostErro
         root: root_in(local, &all)?.id,
         ids: ids(local, &all.config)?,
         limits: limits(local, &all.config)?,
-        environment: environment.map(|(name, value)| (name.to_owned(), value.clone())).collect(),
+        environment: environment.map(|(name, value)| (name.to_owned(), value.clone())).collect_map(),
         devices: devices(local, &all)?,
         nesting: is_on(&all.config, "security.nesting"),
         architecture: architecture.to_owned(),

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use seedbed_host::HostError;
-use seedbed_model::{Config, Key, Object, ReasonCode, Spec, read_bool};
+use seedbed_model::{CollectMap as _, Config, Key, Object, ReasonCode, Spec, read_bool};
 
 /// What stands before the name of a property.
 pub const IMAGE_KEYS: &str = "image.";
@@ -16,7 +16,7 @@ pub fn keys_of_image(image: &Object) -> Config {
         let value = value.as_str().filter(|value| !name.is_empty() && !value.is_empty())?;
         Some((format!("{IMAGE_KEYS}{name}"), value.to_owned()))
     };
-    Config(properties.filter_map(key).collect())
+    Config(properties.filter_map(key).collect_map())
 }
 
 /// The configuration of an instance whose root is replaced by that of another image, or by an empty one. Keys that its

@@ -74,7 +74,8 @@ use super::snapshots::RestoreRequest;
 use super::tables::restricted;
 use seedbed_host::transfer::Transfer;
 use seedbed_model::{
-    ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec, Timestamp,
+    ClusterState, CollectMap as _, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec,
+    Timestamp,
 };
 
 pub use actuator::written_root;
@@ -316,7 +317,7 @@ impl Resource for Instance {
     fn example(&self) -> Spec {
         let root = json!({"type": "disk", "path": "/", "pool": "data"});
         let fields = [("profiles", json!([])), ("devices", json!({ "root": root }))];
-        Spec(fields.map(|(field, value)| (field.to_owned(), value)).into_iter().collect())
+        Spec(fields.map(|(field, value)| (field.to_owned(), value)).into_iter().collect_map())
     }
 
     fn entities(&self, _: &InstanceSpec) -> Vec<&'static str> {

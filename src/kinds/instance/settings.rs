@@ -18,7 +18,7 @@ use seedbed_host::{
     Account, ContainerSettings, DesiredContainer, Device, DeviceNode, DeviceQuery, DirectNic, GuestData, HaltPolicy,
     IdMap, NicFilter, StartOptions,
 };
-use seedbed_model::Config;
+use seedbed_model::{CollectMap as _, Config};
 
 /// The keys that cloud-init acts on, after either prefix.
 const CLOUD_INIT_KEYS: [&str; 3] = ["network-config", "user-data", "vendor-data"];
@@ -35,8 +35,10 @@ pub fn settings(
     let halt = HaltPolicy { priority, timeout_s: shutdown_timeout_s(&all.config) };
     let has_guest_api = !is_off(&all.config, "security.devlxd") && !is_off(&all.config, "security.guestapi");
     let start = start_options(&all.config);
-    let nodes = all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_node(device)?))).collect();
-    let queries = all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_query(device)?))).collect();
+    let nodes =
+        all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_node(device)?))).collect_map();
+    let queries =
+        all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_query(device)?))).collect_map();
     let swap_bytes = swap_bytes(&all.config);
     let recursive_disks =
         all.devices.iter().filter(|(_, it)| is_on(it, "recursive")).map(|(name, _)| name.clone()).collect();
@@ -67,7 +69,7 @@ fn start_options(config: &Config) -> StartOptions {
     let text = |key: &str| config.value(key).unwrap_or_default();
     let below = |prefix: &str| {
         let set = config.iter().filter(|(_, value)| !value.is_empty());
-        set.filter_map(|(key, value)| Some((key.strip_prefix(prefix)?.to_owned(), value.clone()))).collect()
+        set.filter_map(|(key, value)| Some((key.strip_prefix(prefix)?.to_owned(), value.clone()))).collect_map()
     };
     let modules = text("linux.kernel_modules").split(',').map(str::trim).filter(|name| !name.is_empty());
     StartOptions {
@@ -101,7 +103,7 @@ fn device_node(device: &Config) -> Option<DeviceNode> {
 fn device_query(device: &Config) -> Option<DeviceQuery> {
     let is_usb = device.value("type").filter(|kind| QUERY_TYPES.contains(kind))? == "usb";
     let keys = ["vendorid", "productid", "pci", "id", "serial", "busnum", "devnum"].into_iter();
-    let filters = keys.filter_map(|key| Some((key.to_owned(), device.value(key)?.to_owned()))).collect();
+    let filters = keys.filter_map(|key| Some((key.to_owned(), device.value(key)?.to_owned()))).collect_map();
     let required = !is_usb || is_on(device, "required");
     Some(DeviceQuery { is_usb, filters, owner: node_owner(device), mode: node_mode(device), required })
 }
@@ -118,7 +120,7 @@ fn node_mode(device: &Config) -> u32 {
 fn guest_data(local: &Local<InstanceSpec>, all: Expanded, container: &DesiredContainer) -> GuestData {
     let instance_id = instance_id(local, &all, container);
     let Expanded { config, mut devices } = all;
-    let config = config.0.into_iter().filter(|(key, value)| GuestData::shows(key) && !value.is_empty()).collect();
+    let config = config.0.into_iter().filter(|(key, value)| GuestData::shows(key) && !value.is_empty()).collect_map();
     for (name, device) in &mut devices {
         if let Some(Device::Nic(nic)) = container.devices.get(name) {
             device.insert("hwaddr".to_owned(), nic.hwaddr.to_string());
@@ -134,7 +136,7 @@ fn instance_id(local: &Local<InstanceSpec>, all: &Expanded, container: &DesiredC
         return id.to_owned();
     }
     let keys = GuestData::PREFIXES.iter().flat_map(|prefix| CLOUD_INIT_KEYS.map(|key| format!("{prefix}{key}")));
-    let keys: BTreeMap<String, &str> = keys.filter_map(|key| all.config.value(&key).map(|it| (key, it))).collect();
+    let keys: BTreeMap<String, &str> = keys.filter_map(|key| all.config.value(&key).map(|it| (key, it))).collect_map();
     let interfaces: Vec<&str> = container.nics().map(|nic| nic.name.as_str()).collect();
     let digest = Sha256::digest(json!([local.uid, machine_name(&local.key), keys, interfaces]).to_string());
     uuid::Builder::from_random_bytes(std::array::from_fn(|at| digest[at])).into_uuid().to_string()

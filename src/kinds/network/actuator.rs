@@ -14,7 +14,7 @@ use seedbed_host::{
     BridgeMedium, BridgePart, BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, MemberServices,
     ObservedBridge, RejectedSetting, StepContext,
 };
-use seedbed_model::{Config, Key, ReasonCode};
+use seedbed_model::{CollectMap as _, Config, Key, ReasonCode};
 
 /// Creates, changes and removes networks on one member.
 pub struct NetworkActuator;
@@ -123,7 +123,7 @@ impl Actuator<MemberServices> for NetworkActuator {
         MemberServices { host, .. }: &MemberServices,
     ) -> Result<BTreeMap<String, Value>, HostError> {
         let links = host.network.links().await?;
-        Ok(links.into_iter().map(|link| (link.name.clone(), unmanaged(&link))).collect())
+        Ok(links.into_iter().map(|link| (link.name.clone(), unmanaged(&link))).collect_map())
     }
 
     async fn act(

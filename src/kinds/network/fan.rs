@@ -9,7 +9,7 @@ use super::NetworkSpec;
 use super::settings::{Settings, Wrong};
 use crate::registry::Local;
 use seedbed_host::{Cidr, HostError, Link, Reach, Tunnel, TunnelEnds};
-use seedbed_model::{Code, Config, MemberName, Object, ReasonCode};
+use seedbed_model::{Code, CollectMap as _, Config, MemberName, Object, ReasonCode};
 
 /// The subnet that carries the overlay.
 pub const UNDERLAY: &str = "fan.underlay_subnet";
@@ -180,7 +180,7 @@ pub fn foreign_names<'a>(
     let others = network.assigned().filter(|(member, _)| *member != me);
     let servers: BTreeMap<&MemberName, Ipv4Addr> = others
         .filter_map(|(member, it)| Some((member, v4(subnet(overlay, it.config.value(ADDRESS)?.parse().ok()?).nth(1)))))
-        .collect();
+        .collect_map();
     let zones = servers.values().map(|server| {
         let [a, b, c, _] = server.octets();
         (format!("{c}.{b}.{a}.in-addr.arpa"), *server)
@@ -188,7 +188,7 @@ pub fn foreign_names<'a>(
     // The name of a project may have characters that no domain has.
     let instances = instances.filter(|(name, _)| super::settings::is_domain(name));
     let names = instances.filter_map(|(name, member)| Some((format!("{name}.{domain}"), *servers.get(member)?)));
-    Some(zones.chain(names).collect())
+    Some(zones.chain(names).collect_map())
 }
 
 #[cfg(test)]

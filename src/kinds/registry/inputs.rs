@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 
-use seedbed_model::{Config, Key, MemberName, Object, Placement, Spec, Version};
+use seedbed_model::{CollectMap as _, Config, Key, MemberName, Object, Placement, Spec, Version};
 
 /// The one member-specific key that other members read: an input has its values in the field `members` of its spec.
 pub(crate) const PUBLISHED_KEY: &str = "volatile.network.ipv4.address";
@@ -143,7 +143,7 @@ fn with_published(object: &Object) -> Spec {
     let mut spec = object.spec.clone();
     let published =
         object.assigned().filter_map(|(member, placement)| Some((member, placement.config.value(PUBLISHED_KEY)?)));
-    let members: Map<String, Value> = published.map(|(member, value)| (member.to_string(), value.into())).collect();
+    let members: Map<String, Value> = published.map(|(member, value)| (member.to_string(), value.into())).collect_map();
     spec.0.extend((!members.is_empty()).then(|| ("members".to_owned(), members.into())));
     spec
 }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use seedbed_model::Key;
+use seedbed_model::{CollectMap as _, Key};
 
 /// The place of an object in that order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ impl StartOrder {
     /// For each object, those that come right before it. No project waits for another one, which could keep it off for hours.
     pub fn predecessors(mut all: Vec<(Key, Self)>) -> BTreeMap<Key, Vec<Key>> {
         all.sort_by_cached_key(|(key, order)| (key.project.clone(), Reverse(order.priority), key.clone()));
-        all.chunk_by(|(one, _), (next, _)| one.project == next.project).flat_map(Self::chain).collect()
+        all.chunk_by(|(one, _), (next, _)| one.project == next.project).flat_map(Self::chain).collect_map()
     }
 
     fn chain(all: &[(Key, Self)]) -> BTreeMap<Key, Vec<Key>> {

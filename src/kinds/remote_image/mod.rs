@@ -11,7 +11,7 @@ use super::image_spec::{DeclaredImageSpec, alias_fault};
 use super::registry::actuator::BuiltIn;
 use super::registry::{AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Resource, Scope};
 use super::unsupported::refused_field;
-use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Code, CollectMap as _, Config, Key, MemberName, PlacementPolicy, Spec};
 
 /// The kind.
 pub struct DeclaredImage;
@@ -34,7 +34,7 @@ impl Resource for DeclaredImage {
         &[Column::NAME, Column::new("SOURCE", "/source", CellFormat::Text), Column::DESCRIPTION, Column::STATE];
 
     fn example(&self) -> Spec {
-        Spec([("source".to_owned(), "images:debian/12".into())].into_iter().collect())
+        Spec([("source".to_owned(), "images:debian/12".into())].into_iter().collect_map())
     }
 
     fn check(&self, key: &Key, spec: &DeclaredImageSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {

@@ -17,7 +17,8 @@ use super::records::trial::Trial;
 use super::registry::{Handling, KindNames, Need, Problem, Resource, UnknownFields, lenient};
 use super::tables::{key_table, value};
 use seedbed_model::{
-    Canary, Code, Config, Heal, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp, millis, read_duration,
+    Canary, Code, CollectMap as _, Config, Heal, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp, millis,
+    read_duration,
 };
 use window::Window;
 
@@ -216,7 +217,7 @@ impl Resource for SourceKind {
     }
 
     fn example(&self) -> Spec {
-        Spec([("git".to_owned(), "https://git.example/site.git".into())].into_iter().collect())
+        Spec([("git".to_owned(), "https://git.example/site.git".into())].into_iter().collect_map())
     }
 
     fn check(&self, key: &Key, spec: &SourceSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {

@@ -17,7 +17,7 @@ use super::registry::{
     AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Prune, Resource, Texts, UnknownFields, Variants,
     lenient,
 };
-use seedbed_model::{Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
+use seedbed_model::{CollectMap as _, Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
 
 pub use disk_filter::FIND;
 
@@ -95,7 +95,7 @@ impl Resource for StoragePool {
     ];
 
     fn example(&self) -> Spec {
-        Spec([("driver".to_owned(), "dir".into())].into_iter().collect())
+        Spec([("driver".to_owned(), "dir".into())].into_iter().collect_map())
     }
 
     fn entities(&self, spec: &StoragePoolSpec) -> Vec<&'static str> {

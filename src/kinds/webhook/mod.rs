@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::{Handling, KindNames, Problem, Resource, UnknownFields, lenient};
 use super::tables::value;
-use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Code, CollectMap as _, Config, Key, MemberName, PlacementPolicy, Spec};
 
 pub use status::WebhookStatus;
 
@@ -136,7 +136,7 @@ impl Resource for Webhook {
     const HANDLING: Handling = Handling { in_lxd: false, ..Handling::USUAL };
 
     fn example(&self) -> Spec {
-        Spec([("url".to_owned(), "https://ci.example/".into())].into_iter().collect())
+        Spec([("url".to_owned(), "https://ci.example/".into())].into_iter().collect_map())
     }
 
     fn check(&self, key: &Key, spec: &WebhookSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {

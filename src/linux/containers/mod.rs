@@ -49,7 +49,7 @@ use seedbed_host::{
     Disturbance, Engine, ExecRequest, Execution, FoundFile, GuestSocket, HostError, HostFuture, IdRange, NewFile,
     ObservedContainer, Power, Stability, TerminalSize,
 };
-use seedbed_model::ReasonCode;
+use seedbed_model::{CollectMap as _, ReasonCode};
 
 pub use guard::{GUARD_COMMAND, LinuxGuard, run_guard};
 pub use pause::RunningContainers;
@@ -171,7 +171,7 @@ impl LinuxContainers {
             Some(ids) => ids,
             unread => {
                 let recorded = record::all(&self.state)?.into_iter();
-                unread.insert(recorded.map(|folder| (folder.name.clone(), folder.ids())).collect())
+                unread.insert(recorded.map(|folder| (folder.name.clone(), folder.ids())).collect_map())
             }
         };
         let others = || {

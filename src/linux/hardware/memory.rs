@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::entry::KernelFile;
 use seedbed_host::hardware::{MemoryNode, MemoryResources, SystemLoad};
+use seedbed_model::CollectMap as _;
 
 /// The memory of the machine.
 pub fn memory(top: &KernelFile) -> MemoryResources {
@@ -71,7 +72,7 @@ impl MemoryInfo {
             let (number, factor) = value.trim().strip_suffix(" kB").map_or((value.trim(), 1), |number| (number, 1024));
             Some((key, number.parse::<u64>().ok()? * factor))
         };
-        Self(dir.text(name).lines().filter_map(line).collect())
+        Self(dir.text(name).lines().filter_map(line).collect_map())
     }
 
     fn get(&self, key: &str) -> u64 {

@@ -14,7 +14,7 @@ use crate::set::index::SetIndex;
 use crate::set::memory_estimate;
 use crate::set::object_set::{ObjectSet, SetObject};
 use seedbed_kinds::instance::service::{AFTER, order};
-use seedbed_model::{Code, Desired, Finding, Key};
+use seedbed_model::{Code, CollectMap as _, Desired, Finding, Key};
 
 /// The data about the whole set that the rules need.
 pub struct LintContext<'a, 's> {
@@ -125,7 +125,7 @@ impl<'d> Linter<'d> {
     }
 
     fn cycle(&self, index: &SetIndex<'_>) -> Option<Finding> {
-        let specs = self.desired.objects.iter().map(|(key, declared)| (key, &declared.spec)).collect();
+        let specs = self.desired.objects.iter().map(|(key, declared)| (key, &declared.spec)).collect_map();
         let cycle = order::depths(&specs, &|key| index.objects.contains_key(key)).err()?;
         Some(order::cycle_finding(&cycle).at(self.desired.objects.get(cycle.first()?)?.place(&[AFTER])))
     }

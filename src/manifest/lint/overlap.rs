@@ -7,7 +7,7 @@ use crate::set::compact_place::CompactPlace;
 use crate::set::object_set::SetObject;
 use seedbed_kinds::Spot;
 use seedbed_kinds::network::{Cidr, Family};
-use seedbed_model::{Code, Finding, Key, Place};
+use seedbed_model::{Code, CollectMap as _, Finding, Key, Place};
 
 /// The subnet of a declared network.
 pub struct Subnet {
@@ -48,7 +48,7 @@ pub fn subnets(found: &SetObject<'_>, seen: impl Fn(&Place) -> CompactPlace) -> 
     if keys.is_empty() {
         return Vec::new();
     }
-    let config: BTreeMap<&str, &str> = found.declared.spec.config_entries().collect();
+    let config: BTreeMap<&str, &str> = found.declared.spec.config_entries().collect_map();
     let written = keys.iter().filter_map(|name| Some((*name, config.get(name)?)));
     let read = written.filter_map(|(name, text)| {
         // What is no address with a prefix (`auto`, `none`, a mistake) is the kind's business.

@@ -16,7 +16,7 @@ use crate::report::findings::Findings;
 use crate::set::object_set::LIKELY_MAX;
 use crate::yaml::dom::{Document, Value, YamlNode};
 use seedbed_kinds::tables::key_table;
-use seedbed_model::{Code, Finding, Place, pointer};
+use seedbed_model::{Code, CollectMap as _, Finding, Place, pointer};
 
 /// The maximum number of reported unknown keys per mapping.
 const UNKNOWN_MAX: usize = 1_000;
@@ -60,7 +60,9 @@ impl SchemaResult {
                 let entries = entries.iter().map(|entry| (below(&entry.key), entry));
                 let usable = entries.filter(|(path, _)| is_usable(path));
                 Json::Object(
-                    usable.map(|(path, entry)| (entry.key.to_string(), self.usable_at(&entry.value, &path))).collect(),
+                    usable
+                        .map(|(path, entry)| (entry.key.to_string(), self.usable_at(&entry.value, &path)))
+                        .collect_map(),
                 )
             }
         }

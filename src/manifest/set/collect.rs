@@ -19,8 +19,8 @@ use seedbed_kinds::storage_pool::FIND;
 use seedbed_kinds::tables::value;
 use seedbed_kinds::{self as kinds, Parent};
 use seedbed_model::{
-    ApplyMode, Code, Config, Declared, Finding, Key, MemberName, PlacementPolicy, Policy, ProjectName, Severity, Spec,
-    pointer,
+    ApplyMode, Code, CollectMap as _, Config, Declared, Finding, Key, MemberName, PlacementPolicy, Policy, ProjectName,
+    Severity, Spec, pointer,
 };
 
 /// Adds the server configuration of one document to the set.
@@ -75,7 +75,10 @@ type Fields = Map<String, Json>;
 /// The schemas of the fields in each section.
 static FIELDS: LazyLock<BTreeMap<&'static str, &'static Fields>> = LazyLock::new(|| {
     let fields = |name: &str| SCHEMA.pointer(&format!("/properties/{name}/items/properties"))?.as_object();
-    section::applied().chain([CERTIFICATES]).filter_map(|section| Some((section.name, fields(section.name)?))).collect()
+    section::applied()
+        .chain([CERTIFICATES])
+        .filter_map(|section| Some((section.name, fields(section.name)?)))
+        .collect_map()
 });
 
 struct Reader<'a, 'd> {
@@ -155,7 +158,7 @@ impl<'d> Reader<'_, 'd> {
         // Permissions are always declared: what is left out must not depend on what the server happens to have.
         let usual =
             [("type", json!("client")), ("restricted", json!(false)), ("projects", json!([])), (PEM_FIELD, json!(pem))];
-        let mut spec = Spec(usual.into_iter().map(|(field, value)| (field.to_owned(), value)).collect());
+        let mut spec = Spec(usual.into_iter().map(|(field, value)| (field.to_owned(), value)).collect_map());
         let is_stored = |field: &str| ![PEM_FIELD, "token", "trust_token"].contains(&field);
         for entry in node.entries().iter().filter(|it| is_stored(&it.key) && !self.is_broken(|| path.clone(), &it.key))
         {
@@ -223,7 +226,7 @@ impl<'d> Reader<'_, 'd> {
     fn members(&self, node: &YamlNode<'_>, path: &[String]) -> BTreeMap<MemberName, Config> {
         let usable = node.entries().iter().filter(|entry| !self.is_broken(|| path.to_vec(), &entry.key));
         let config = |entry: &Entry<'_>| self.config(&entry.value, || [path, &[entry.key.to_string()]].concat());
-        usable.map(|entry| (MemberName::from(&*entry.key), config(entry))).collect()
+        usable.map(|entry| (MemberName::from(&*entry.key), config(entry))).collect_map()
     }
 
     fn field(&self, field: &str, node: &YamlNode<'_>, path: impl FnOnce() -> Vec<String>, spec: &mut Spec) {
@@ -279,7 +282,7 @@ fn filled(json: Json, schema: Option<&Json>) -> Json {
                 let own = schema?.get("properties").and_then(|properties| properties.get(key));
                 own.or_else(|| schema?.get("additionalProperties"))
             };
-            Json::Object(map.into_iter().map(|(key, value)| (key.clone(), filled(value, of(&key)))).collect())
+            Json::Object(map.into_iter().map(|(key, value)| (key.clone(), filled(value, of(&key)))).collect_map())
         }
         Json::Array(items) => {
             let of = schema.and_then(|schema| schema.get("items"));

@@ -8,7 +8,7 @@ use crate::report::findings::Findings;
 use crate::yaml::dom::{Document, Span, YamlNode};
 use seedbed_kinds::tables::{key_table, value};
 use seedbed_kinds::{self as kinds, Examined, Kind, Need, Problem, Spot, directives, secrets};
-use seedbed_model::{Code, Declared, Finding, Key, MemberName, Place, pointer};
+use seedbed_model::{Code, CollectMap as _, Declared, Finding, Key, MemberName, Place, pointer};
 
 /// The maximum number of keys that are searched for a misspelling.
 pub const LIKELY_MAX: usize = 100;
@@ -84,7 +84,7 @@ impl<'d> ObjectSet<'d> {
                 break;
             }
             let Declared { spec, members, here, policy: _, at: _ } = &found.declared;
-            let own = members.keys().map(|member| (member.clone(), found.declared.own(member))).collect();
+            let own = members.keys().map(|member| (member.clone(), found.declared.own(member))).collect_map();
             let Examined { problems, needs } = kinds::examine(found.kind, key, spec, &own, here);
             found.needs = needs;
             for problem in problems {

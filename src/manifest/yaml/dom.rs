@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use serde_json::Value as Json;
 
-use seedbed_model::Place;
+use seedbed_model::{CollectMap as _, Place};
 
 /// One document of a source.
 #[derive(Debug)]
@@ -141,7 +141,7 @@ impl<'a> YamlNode<'a> {
             (Value::List(items), _) => Json::Array(items.iter().map(|item| item.json(scalars)).collect()),
             (Value::Map(entries), _) => {
                 let pair = |entry: &Entry<'_>| (entry.key.clone().into_owned(), entry.value.json(scalars));
-                Json::Object(entries.iter().map(pair).collect())
+                Json::Object(entries.iter().map(pair).collect_map())
             }
         }
     }

@@ -9,7 +9,7 @@ use crate::cluster::poll_schedule::takes_turns;
 use crate::cluster::removal::step_down;
 use seedbed_api::{ApiError, internal};
 use seedbed_kinds::member::id_of;
-use seedbed_model::MemberId;
+use seedbed_model::{CollectMap as _, MemberId};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::cluster::roles::voters;
 use seedbed_service::error::store_failed;
@@ -103,7 +103,7 @@ async fn announce(server: &ServerCore, is_stopping: bool, limit: Duration) -> An
         others.retain(|it| it.role == Role::Voter);
     }
     let calls: Vec<_> = others.into_iter().map(|it| announce_to(server, it.peer, is_stopping, limit)).collect();
-    join_all(calls).await.into_iter().flatten().collect()
+    join_all(calls).await.into_iter().flatten().collect_map()
 }
 
 async fn announce_to(server: &ServerCore, peer: Peer, is_stopping: bool, limit: Duration) -> Option<(MemberId, bool)> {

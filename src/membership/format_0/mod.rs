@@ -19,7 +19,7 @@ use super::durable;
 use super::error::DaemonError;
 use seedbed_client::fingerprint;
 use seedbed_kinds::format_0::SpecConversion;
-use seedbed_model::{MemberId, Spec};
+use seedbed_model::{CollectMap as _, MemberId, Spec};
 use seedbed_service::access::password;
 use seedbed_service::cluster::listen::{CLUSTER_ADDRESS, HTTPS_ADDRESS};
 use seedbed_service::{CLUSTER_CERTIFICATE, CLUSTER_ID};
@@ -94,7 +94,7 @@ impl OldDatabase<'_> {
         let file = places.into_iter().find(|file| file.exists()).unwrap_or_else(|| self.state_dir.join("server.crt"));
         let missing = || DaemonError::Unreadable { path: file.clone(), detail: "it is missing".to_owned() };
         let certificate = durable::read(&file)?.ok_or_else(missing)?;
-        let standalone = Spec([(CLUSTER_ID.to_owned(), fingerprint(&certificate)?.into())].into_iter().collect());
+        let standalone = Spec([(CLUSTER_ID.to_owned(), fingerprint(&certificate)?.into())].into_iter().collect_map());
         let mut clustered = standalone.clone();
         clustered.0.insert(CLUSTER_CERTIFICATE.to_owned(), certificate.into());
         Ok(SpecConversion { standalone, clustered, password: password::from_format_0 })

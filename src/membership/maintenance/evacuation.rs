@@ -11,7 +11,7 @@ use seedbed_api::maintenance::{ClusterMemberStatePost, MemberAction};
 use seedbed_api::{ApiError, Operation};
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase};
-use seedbed_model::MemberName;
+use seedbed_model::{CollectMap as _, MemberName};
 use seedbed_plan::maintenance::{Situation, evacuate, restore};
 use seedbed_service::commit::commit_changes;
 use seedbed_service::error::store_failed;
@@ -83,7 +83,7 @@ async fn follow(
         if let Some(outcome) = outcome(evacuation.as_ref(), &name, action) {
             let displaced = evacuation.iter().flat_map(|it| &it.displaced).map(|it| it.key.clone());
             let warnings = stranded_forwards(&server, &displaced.collect::<Vec<_>>(), &name);
-            return outcome.map(|result| result.into_iter().chain(with_warnings(warnings)).collect());
+            return outcome.map(|result| result.into_iter().chain(with_warnings(warnings)).collect_map());
         }
         if let Some(evacuation) = &evacuation {
             handle.show("evacuation_progress", evacuation.progress());

@@ -14,6 +14,7 @@ use seedbed_api::joining::{CHOICES, InitChoices, PREFLIGHT};
 use seedbed_api::{InitRequest, paths};
 use seedbed_host::Reach;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
+use seedbed_model::CollectMap as _;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::machine::failed;
 use seedbed_service::server::ServerCore;
@@ -54,6 +55,6 @@ async fn choices(State(server): State<Arc<ServerCore>>, Extension(caller): Exten
     let global = links.iter().flat_map(|link| &link.addresses).filter(|address| matches!(address.scope, Reach::Global));
     ApiResponse::of(&InitChoices {
         addresses: global.map(|address| address.cidr.address.to_string()).collect(),
-        drivers: drivers.into_iter().map(|driver| (driver.name, driver.missing)).collect(),
+        drivers: drivers.into_iter().map(|driver| (driver.name, driver.missing)).collect_map(),
     })
 }

@@ -12,8 +12,8 @@ use seedbed_kinds as kinds;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{LAST_POWER, PowerState, is_fingerprint};
 use seedbed_model::{
-    Assignment, Change, ClusterState, Code, Condition, Config, Declared, Generation, Key, Object, Phase, Placement,
-    PlacementPhase, Revision, Timestamp,
+    Assignment, Change, ClusterState, Code, CollectMap as _, Condition, Config, Declared, Generation, Key, Object,
+    Phase, Placement, PlacementPhase, Revision, Timestamp,
 };
 
 /// What a manifest writes for a subnet that the cluster chooses.
@@ -58,7 +58,7 @@ pub fn apply(plan: Plan, state: &mut ClusterState) -> InventedValues {
             applied: put.applied,
             management: put.management.unwrap_or_default(),
             references: put.references,
-            placements: put.placements.into_iter().map(|(member, config)| (member, ready(config))).collect(),
+            placements: put.placements.into_iter().map(|(member, config)| (member, ready(config))).collect_map(),
             ..Object::blank(put.key.clone())
         };
         state.objects.insert(put.key, object);

@@ -20,7 +20,9 @@ use crate::report::{Plan, PlannedWrite};
 use assumptions::{Assumptions, add_record};
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{Resource as _, SeededRng};
-use seedbed_model::{ClusterState, Desired, Finding, Key, LastSeen, Liveness, Severity, SyncPolicy, Timestamp};
+use seedbed_model::{
+    ClusterState, CollectMap as _, Desired, Finding, Key, LastSeen, Liveness, Severity, SyncPolicy, Timestamp,
+};
 
 /// The owner of the base's objects while deletions are planned for a caller who names no source.
 const OWNER: &str = "the base";
@@ -109,7 +111,7 @@ impl BaseComparison<'_> {
     fn preview(&self, state: &ClusterState, policy: &SyncPolicy, unchecked: &BTreeSet<Key>) -> Plan {
         let (members, at) = (state.members(), Timestamp::default());
         let here = members.first().cloned().unwrap_or_else(|| assumptions::ANY_MEMBER.into());
-        let members = members.into_iter().map(|name| (name, LastSeen { heard: at, reachable: true })).collect();
+        let members = members.into_iter().map(|name| (name, LastSeen { heard: at, reachable: true })).collect_map();
         let liveness = Liveness { at, members };
         let context = Context { here: &here, liveness: &liveness, mode: self.mode, sync_policy: Some(policy) };
         let rng = &mut SeededRng::new(state.revision.0);

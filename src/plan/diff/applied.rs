@@ -5,7 +5,7 @@ use super::placement::DeclaredConfigs;
 use crate::context::Mode;
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS};
 use seedbed_kinds::{self as kinds, secrets};
-use seedbed_model::{Declared, Key, MemberName, Object, Spec};
+use seedbed_model::{CollectMap as _, Declared, Key, MemberName, Object, Spec};
 
 /// The declaration to store; `None` keeps the stored one.
 pub fn applied(
@@ -23,7 +23,7 @@ pub fn applied(
     // A rename is done once, and may leave the manifest afterwards without a change.
     let is_kept = |field: &str| field != RENAMED_FROM || !directives::has(key, field);
     let fields = declared.spec.0.iter().filter(|(field, value)| !is_unset(value) && is_kept(field));
-    let mut applied = Spec(fields.map(|(field, value)| (field.clone(), value.clone())).collect());
+    let mut applied = Spec(fields.map(|(field, value)| (field.clone(), value.clone())).collect_map());
     owned.write(&mut applied);
     Some(applied)
 }

@@ -12,7 +12,7 @@ use seedbed_kinds::server::MASK_ENVIRONMENT;
 use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_kinds::tables::value::read_bool;
 use seedbed_kinds::{self as kinds, directives};
-use seedbed_model::{ApplyMode, ClusterState, Config, Key, Management, Object, Policy, Spec};
+use seedbed_model::{ApplyMode, ClusterState, CollectMap as _, Config, Key, Management, Object, Policy, Spec};
 
 /// The path of a change of the owner.
 pub const OWNER: &str = "source";
@@ -77,7 +77,7 @@ pub fn show_environment(fields: &mut [FieldChange], before: Option<&Spec>, after
 
 /// The differences between two member-specific configurations.
 pub fn between_configs(key: &Key, before: Option<&Config>, after: &Config) -> Vec<FieldChange> {
-    let flat = |config: &Config| config.iter().map(|(key, value)| (key.clone(), value.clone())).collect();
+    let flat = |config: &Config| config.iter().map(|(key, value)| (key.clone(), value.clone())).collect_map();
     changes(key, &before.map(flat).unwrap_or_default(), &flat(after), &[])
 }
 

@@ -12,7 +12,8 @@ use crate::rules::ownership;
 use seedbed_kinds::project::{FEATURES_BY_DEFAULT, Project, with_default_features};
 use seedbed_kinds::{self as kinds, Resource as _, effective_key};
 use seedbed_model::{
-    ApplyMode, ClusterState, Config, Declared, Desired, Key, Object, Place, ProjectName, Spec, read_bool,
+    ApplyMode, ClusterState, CollectMap as _, Config, Declared, Desired, Key, Object, Place, ProjectName, Spec,
+    read_bool,
 };
 
 /// All desired objects, declared and implied, under their effective keys.
@@ -107,7 +108,7 @@ pub fn implied(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeMap<
         let (companion, _) = companion(key, &Spec::default(), &desired.objects, state, mode)?;
         Some((companion, key.clone()))
     };
-    desired.objects.keys().filter_map(pair).collect()
+    desired.objects.keys().filter_map(pair).collect_map()
 }
 
 /// The companion that an object with this declaration implies, under the planned configuration of its project.

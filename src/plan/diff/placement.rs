@@ -14,7 +14,8 @@ use crate::scheduler::{self, SchedulerInput};
 use seedbed_kinds::tables::key_table::{self, Edit};
 use seedbed_kinds::{self as kinds, Kind};
 use seedbed_model::{
-    Code, Config, Declared, Finding, Generation, Key, MemberName, Object, Placement, PlacementPolicy, Spec, own_of,
+    Code, CollectMap as _, Config, Declared, Finding, Generation, Key, MemberName, Object, Placement, PlacementPolicy,
+    Spec, own_of,
 };
 
 /// Keys without which a member would become unreachable. A manifest that leaves them out does not unset them.
@@ -265,10 +266,10 @@ impl DeclaredConfigs {
     pub fn write(&self, applied: &mut Spec) {
         for (field, configs) in [(APPLIED_MEMBERS, &self.members), (APPLIED_HERE, &self.here)] {
             let texts = |config: &Config| -> Map<String, Value> {
-                config.iter().map(|(key, value)| (key.clone(), Value::String(value.clone()))).collect()
+                config.iter().map(|(key, value)| (key.clone(), Value::String(value.clone()))).collect_map()
             };
             let map: Map<String, Value> =
-                configs.iter().map(|(member, config)| (member.0.clone(), Value::Object(texts(config)))).collect();
+                configs.iter().map(|(member, config)| (member.0.clone(), Value::Object(texts(config)))).collect_map();
             if !map.is_empty() {
                 applied.0.insert(field.to_owned(), Value::Object(map));
             }
@@ -277,7 +278,7 @@ impl DeclaredConfigs {
 
     // The declarations of other members' files stay, because each member may have a file of its own.
     fn updated(mut self, declared: &Declared, reader: &MemberName) -> Self {
-        self.members = declared.members.iter().filter(|(_, config)| !config.is_empty()).map(cloned_entry).collect();
+        self.members = declared.members.iter().filter(|(_, config)| !config.is_empty()).map(cloned_entry).collect_map();
         self.here.remove(reader);
         if !declared.here.is_empty() {
             self.here.insert(reader.clone(), declared.here.clone());

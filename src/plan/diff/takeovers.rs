@@ -3,7 +3,9 @@
 use crate::context::PlanInput;
 use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::replication::{Takeover, followed_instance};
-use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Phase, Severity};
+use seedbed_model::{
+    ClusterState, Code, CollectMap as _, Declared, Desired, Finding, Key, MemberName, Object, Phase, Severity,
+};
 
 /// The member of a volume or a forward, if that is not the one in its key.
 pub fn location(key: &Key, declared: &Declared, desired: &Desired, state: &ClusterState) -> Option<MemberName> {
@@ -19,7 +21,7 @@ pub fn location(key: &Key, declared: &Declared, desired: &Desired, state: &Clust
 pub fn declaration(key: &Key, mut declared: Declared, state: &ClusterState) -> Declared {
     if let Some(stored) = state.get(key).filter(|stored| Takeover::of(stored).is_some()) {
         let place = |(named, own)| (instead_of(stored, &named).unwrap_or(named), own);
-        declared.members = std::mem::take(&mut declared.members).into_iter().map(place).collect();
+        declared.members = std::mem::take(&mut declared.members).into_iter().map(place).collect_map();
     }
     declared
 }

@@ -8,7 +8,7 @@ use super::{ApiRequest, Refusal, companions, guard, holding, newly_set};
 use crate::rules::restricted::restrict;
 use crate::scheduler::{self, Load, SchedulerInput};
 use seedbed_kinds::{Completion, Kind, Problem, Rng, variant};
-use seedbed_model::{Command, Config, MemberName, Object, Phase, Severity, Spec, Stage};
+use seedbed_model::{CollectMap as _, Command, Config, MemberName, Object, Phase, Severity, Spec, Stage};
 
 /// Creates an object: `POST` without a target.
 ///
@@ -37,7 +37,7 @@ pub fn create(request: &ApiRequest<'_>, spec: &Spec, rng: &mut dyn Rng) -> Resul
     shared_spec.set_config(&shared);
     match stored {
         None if !guard::is_spread(request) => {
-            let placements = request.members().into_iter().map(|member| (member, own.clone())).collect();
+            let placements = request.members().into_iter().map(|member| (member, own.clone())).collect_map();
             go_live(request, kind, &shared_spec, placements, rng)
         }
         Some(object) if object.phase == Phase::Created => Err(messages.already_created(guard::is_spread(request))),
@@ -73,7 +73,7 @@ pub fn create_everywhere(request: &ApiRequest<'_>, spec: &Spec, rng: &mut dyn Rn
     }
     guard::require_reachable(request, &request.members())?;
     let mut placements: BTreeMap<MemberName, Config> =
-        request.members().into_iter().map(|member| (member, own.clone())).collect();
+        request.members().into_iter().map(|member| (member, own.clone())).collect_map();
     placements.extend(stored.map(Object::member_configs).unwrap_or_default());
     let shared_spec = stored.map_or_else(|| shared_spec.clone(), |stored| overlaid(&stored.spec, &shared_spec));
     go_live(request, kind, &shared_spec, placements, rng)
@@ -104,7 +104,7 @@ pub fn create_on(
     let spec = complete(request, kind, &shared_spec, rng)?;
     let chosen = chosen_members(request, kind, &spec, target)?;
     guard::require_reachable(request, &chosen)?;
-    let placements = chosen.into_iter().map(|member| (member, own.clone())).collect();
+    let placements = chosen.into_iter().map(|member| (member, own.clone())).collect_map();
     create_live(request, kind, spec, placements)
 }
 
@@ -146,7 +146,7 @@ fn finalize(
             return Err(messages.not_pending());
         }
         guard::require_reachable(request, &members)?;
-        let placements = members.into_iter().map(|member| (member, Config::default())).collect();
+        let placements = members.into_iter().map(|member| (member, Config::default())).collect_map();
         return go_live(request, kind, shared_spec, placements, rng);
     };
     let (requested, existing) = (variant(shared_spec), variant(&stored.spec));

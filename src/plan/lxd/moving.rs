@@ -6,7 +6,7 @@ use crate::scheduler::{self, Load, SchedulerInput};
 use seedbed_kinds::Requirements;
 use seedbed_kinds::instance::InstanceIdentity;
 use seedbed_kinds::instance::power::is_switched_off;
-use seedbed_model::{Command, Config, MemberName, Phase, Stage};
+use seedbed_model::{CollectMap as _, Command, Config, MemberName, Phase, Stage};
 
 /// Moves an instance to `target`, or to the member of `@GROUP` that the scheduler chooses. A move that is under way can be
 /// redirected also while one of its members is offline.
@@ -57,6 +57,6 @@ fn assign(request: &ApiRequest<'_>, target: &MemberName, may_run: bool) -> Resul
     let candidates = scheduler::candidates(&request.key.kind, cluster, &Load::default());
     let chosen = Vec::from_iter(scheduler::choose(&placing, &candidates).map_err(|reason| cannot(&reason))?);
     guard::require_reachable(request, &chosen)?;
-    let placements = chosen.into_iter().map(|member| (member, Config::default())).collect();
+    let placements = chosen.into_iter().map(|member| (member, Config::default())).collect_map();
     Ok(request.command(vec![request.put(kind, Stage::Live, spec, placements)], Vec::new()))
 }

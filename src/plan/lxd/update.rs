@@ -10,8 +10,8 @@ use crate::rules::restricted::restrict;
 use seedbed_kinds::tables::key_table::{self, Edit};
 use seedbed_kinds::{self as kinds, Completion, Kind, Rng};
 use seedbed_model::{
-    Change, Command, Config, Generation, Key, MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy,
-    Spec, Stage,
+    Change, CollectMap as _, Command, Config, Generation, Key, MemberName, Object, Phase, Placement, PlacementPhase,
+    PlacementPolicy, Spec, Stage,
 };
 
 /// Replaces the configuration and the description of an object. Fields that the request leaves out stay.
@@ -206,7 +206,7 @@ fn server(
     let mut shared = stored.map(|object| object.spec.clone()).unwrap_or_default();
     shared.set_config(&common);
     let mut placements: BTreeMap<MemberName, Config> =
-        request.members().into_iter().map(|member| (member, Config::default())).collect();
+        request.members().into_iter().map(|member| (member, Config::default())).collect_map();
     placements.extend(stored.map(Object::member_configs).unwrap_or_default());
     if let Some(before) = placements.get(member)
         && let Some(address) = before.value("cluster.https_address")

@@ -7,7 +7,7 @@ use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase};
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    Assignment, Change, ClusterState, Config, Expect, Key, MemberName, Object, Phase, PlacementPolicy,
+    Assignment, Change, ClusterState, CollectMap as _, Config, Expect, Key, MemberName, Object, Phase, PlacementPolicy,
 };
 
 /// The place of the member with this record.
@@ -19,7 +19,7 @@ pub fn vacancy_of(record: &Object, state: &ClusterState) -> Vacancy {
     let evacuation = Evacuation::of(state, &MemberName(record.key.name.clone()));
     Vacancy {
         settings,
-        keys: keys.collect(),
+        keys: keys.collect_map(),
         evacuation: evacuation.filter(|it| it.phase == EvacuationPhase::Evacuated),
     }
 }

@@ -8,7 +8,9 @@ use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::value::read_size;
 use seedbed_kinds::{Resource as _, effective_key};
-use seedbed_model::{Change, ClusterState, Config, Key, MemberName, Object, Phase, ProjectName, ReadSet};
+use seedbed_model::{
+    Change, ClusterState, CollectMap as _, Config, Key, MemberName, Object, Phase, ProjectName, ReadSet,
+};
 
 /// A project and its objects. Those that are being removed no longer count.
 pub struct ProjectContent {
@@ -37,7 +39,7 @@ impl ProjectContent {
         let staying = state.objects.values().filter(|it| it.phase != Phase::Deleting && reads.covers(&it.key));
         let mut all: BTreeMap<_, (_, Vec<_>)> = staying
             .map(|it| (&it.key, (&it.spec, it.assigned().map(|(member, _)| member.clone()).collect())))
-            .collect();
+            .collect_map();
         for change in changes {
             match change {
                 Change::Put(put) => all.insert(&put.key, (&put.spec, put.placements.keys().cloned().collect())),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::candidate::{Candidate, RoleLimits};
 use super::standbys::standbys;
-use seedbed_model::MemberId;
+use seedbed_model::{CollectMap as _, MemberId};
 
 /// The fewest voters of which one may fail.
 const TOLERANT_VOTERS: usize = 3;
@@ -76,7 +76,12 @@ impl<'a> Candidates<'a> {
     fn new(members: &'a [Candidate], current: &BTreeSet<MemberId>, leader: MemberId, limits: RoleLimits) -> Self {
         let standbys = standbys(members, current, limits);
         let needs_clients = members.iter().filter(|member| member.may_vote()).count() < TOLERANT_VOTERS;
-        Self { members: members.iter().map(|member| (member.id, member)).collect(), standbys, needs_clients, leader }
+        Self {
+            members: members.iter().map(|member| (member.id, member)).collect_map(),
+            standbys,
+            needs_clients,
+            leader,
+        }
     }
 
     /// A leader without a record has not written it yet, or is about to transfer the leadership, as one that stops is.

@@ -12,7 +12,7 @@ use crate::diff::fields;
 use crate::secrets;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
-use seedbed_model::{ClusterState, Key, Object};
+use seedbed_model::{ClusterState, CollectMap as _, Key, Object};
 
 /// The change of one object by an apply, without secrets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -44,9 +44,9 @@ pub fn changes(
 ) -> Vec<AppliedChange> {
     let after = |key: &Key| later.object(key).unwrap_or_else(|| state.get(key));
     let objects: BTreeMap<&Key, &Object> =
-        before.objects.iter().filter_map(|done| Some((&done.key, done.object.as_ref()?))).collect();
+        before.objects.iter().filter_map(|done| Some((&done.key, done.object.as_ref()?))).collect_map();
     let renamed: BTreeMap<&Key, &Object> =
-        renames(before).filter_map(|(earlier, new)| Some((new, *objects.get(earlier)?))).collect();
+        renames(before).filter_map(|(earlier, new)| Some((new, *objects.get(earlier)?))).collect_map();
     let recalled = |done: &PriorObject| {
         let (key, is) = (&done.key, after(&done.key));
         let earlier = renamed.get(key);

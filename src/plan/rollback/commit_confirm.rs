@@ -17,7 +17,9 @@ use seedbed_kinds::records::confirmation::{
     AppliedObject, AppliedObjects, CLUSTER, Content, IncompleteRollback, PendingConfirmation, RemainingChange,
 };
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects};
-use seedbed_model::{Change, ClusterState, Expect, Finding, Key, Object, Phase, Put, Timestamp, Write};
+use seedbed_model::{
+    Change, ClusterState, CollectMap as _, Expect, Finding, Key, Object, Phase, Put, Timestamp, Write,
+};
 
 /// The terms of a confirmation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,7 +43,7 @@ impl Plan {
             Change::Put(put) => Some((&put.key, put)),
             _ => None,
         });
-        let puts: BTreeMap<&Key, &Put> = puts.collect();
+        let puts: BTreeMap<&Key, &Put> = puts.collect_map();
         let objects = self.changes.iter().map(|it| Self::wrote(&it.key, puts.get(&it.key).copied(), state));
         let written = AppliedObjects { objects: objects.collect() };
         let mut counts = BTreeMap::new();

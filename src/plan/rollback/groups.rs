@@ -6,14 +6,14 @@ use super::prior_state::PriorState;
 use crate::rules::effective::is_instance;
 use crate::rules::references;
 use crate::succession::with_new_name;
-use seedbed_model::{ClusterState, Key, PlacementPolicy};
+use seedbed_model::{ClusterState, CollectMap as _, Key, PlacementPolicy};
 
 /// The [steps](PriorState::steps) in groups. Both keys of a rename are in one group with the objects that used the earlier key:
 /// alone, the earlier key would return as a second network or an empty volume. A second profile does no harm, and lets
 /// its instances return to it.
 pub fn of(past: &PriorState, state: &ClusterState) -> Vec<Vec<Key>> {
     let steps = past.steps(state);
-    let mut positions: BTreeMap<Key, usize> = steps.iter().cloned().zip(0..).collect();
+    let mut positions: BTreeMap<Key, usize> = steps.iter().cloned().zip(0..).collect_map();
     let mut groups: Vec<Vec<Key>> = steps.into_iter().map(|key| vec![key]).collect();
     for (one, other) in links(past, state) {
         let Some((&one, &other)) = positions.get(&one).zip(positions.get(&other)) else { continue };

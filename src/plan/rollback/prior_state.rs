@@ -12,7 +12,9 @@ use crate::succession::{came_from, earlier_name};
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{ClusterState, Declared, Desired, Key, Object, PartialState, Phase, ReadSet, SyncPolicy};
+use seedbed_model::{
+    ClusterState, CollectMap as _, Declared, Desired, Key, Object, PartialState, Phase, ReadSet, SyncPolicy,
+};
 
 /// The objects as they were before the first of some applies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -66,7 +68,7 @@ impl PriorState {
     pub fn only(&self, keys: &BTreeSet<Key>) -> Self {
         let some = self.objects.iter().filter(|(key, _)| keys.contains(*key));
         Self {
-            objects: some.map(|(key, object)| (key.clone(), object.clone())).collect(),
+            objects: some.map(|(key, object)| (key.clone(), object.clone())).collect_map(),
             earlier_keys: self.earlier_keys.clone(),
         }
     }
@@ -111,7 +113,7 @@ impl PriorState {
             declared.spec.0.extend(rebuilt.and_then(|now| Some((REBUILD.to_owned(), now.0.get(REBUILD)?.clone()))));
             (key, declared)
         });
-        Desired { objects: declared.collect() }
+        Desired { objects: declared.collect_map() }
     }
 
     /// The object that has taken the place of a previous one under another key, and gives it its name and its data back.
@@ -154,7 +156,7 @@ impl PriorState {
         let new: BTreeMap<Key, Declared> = new
             .filter(|key| !goes_by_itself(key))
             .filter_map(|key| Some((key.clone(), declare(state.get(key)?))))
-            .collect();
+            .collect_map();
         let mut keys = order(&new);
         keys.reverse();
         keys

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 
 use seedbed_kinds::follow_up::FOLLOW_UP;
 use seedbed_kinds::records::confirmation::Content;
-use seedbed_model::{Config, Object};
+use seedbed_model::{CollectMap as _, Config, Object};
 
 /// Merges an object: values that are still as the apply wrote them are restored, and all others stay as they are now.
 /// Also returns the paths that were changed both by the apply and after it.
@@ -31,7 +31,7 @@ pub fn merged(was: &Object, wrote: &Content, now: &Object) -> (Object, Vec<Strin
 }
 
 fn map(config: &Config) -> Map<String, Value> {
-    config.iter().map(|(key, value)| (key.clone(), Value::String(value.clone()))).collect()
+    config.iter().map(|(key, value)| (key.clone(), Value::String(value.clone()))).collect_map()
 }
 
 /// Merges maps key by key and all other values as a whole.

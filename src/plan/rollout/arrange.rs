@@ -9,7 +9,8 @@ use crate::change::{Action, PlannedChange};
 use crate::context::PlanInput;
 use seedbed_kinds as kinds;
 use seedbed_model::{
-    Change, ClusterState, Finding, Key, Management, MemberName, PlacementPolicy, Revision, SyncPolicy, Waves,
+    Change, ClusterState, CollectMap as _, Finding, Key, Management, MemberName, PlacementPolicy, Revision, SyncPolicy,
+    Waves,
 };
 
 /// The paused rollouts that continue: all of the state if the sync policy says `resume`.
@@ -39,7 +40,7 @@ pub fn arrange(
     let failed: BTreeMap<Revision, usize> = RolloutProgress::of_all(input.state.objects.values())
         .into_iter()
         .map(|(id, it)| (id, it.failed().len()))
-        .collect();
+        .collect_map();
     // One entry has one order, because two orders could wait for each other.
     let earlier = changes.iter().filter(|(change, _)| affects_members(change)).find_map(|(change, _)| {
         let waves = current_waves(input, &change.key)?;

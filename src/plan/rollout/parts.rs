@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::report::{Plan, PlannedWrite};
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_model::{Change, ClusterState, Expect, Key, Object};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Expect, Key, Object};
 
 /// The room for the precondition and the history of one change, beside its key.
 const OVERHEAD_BYTES: usize = 256;
@@ -53,7 +53,8 @@ impl Plan {
             filled += bytes;
         }
         starts.push(changes.len());
-        let positions: BTreeMap<&Key, usize> = self.changes.iter().enumerate().map(|(at, it)| (&it.key, at)).collect();
+        let positions: BTreeMap<&Key, usize> =
+            self.changes.iter().enumerate().map(|(at, it)| (&it.key, at)).collect_map();
         let empty = Self { changes: Vec::new(), planned_write: PlannedWrite::default(), ..self.clone() };
         let part = |bounds: &[usize]| {
             let range = bounds[0]..bounds[1];
@@ -67,7 +68,7 @@ impl Plan {
                 state.objects.iter().filter(|(key, _)| is_kept(key)).map(|(key, it)| (key.clone(), it.clone()));
             PlanPart {
                 earlier: earlier.map(|it| it.key.clone()).collect(),
-                state: ClusterState { revision: state.revision, objects: objects.collect() },
+                state: ClusterState { revision: state.revision, objects: objects.collect_map() },
                 plan: Self {
                     changes: self.changes[range.clone()].to_vec(),
                     planned_write: PlannedWrite { expect, changes: changes[range.clone()].to_vec(), seed: None },

@@ -12,8 +12,8 @@ use seedbed_kinds::instance::{Instance, InstanceSpec, expanded};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::profile::Profile;
 use seedbed_model::{
-    ApplyMode, Change, ClusterState, Code, Config, Declared, Finding, Key, MemberName, Object, Phase, Put, ReadSet,
-    Spec,
+    ApplyMode, Change, ClusterState, Code, CollectMap as _, Config, Declared, Finding, Key, MemberName, Object, Phase,
+    Put, ReadSet, Spec,
 };
 
 const HWADDR: &str = "hwaddr";
@@ -104,7 +104,7 @@ pub fn clashes(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec
 pub fn shared_by_profiles(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec<Finding> {
     let puts =
         changes.iter().filter_map(|(_, it)| if let Change::Put(put) = it { Some((&put.key, put)) } else { None });
-    let puts: BTreeMap<&Key, &Put> = puts.collect();
+    let puts: BTreeMap<&Key, &Put> = puts.collect_map();
     let has_hwaddr = |spec: &Spec| {
         spec.0
             .get("devices")

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use crate::context::PlanInput;
 use seedbed_kinds as kinds;
 use seedbed_kinds::network::Cidr;
-use seedbed_model::{Change, Code, Finding, Key, Object, Phase, Spec};
+use seedbed_model::{Change, Code, CollectMap as _, Finding, Key, Object, Phase, Spec};
 
 /// Warns of changes that make the subnets of two objects overlap.
 pub fn check<'a>(input: &PlanInput<'_>, changes: impl Iterator<Item = &'a Change> + Clone) -> Vec<Finding> {
@@ -14,7 +14,7 @@ pub fn check<'a>(input: &PlanInput<'_>, changes: impl Iterator<Item = &'a Change
         Change::Put(put) => Some((&put.key, &put.spec)),
         _ => None,
     });
-    let changing: BTreeMap<&Key, &Spec> = puts.filter(|(key, _)| !keys(key).is_empty()).collect();
+    let changing: BTreeMap<&Key, &Spec> = puts.filter(|(key, _)| !keys(key).is_empty()).collect_map();
     if changing.is_empty() {
         return Vec::new();
     }
@@ -22,7 +22,7 @@ pub fn check<'a>(input: &PlanInput<'_>, changes: impl Iterator<Item = &'a Change
     let stored_subnets =
         |object: &&Object| object.phase != Phase::Deleting && !keys(&object.key).is_empty() && !goes(&object.key);
     let stored_subnets = input.state.objects.values().filter(stored_subnets);
-    let mut all: BTreeMap<&Key, &Spec> = stored_subnets.map(|object| (&object.key, &object.spec)).collect();
+    let mut all: BTreeMap<&Key, &Spec> = stored_subnets.map(|object| (&object.key, &object.spec)).collect_map();
     all.extend(changing.clone());
     let before = |key: &Key| input.state.get(key).map(|object| subnets(key, &object.spec)).unwrap_or_default();
     let mut findings = Vec::new();

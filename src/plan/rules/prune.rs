@@ -17,8 +17,8 @@ use seedbed_kinds::certificate::is_declared_only_for_lxd;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
 use seedbed_kinds::{self as kinds, Prune, Resource as _};
 use seedbed_model::{
-    ApplyMode, Change, ClusterState, Code, Declared, Desired, Finding, Key, Management, Object, Phase, PlacementPolicy,
-    Severity, SyncPolicy,
+    ApplyMode, Change, ClusterState, Code, CollectMap as _, Declared, Desired, Finding, Key, Management, Object, Phase,
+    PlacementPolicy, Severity, SyncPolicy,
 };
 
 /// How many objects are listed by name.
@@ -140,7 +140,7 @@ fn undeclared<'a>(source: &str, input: &PlanInput<'a>) -> BTreeMap<Key, &'a Obje
             && object.management.apply != ApplyMode::Ignore
     };
     let all = input.state.objects.values().filter(is_owned).filter(may_go);
-    all.map(|object| (object.key.clone(), object)).collect()
+    all.map(|object| (object.key.clone(), object)).collect_map()
 }
 
 /// The stored objects that ignored declarations would rename or move, each with its new key.
@@ -211,7 +211,7 @@ fn keep_used(pruned: &mut BTreeMap<Key, &Object>, state: &ClusterState, hosts: H
     let users = references::users(&keys, state);
     let mut notes = Vec::new();
     // LXD and Incus delete one object after the other, and a project after what its default profile uses.
-    let owners: BTreeMap<Key, &Key> = keys.iter().filter_map(|key| Some((kinds::companion(key)?, key))).collect();
+    let owners: BTreeMap<Key, &Key> = keys.iter().filter_map(|key| Some((kinds::companion(key)?, key))).collect_map();
     loop {
         let is_pruned_with = |user: &Key, key: &Key, pruned: &BTreeMap<Key, &Object>| {
             let goes_in_time =
@@ -241,7 +241,7 @@ fn too_many(source: &str, pruned: &BTreeMap<Key, &Object>, deletes_max: usize, h
 
 fn reversed(pruned: &BTreeMap<Key, &Object>) -> Vec<Key> {
     let declared = |object: &Object| Declared { spec: object.spec.clone(), ..Declared::default() };
-    let mut keys = order(&pruned.iter().map(|(key, object)| (key.clone(), declared(object))).collect());
+    let mut keys = order(&pruned.iter().map(|(key, object)| (key.clone(), declared(object))).collect_map());
     keys.reverse();
     keys
 }

@@ -7,12 +7,12 @@ use crate::context::PlanInput;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{AFTER, order};
-use seedbed_model::{ApplyMode, ClusterState, Code, Declared, Finding, Key, Object, Phase, Spec};
+use seedbed_model::{ApplyMode, ClusterState, Code, CollectMap as _, Declared, Finding, Key, Object, Phase, Spec};
 
 /// See [`order::depths`]. A declaration takes the place of the stored spec.
 pub fn depths(input: &PlanInput<'_>) -> Result<BTreeMap<Key, usize>, Vec<Key>> {
     let stored = input.state.of_kind(Instance::KIND).map(|object| (&object.key, &object.spec));
-    let mut specs: BTreeMap<&Key, &Spec> = stored.collect();
+    let mut specs: BTreeMap<&Key, &Spec> = stored.collect_map();
     specs.extend(input.wanted.iter().map(|(key, declared)| (key, &declared.spec)));
     order::depths(&specs, &|key| exists(key, input))
 }

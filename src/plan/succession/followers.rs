@@ -9,7 +9,7 @@ use crate::rules::effective::is_instance;
 use crate::rules::ownership::is_left_alone;
 use crate::rules::start_order;
 use seedbed_kinds::instance::service::{AFTER, order};
-use seedbed_model::{Change, ClusterState, Code, Declared, Finding, Key, Object, Spec};
+use seedbed_model::{Change, ClusterState, Code, CollectMap as _, Declared, Finding, Key, Object, Spec};
 
 /// An instance whose `after` gets new names.
 pub struct LaterInstance<'a> {
@@ -27,7 +27,7 @@ pub fn find<'a>(
     findings: &mut Vec<Finding>,
 ) -> Vec<LaterInstance<'a>> {
     let renames: BTreeMap<&Key, &Key> =
-        all.iter().filter(|it| is_instance(&it.new)).map(|it| (&it.old.key, &it.new)).collect();
+        all.iter().filter(|it| is_instance(&it.new)).map(|it| (&it.old.key, &it.new)).collect_map();
     let mut followers = Vec::new();
     for (stored, spec) in start_order::after_renames(&renames, state) {
         let key = renames.get(&stored.key).copied().unwrap_or(&stored.key).clone();

@@ -7,7 +7,7 @@ use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::{InstanceSpec, RootOrigin, machine_name};
 use seedbed_kinds::storage_volume::{OtherVolume, StorageVolumeSpec, VolumeOrigin};
 use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, lineage};
-use seedbed_model::{Key, Object, PlacementPolicy};
+use seedbed_model::{CollectMap as _, Key, Object, PlacementPolicy};
 
 /// A stored object, and the key of the one that takes its place.
 pub struct Succession<'a> {
@@ -51,7 +51,7 @@ impl Succession<'_> {
             let remote = RemoteVolume { of: old.key.clone(), uid: old.uid, part: VolumePart::WithSnapshots };
             spec.0.remove("origin");
             spec.0.insert("transfer".to_owned(), json!(Transfer::Copy(remote)));
-            object.placements = object.placements.into_values().map(|it| (member.clone(), it)).collect();
+            object.placements = object.placements.into_values().map(|it| (member.clone(), it)).collect_map();
         }
         object.management.waves = None;
         Object { key: self.new.clone(), references: kinds::references(&self.new, &object.spec), ..object }

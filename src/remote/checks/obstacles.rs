@@ -11,7 +11,9 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{Expanded, Instance, PowerState, expanded, power};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
-use seedbed_model::{Change, ClusterState, Code, Config, Finding, Key, MemberName, Object, ProjectName, read_bool};
+use seedbed_model::{
+    Change, ClusterState, Code, CollectMap as _, Config, Finding, Key, MemberName, Object, ProjectName, read_bool,
+};
 use seedbed_plan::{Action, Plan, PlannedChange, effective};
 
 /// The key with which a server refuses to start an instance.
@@ -21,7 +23,7 @@ const HWADDR: &str = "hwaddr";
 /// The findings for all instances that a plan reaches. `writes` are those of the plan.
 pub fn of_instances(plan: &Plan, writes: &BTreeMap<Key, Change>, state: &ClusterState) -> Vec<Finding> {
     let all: Vec<&Change> = writes.values().collect();
-    let planned: BTreeMap<&Key, &PlannedChange> = plan.changes.iter().map(|it| (&it.key, it)).collect();
+    let planned: BTreeMap<&Key, &PlannedChange> = plan.changes.iter().map(|it| (&it.key, it)).collect_map();
     let mut reached = effective::reached(&all, state);
     reached.extend(plan.changes.iter().map(|it| it.key.clone()).filter(effective::is_instance));
     let mut findings: Vec<Finding> = plan.changes.iter().filter_map(|change| ephemeral_user(change, state)).collect();

@@ -15,8 +15,8 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_manifest::MEMBER_REMOTE;
 use seedbed_model::{
-    Code, Config, Declared, Desired, Finding, Key, ProjectName, address_covers, is_same_address, is_wildcard,
-    split_address, with_port,
+    Code, CollectMap as _, Config, Declared, Desired, Finding, Key, ProjectName, address_covers, is_same_address,
+    is_wildcard, split_address, with_port,
 };
 use seedbed_sync::TargetError;
 
@@ -141,7 +141,7 @@ fn member_config(member: &FutureMember, desired: &Desired, target: &ServerSnapsh
         config.0.retain(|_, value| !value.is_empty());
         (key.clone(), config)
     };
-    target.objects.iter().filter(is_created).map(|(key, _)| own(key)).collect()
+    target.objects.iter().filter(is_created).map(|(key, _)| own(key)).collect_map()
 }
 
 fn of_join(

@@ -8,7 +8,7 @@ use super::step::{CLUSTER_KEY, FormationStep, LISTEN_KEY};
 use crate::snapshot::{ObjectAnswers, ServerSnapshot};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::cluster_group::ClusterGroup;
-use seedbed_model::{Key, MemberName};
+use seedbed_model::{CollectMap as _, Key, MemberName};
 
 /// The group of every new member.
 const GROUP: &str = "default";
@@ -32,7 +32,7 @@ fn name_first_member(cluster: &mut ServerSnapshot, name: &MemberName) {
             *location = json!(name);
         }
         let key = if key.location.is_some() { key.located(name) } else { key };
-        let own = own.into_values().map(|answer| (name.clone(), answer)).collect();
+        let own = own.into_values().map(|answer| (name.clone(), answer)).collect_map();
         cluster.objects.insert(key, ObjectAnswers { shared, own });
     }
     cluster.objects.entry(ClusterGroup::key(GROUP)).or_default().shared =

@@ -4,7 +4,7 @@ use serde_json::{Map, Value, json};
 
 use seedbed_host::RemoteImage;
 use seedbed_kinds::instance::{OciImage, is_fingerprint};
-use seedbed_model::Spec;
+use seedbed_model::{CollectMap as _, Spec};
 
 const SIMPLESTREAMS: &str = "simplestreams";
 const OCI: &str = "oci";
@@ -14,7 +14,7 @@ const IMAGES: [&str; 2] = ["images:", "https://images.lxd.canonical.com#"];
 
 pub fn read_aliases(image: &Value, spec: &mut Spec) {
     let entry = |alias: &Value| Some((alias["name"].as_str()?.to_owned(), alias["description"].clone()));
-    spec.0.insert("aliases".to_owned(), Value::Object(aliases(image).filter_map(entry).collect::<Map<_, _>>()));
+    spec.0.insert("aliases".to_owned(), Value::Object(aliases(image).filter_map(entry).collect_map::<Map<_, _>>()));
 }
 
 /// The aliases of a pulled image, each in the form of an entry of the section `images`.

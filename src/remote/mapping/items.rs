@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 use seedbed_kinds::Kind;
-use seedbed_model::Spec;
+use seedbed_model::{CollectMap as _, Spec};
 
 /// Gives the unchanged items of the lists in the body of a `PUT` all fields that they have in the answer `now`. `before` is that
 /// answer as it was planned.
@@ -35,7 +35,7 @@ pub fn unknown(kind: &dyn Kind, lists: &[&str], answer: &Value) -> BTreeSet<Stri
     };
     let mut found = BTreeSet::new();
     for list in lists.iter().filter(|list| answer[**list][0].is_object()) {
-        let spec = Spec([((*list).to_owned(), answer[*list].clone())].into_iter().collect());
+        let spec = Spec([((*list).to_owned(), answer[*list].clone())].into_iter().collect_map());
         let Ok(typed) = kind.normalise(&spec, Some(&spec)) else { continue };
         let items = answer[*list].as_array().into_iter().flatten();
         for (item, known) in items.zip(typed.0.get(*list).and_then(Value::as_array).into_iter().flatten()) {

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::info::Info;
 use seedbed_kinds::{self as kinds, Problem};
-use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, Object, ProjectName, Severity};
+use seedbed_model::{
+    ClusterState, Code, CollectMap as _, Declared, Desired, Finding, Key, Object, ProjectName, Severity,
+};
 use seedbed_plan::Plan;
 
 /// Leaves unknown keys to the plan, which knows what the server has stored. A manifest that fails anyway lists them with its
@@ -27,7 +29,7 @@ pub(crate) fn leave_to_plan(findings: &mut Vec<Finding>, info: &Info) {
 /// A finding for each unknown key that a plan would add to an object: a warning for a newer server, and otherwise an error.
 pub fn unknown(plan: &Plan, desired: &Desired, state: &ClusterState, info: &Info) -> Vec<Finding> {
     let changed: BTreeMap<Key, Option<&Object>> =
-        plan.changes.iter().map(|change| (change.key.unlocated(), state.get(&change.stored_key()))).collect();
+        plan.changes.iter().map(|change| (change.key.unlocated(), state.get(&change.stored_key()))).collect_map();
     let of_object = |(key, declared): (&Key, &Declared)| {
         // A project without the feature declares the objects of the default project.
         let of_default = || changed.get(&Key { project: ProjectName::default(), ..key.unlocated() });

@@ -14,7 +14,7 @@ use sha2::{Digest as _, Sha256};
 use seedbed_kinds::directives::{self, IMAGE};
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, secrets};
-use seedbed_model::{Declared, Key, Object, Spec};
+use seedbed_model::{CollectMap as _, Declared, Key, Object, Spec};
 
 /// The bytes of SHA-256 that a digest keeps.
 const DIGEST_BYTES: usize = 8;
@@ -104,5 +104,5 @@ fn map_leaves(key: &Key, spec: &Spec, change: &dyn Fn(&[&str], &Value) -> Value)
         let stays = field == IMAGE || directives::has(key, field);
         (field.clone(), if stays { value.clone() } else { changed(&[field], value, change) })
     };
-    Spec(spec.0.iter().map(field).collect())
+    Spec(spec.0.iter().map(field).collect_map())
 }

@@ -20,8 +20,8 @@ use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    ClusterState, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object, Placement,
-    ReasonCode, Revision, Spec,
+    ClusterState, CollectMap as _, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object,
+    Placement, ReasonCode, Revision, Spec,
 };
 use seedbed_plan::effective;
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
@@ -309,12 +309,12 @@ impl Inventory {
 pub fn declarations<'a>(desired: &'a Desired, state: &ClusterState) -> BTreeMap<Key, &'a Declared> {
     let features =
         |project: &seedbed_model::ProjectName| Some(state.get(&Project::key(project.as_str()))?.spec.config());
-    desired.objects.iter().map(|(key, declared)| (kinds::effective_key(key, features), declared)).collect()
+    desired.objects.iter().map(|(key, declared)| (kinds::effective_key(key, features), declared)).collect_map()
 }
 
 /// On a server, a source is only the name of an owner. It needs no grants, because it acts with the rights of its user.
 pub fn add_source(state: &mut ClusterState, name: &str) {
-    let (key, spec) = (SourceKind::key(name), Spec([("raw".to_owned(), json!(true))].into_iter().collect()));
+    let (key, spec) = (SourceKind::key(name), Spec([("raw".to_owned(), json!(true))].into_iter().collect_map()));
     state.objects.entry(key.clone()).or_insert_with(|| state::record(key, spec));
 }
 

@@ -17,7 +17,7 @@ use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{Instance, PowerState};
 use seedbed_kinds::project::default_profile_key;
 use seedbed_kinds::remote_image::DeclaredImage;
-use seedbed_model::{Config, Key, MemberName, Phase, Spec};
+use seedbed_model::{CollectMap as _, Config, Key, MemberName, Phase, Spec};
 
 /// How many seconds an instance may take to stop.
 const STOP_SECONDS: u32 = 30;
@@ -229,7 +229,7 @@ impl CallSubject<'_> {
         let apart = |it: &ObjectContent| {
             let mut spec = it.spec.clone();
             spec.0.remove("description");
-            (spec, Spec([("description".to_owned(), it.spec.text("description").into())].into_iter().collect()))
+            (spec, Spec([("description".to_owned(), it.spec.text("description").into())].into_iter().collect_map()))
         };
         // A pull would move the alias to a newer image.
         if let Some(((_, before), (_, after))) =

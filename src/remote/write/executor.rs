@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::calls::{ApiCall, WriteRequest, edited};
 use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError};
-use seedbed_model::Spec;
+use seedbed_model::{CollectMap as _, Spec};
 
 /// How often an edit is made again when another client has changed the object between the `GET` and the `PUT`.
 const EDIT_RETRIES: usize = 3;
@@ -117,7 +117,7 @@ async fn pull(client: &Client, path: &str, image: &Value, mut alias: Value) -> R
     let pulled = send(client, Method::POST, &format!("{SERVER}/images?{query}"), image, None).await?;
     let fingerprint = pulled["fingerprint"].as_str().unwrap_or_default();
     // An image that was there already keeps its own setting.
-    let updates = Spec([("auto_update".to_owned(), image["auto_update"].clone())].into_iter().collect());
+    let updates = Spec([("auto_update".to_owned(), image["auto_update"].clone())].into_iter().collect_map());
     edit(client, &format!("{SERVER}/images/{fingerprint}?{query}"), &Spec::default(), &updates).await?;
     alias["target"] = fingerprint.into();
     match write(client, Method::PUT, path, &alias).await {

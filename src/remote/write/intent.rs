@@ -10,7 +10,7 @@ use crate::records::inventory::{Inventory, started_at};
 use crate::records::journal::WriteIntent;
 use crate::snapshot::ServerSnapshot;
 use seedbed_kinds::directives::IMAGE;
-use seedbed_model::{Change, Desired, Key, Spec};
+use seedbed_model::{Change, CollectMap as _, Desired, Key, Spec};
 use seedbed_plan::Action;
 
 /// The intent for the change that a step belongs to.
@@ -33,7 +33,7 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         digests.0.extend(empty.map(|(field, value)| (field.clone(), digest(field, value).into())));
     }
     let started = |key: &Key| Some((key.to_string(), started_at(before, key)?.to_owned()));
-    let passing = Spec([("devices".to_owned(), json!(step.passing))].into_iter().collect());
+    let passing = Spec([("devices".to_owned(), json!(step.passing))].into_iter().collect_map());
     WriteIntent {
         change: PastChange::of(planned),
         is_repair: planned.earlier_key().is_none()
@@ -46,7 +46,7 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
             _ => None,
         },
         passing: (!step.passing.is_empty()).then(|| inventory.digests(key, &passing)),
-        outdated: planned.restart_needed.iter().filter_map(started).collect(),
+        outdated: planned.restart_needed.iter().filter_map(started).collect_map(),
         is_copied: planned.earlier_key().is_some_and(|old| seedbed_kinds::is_local(&old)) || step.moves,
         management,
         digests,

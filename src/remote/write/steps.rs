@@ -21,7 +21,7 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{Instance, PowerState, power};
 use seedbed_kinds::secrets::is_of_file;
-use seedbed_model::{Change, ClusterState, Config, Key, Object, Phase, Put};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Config, Key, Object, Phase, Put};
 use seedbed_plan::{Action, Plan, PlannedChange, effective};
 
 /// The key with the address at which a server listens.
@@ -96,7 +96,7 @@ pub fn of<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteSte
     let mut changes = crate::planning::writes(plan);
     let after = effective::after(&changes.values().collect::<Vec<_>>(), state);
     let devices: BTreeMap<&Key, DeviceChange> =
-        plan.changes.iter().filter_map(|it| Some((&it.key, device_change(it, state, &after)?))).collect();
+        plan.changes.iter().filter_map(|it| Some((&it.key, device_change(it, state, &after)?))).collect_map();
     let taken: BTreeSet<_> = devices.values().flat_map(DeviceChange::taken).collect();
     let (mut steps, mut paused) = (Vec::new(), BTreeSet::new());
     for planned in &plan.changes {
@@ -335,7 +335,7 @@ fn with_held(starts: &[&str], before: Option<&ObjectContent>, after: &ObjectCont
     let mixed = |config: &Config, held: Option<&Config>| {
         let held = held.into_iter().flat_map(|held| held.iter()).filter(|(name, _)| is_held(name));
         let entries = config.iter().filter(|(name, _)| !is_held(name)).chain(held);
-        Config(entries.map(|(name, value)| (name.clone(), value.clone())).collect())
+        Config(entries.map(|(name, value)| (name.clone(), value.clone())).collect_map())
     };
     let mut content = after.clone();
     if !starts.is_empty() {

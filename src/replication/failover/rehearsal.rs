@@ -12,7 +12,9 @@ use seedbed_kinds::instance::{PowerState, StopRequest, service::HEALTH};
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::replication::{self, Replication, TAKEOVER, Takeover};
 use seedbed_kinds::{Resource as _, effective_key_of, secrets};
-use seedbed_model::{Change, ClusterState, Command, Config, Key, MemberName, Object, PartialState, Spec};
+use seedbed_model::{
+    Change, ClusterState, CollectMap as _, Command, Config, Key, MemberName, Object, PartialState, Spec,
+};
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
@@ -169,7 +171,7 @@ fn instance_spec(files: &InstanceFiles<'_>, member: &MemberName, state: &Cluster
         None => (device.value("type") == Some("disk") && device.value("path") == Some("/")).then(|| device.clone()),
     };
     let devices: Map<_, _> =
-        files.expanded.devices.iter().filter_map(|(name, it)| Some((name.clone(), json!(disk(it)?)))).collect();
+        files.expanded.devices.iter().filter_map(|(name, it)| Some((name.clone(), json!(disk(it)?)))).collect_map();
     let mut spec = files.instance.spec.clone();
     spec.0.retain(|field, _| ["architecture", HEALTH].contains(&field.as_str()));
     let fields = [("profiles", json!([])), ("devices", json!(devices)), ("state", json!(PowerState::Running))];

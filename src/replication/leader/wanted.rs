@@ -11,7 +11,9 @@ use seedbed_kinds::replication::{
     ReplicatedPart, Replication, ReplicationPhase, ReplicationSettings, followed_instance,
 };
 use seedbed_kinds::{Resource as _, effective_key_of};
-use seedbed_model::{Change, ClusterState, Config, Expect, Generation, Key, MemberName, Object, Phase, Put};
+use seedbed_model::{
+    Change, ClusterState, CollectMap as _, Config, Expect, Generation, Key, MemberName, Object, Phase, Put,
+};
 
 /// An instance with its keys and devices, and the volumes that it has attached.
 pub struct InstanceFiles<'a> {
@@ -28,7 +30,7 @@ impl<'a> InstanceFiles<'a> {
         let expanded = instance::expanded(&instance.key, &instance.spec.read().ok()?, state);
         let volume = |device| state.get(&attached(device, &instance.key, state)?.located(member));
         let volumes: BTreeMap<&Key, &Object> =
-            expanded.devices.values().filter_map(volume).map(|it| (&it.key, it)).collect();
+            expanded.devices.values().filter_map(volume).map(|it| (&it.key, it)).collect_map();
         Some(Self { instance, member, volumes: volumes.into_values().collect(), expanded })
     }
 

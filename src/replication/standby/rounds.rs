@@ -17,7 +17,7 @@ use seedbed_host::replication::ReplicaContent;
 use seedbed_host::{Host, HostError, StepContext, VolumeId};
 use seedbed_kinds::instance::machine_name;
 use seedbed_kinds::replication::{ReplicatedPart, Replication, ReplicationPhase};
-use seedbed_model::{Key, ReasonCode};
+use seedbed_model::{CollectMap as _, Key, ReasonCode};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::machine::failed;
 use seedbed_service::store_failed;
@@ -52,7 +52,7 @@ impl BackgroundLoop for RoundLoop {
     async fn round(&mut self) -> Result<NextRound, ApiError> {
         let (me, state) = (self.service.me(), records::read(&self.service.server.replica, &[Replication::KIND])?);
         let own = StoredReplication::all(&state).map(|stored| stored.it).filter(|it| it.standby == me);
-        let wanted: BTreeMap<_, _> = own.map(|it| (it.instance, (it.interval, it.parts))).collect();
+        let wanted: BTreeMap<_, _> = own.map(|it| (it.instance, (it.interval, it.parts))).collect_map();
         self.running.retain(|key, (settings, task)| {
             let stays = wanted.get(key) == Some(settings);
             if !stays {

@@ -21,7 +21,7 @@ use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::tables::value::read_expiry_ms;
 use seedbed_kinds::token::{Token, TokenSpec, admits};
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{Change, Key, MemberName, Object};
+use seedbed_model::{Change, CollectMap as _, Key, MemberName, Object};
 
 /// The kind of its records.
 const KIND: &str = Token::KIND;
@@ -110,7 +110,7 @@ pub fn operation(server: &ServerCore, spec: &TokenSpec, secret: &str) -> Result<
         updated_at: rfc3339(spec.created_at),
         status: OperationStatus::Running.word().to_owned(),
         status_code: OperationStatus::Running,
-        resources: Some([("cluster".to_owned(), json!([]))].into_iter().collect()),
+        resources: Some([("cluster".to_owned(), json!([]))].into_iter().collect_map()),
         metadata: Some(metadata(server, spec, secret)?),
         may_cancel: true,
         err: String::new(),

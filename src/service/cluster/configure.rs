@@ -10,7 +10,7 @@ use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds as kinds;
 use seedbed_manifest::SecretReference;
-use seedbed_model::{Config, Finding, Key, MemberName, Object, Secret};
+use seedbed_model::{CollectMap as _, Config, Finding, Key, MemberName, Object, Secret};
 
 /// A change of a member's whole configuration, as a function of the present one.
 pub type ConfigEdit<'a> = &'a (dyn Fn(&Config) -> Result<Config, ApiError> + Send + Sync);
@@ -148,7 +148,7 @@ fn check(object: &Object, member: &MemberName, shared: &Config, own: &Config) ->
     let kind = kinds::of(&object.key).ok_or_else(|| ApiError::failed("no configuration kind"))?;
     let mut spec = object.spec.clone();
     spec.set_config(shared);
-    let members = [(member.clone(), own.clone())].into_iter().collect();
+    let members = [(member.clone(), own.clone())].into_iter().collect_map();
     let problems = kinds::check(kind, &object.key, &spec, &members, &Config::default());
     let problems = kinds::unless_held(problems, &spec, Some(&object.spec));
     let wrong: Vec<Finding> = problems

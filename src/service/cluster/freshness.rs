@@ -8,8 +8,8 @@ use crate::replica::{HeardReport, Replica};
 use seedbed_api::ApiError;
 use seedbed_kinds::member::id_of;
 use seedbed_model::{
-    Key, LastSeen, Liveness, LivenessReport, LogFault, MemberConditions, MemberId, MemberName, Outdated, SILENT_MS_MAX,
-    StaleReason, Timestamp, millis,
+    CollectMap as _, Key, LastSeen, Liveness, LivenessReport, LogFault, MemberConditions, MemberId, MemberName,
+    Outdated, SILENT_MS_MAX, StaleReason, Timestamp, millis,
 };
 use seedbed_store::{Freshness, Role};
 
@@ -59,7 +59,7 @@ impl Replica {
         let last = self.liveness_report.borrow().clone();
         let age_ms = millis(last.at.elapsed());
         let now = |(name, fault): (&MemberName, &LogFault)| Some((name.clone(), fault.later(age_ms)?));
-        last.report.faults.iter().filter_map(now).collect()
+        last.report.faults.iter().filter_map(now).collect_map()
     }
 
     /// The conditions of the machines, from the report of the leader. Empty without a leader.
@@ -98,7 +98,7 @@ impl Replica {
             return;
         }
         let heard: BTreeMap<MemberId, u64> =
-            node.store.peers().into_iter().filter_map(|peer| Some((peer.peer.id, peer.silent_ms?))).collect();
+            node.store.peers().into_iter().filter_map(|peer| Some((peer.peer.id, peer.silent_ms?))).collect_map();
         for member in node.store.list(Key::MEMBER).unwrap_or_default() {
             let silent_ms = heard.get(&id_of(&member)).filter(|silent_ms| **silent_ms <= SILENT_MS_MAX);
             if let (Some(_), Some(seen)) = (silent_ms, table.members.get_mut(&MemberName(member.key.name))) {

@@ -10,7 +10,7 @@ use crate::error::store_failed;
 use crate::objects::inherited::lacks_inherited;
 use seedbed_api::ApiError;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
-use seedbed_model::{Condition, Key, Object, ReadSet, ReasonCode, Revision};
+use seedbed_model::{CollectMap as _, Condition, Key, Object, ReadSet, ReasonCode, Revision};
 use seedbed_store::{ChangesSince, Store, StoreError};
 
 /// Up to this number, reading the objects is faster than reading all changes since the last read.
@@ -116,7 +116,7 @@ pub fn read_changes(
         return Ok(since);
     }
     let mut state = store.part(&|_| ReadSet { keys: waiting.clone(), ..ReadSet::default() })?;
-    let objects = waiting.iter().map(|key| (key.clone(), state.objects.remove(key))).collect();
+    let objects = waiting.iter().map(|key| (key.clone(), state.objects.remove(key))).collect_map();
     Ok(ChangesSince { revision: state.revision, objects })
 }
 
@@ -132,7 +132,7 @@ pub fn read_kinds(store: &Store, kinds: &[&str], seen: Option<Revision>) -> Resu
     }
     let state =
         store.part(&|_| ReadSet { kinds: kinds.iter().map(|kind| (*kind).into()).collect(), ..ReadSet::default() })?;
-    let objects = state.objects.into_iter().map(|(key, object)| (key, Some(object))).collect();
+    let objects = state.objects.into_iter().map(|(key, object)| (key, Some(object))).collect_map();
     Ok((ChangesSince { revision: state.revision, objects }, true))
 }
 

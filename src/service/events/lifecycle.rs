@@ -12,7 +12,9 @@ use crate::peers::request_origin;
 use seedbed_api::{Event, Lifecycle, Requestor, paths};
 use seedbed_kinds as kinds;
 use seedbed_kinds::records::history::ApplyRecord;
-use seedbed_model::{AuditEntry, AuditedAction, AuditedChange, Key, MemberName, Origin, Timestamp, is_sha256_hex};
+use seedbed_model::{
+    AuditEntry, AuditedAction, AuditedChange, CollectMap as _, Key, MemberName, Origin, Timestamp, is_sha256_hex,
+};
 
 /// The events of one entry of the audit log, in its order. `here` is the member that publishes them.
 pub fn events(entry: &AuditEntry, here: &MemberName) -> Vec<Event> {
@@ -111,7 +113,7 @@ fn target(change: &AuditedChange) -> Context {
     let member = |name: &String| Some(name.strip_prefix("members.")?.split('.').next()?.to_owned());
     let first = change.names.first().and_then(member);
     let is_only = change.names.iter().all(|name| member(name) == first);
-    first.filter(|_| is_only).map(|member| ("target".to_owned(), member)).into_iter().collect()
+    first.filter(|_| is_only).map(|member| ("target".to_owned(), member)).into_iter().collect_map()
 }
 
 fn requestor(by: &str, from: Option<&Origin>) -> Requestor {

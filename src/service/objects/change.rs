@@ -22,7 +22,8 @@ use seedbed_api::ApiError;
 use seedbed_kinds::instance::{PowerState, StopRequest};
 use seedbed_kinds::{self as kinds, Kind};
 use seedbed_model::{
-    Command, Key, MemberName, Object, PartialState, Phase, PlacementPolicy, ReadSet, Revision, Spec, Write,
+    CollectMap as _, Command, Key, MemberName, Object, PartialState, Phase, PlacementPolicy, ReadSet, Revision, Spec,
+    Write,
 };
 use seedbed_plan::lxd::{self, ApiRequest, Refusal};
 use seedbed_plan::read_set;
@@ -32,7 +33,7 @@ const WAIT: Duration = Duration::from_secs(120);
 
 /// The fields of a request as a spec. Null fields are absent, and null configuration keys are unset.
 pub fn spec_of(fields: Map<String, Value>) -> Spec {
-    let mut fields: Map<String, Value> = fields.into_iter().filter(|(_, value)| !value.is_null()).collect();
+    let mut fields: Map<String, Value> = fields.into_iter().filter(|(_, value)| !value.is_null()).collect_map();
     let config = fields.get_mut("config").and_then(Value::as_object_mut);
     for value in config.into_iter().flat_map(Map::values_mut).filter(|value| value.is_null()) {
         *value = Value::String(String::new());
@@ -129,7 +130,7 @@ impl ObjectUpdate<'_> {
         check_match(self.headers, &now)?;
         let mut fields = self.fields.clone();
         if *self.method == Method::PATCH && kind.patch_is_put() {
-            let config = now.clone().into_iter().filter(|(field, _)| field == "config").collect();
+            let config = now.clone().into_iter().filter(|(field, _)| field == "config").collect_map();
             fields = replaced(now, merged(config, fields));
         } else if *self.method == Method::PATCH {
             fields = merged(now, fields);

@@ -12,7 +12,7 @@ use crate::server::ServerCore;
 use seedbed_api::{ApiError, ObjectsReply};
 use seedbed_kinds as kinds;
 use seedbed_kinds::follow_up::InstanceTurn;
-use seedbed_model::{Generation, Key, MemberName, Object, ReadSet, Revision, Spec};
+use seedbed_model::{CollectMap as _, Generation, Key, MemberName, Object, ReadSet, Revision, Spec};
 use seedbed_store::{ChangesSince, Store};
 
 /// The objects with these keys, or all of them. With `after`, only those that have changed since, if that is still known.
@@ -86,7 +86,7 @@ fn completed(server: &ServerCore, reply: ObjectsReply) -> Result<ObjectsReply, A
     let mut conditions = server.replica.machine_conditions();
     conditions.retain(|name, _| is_member(name));
     let hidden = reply.objects.iter().map(|object| (object.key.to_string(), secrets(object)));
-    let hidden = hidden.filter(|(_, keys)| !keys.is_empty()).collect();
+    let hidden = hidden.filter(|(_, keys)| !keys.is_empty()).collect_map();
     Ok(ObjectsReply {
         last_log_index: server.replica.store().last_log_index(),
         objects: reply.objects.into_iter().map(without_secrets).map(kinds::format_0::with_old_fields).collect(),

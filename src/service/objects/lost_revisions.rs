@@ -8,7 +8,7 @@ use crate::objects::records;
 use crate::replica::Replica;
 use seedbed_host::{ForgottenSnapshots, HostError};
 use seedbed_kinds::records::RECOVERY;
-use seedbed_model::{Change, ClusterState, Key, Object, ReasonCode, Revision, Spec};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Key, Object, ReasonCode, Revision, Spec};
 use seedbed_store::{Store, StoreError};
 
 const FIELD: &str = "ranges";
@@ -39,7 +39,7 @@ impl LostRevisions {
     pub fn add(state: &ClusterState, from: Revision) -> Change {
         let Self(mut all) = Self::of(state.get(&Self::key()));
         all.push((from, state.revision));
-        records::record(Self::key(), Spec([(FIELD.to_owned(), json!(all))].into_iter().collect()))
+        records::record(Self::key(), Spec([(FIELD.to_owned(), json!(all))].into_iter().collect_map()))
     }
 
     /// The revision of the last recovery, if there was one.

@@ -10,7 +10,7 @@ use crate::error::store_failed;
 use crate::replica::Replica;
 use seedbed_api::ApiError;
 use seedbed_kinds::{self as kinds, Kind, Scope};
-use seedbed_model::{Key, MemberName, Object, PlacementPolicy, ProjectName};
+use seedbed_model::{CollectMap as _, Key, MemberName, Object, PlacementPolicy, ProjectName};
 use seedbed_plan::{self as plan, read_set};
 
 /// The users of objects.
@@ -114,5 +114,5 @@ fn shown_placement<'a>(object: &'a Object, target: Option<&MemberName>) -> Optio
 pub fn editable(shown: &Value) -> Map<String, Value> {
     let editable = ["config", "description", "devices", "egress", "ingress", "ports"];
     let fields = shown.as_object().cloned().unwrap_or_default();
-    fields.into_iter().filter(|(field, _)| editable.contains(&field.as_str())).collect()
+    fields.into_iter().filter(|(field, _)| editable.contains(&field.as_str())).collect_map()
 }

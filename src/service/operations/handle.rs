@@ -11,14 +11,14 @@ use tokio::time::timeout;
 use crate::events::{Events, rfc3339};
 use seedbed_api::{ApiError, Operation, OperationStatus};
 use seedbed_host::{Clock, ClusterClock};
-use seedbed_model::ProjectName;
+use seedbed_model::{CollectMap as _, ProjectName};
 
 /// The outcome of an operation: further metadata, or the error.
 pub type Outcome = Result<Map<String, Value>, ApiError>;
 
 /// The metadata of an operation that has succeeded with these warnings. The commands of Seedbed print them.
 pub fn with_warnings(warnings: Vec<String>) -> Map<String, Value> {
-    (!warnings.is_empty()).then(|| ("warnings".to_owned(), warnings.into())).into_iter().collect()
+    (!warnings.is_empty()).then(|| ("warnings".to_owned(), warnings.into())).into_iter().collect_map()
 }
 
 /// Whether and how a client may cancel an operation.

@@ -12,8 +12,8 @@ use crate::server::ServerCore;
 use seedbed_api::{ApiError, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember};
 use seedbed_kinds::{self as kinds, Intent, MemberActuator, Work};
 use seedbed_model::{
-    AuditedAction, ChainedEntry, ClusterState, ConditionState, Key, MemberName, Object, PartialState, Phase, Placement,
-    PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy,
+    AuditedAction, ChainedEntry, ClusterState, CollectMap as _, ConditionState, Key, MemberName, Object, PartialState,
+    Phase, Placement, PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy,
 };
 use seedbed_plan::{self as plan, Context, FieldChange, Mode, PlannedChange, read_set};
 use seedbed_store::{Store, StoreError};
@@ -287,7 +287,7 @@ fn on_host(object: &Object, member: &MemberName, finding: HostFinding) -> DriftI
 /// Adds pending work of members. An offline member is reported once, not for each of its objects.
 pub fn add_pending(state: &ClusterState, scope: &DriftScope<'_>, report: &mut DriftReport) {
     let away: BTreeSet<&MemberName> = report.unknown.iter().map(|it| &it.member).collect();
-    let drifted: BTreeMap<&Key, ()> = report.drift.iter().map(|item| (&item.key, ())).collect();
+    let drifted: BTreeMap<&Key, ()> = report.drift.iter().map(|item| (&item.key, ())).collect_map();
     let mut pending = Vec::new();
     for object in state.objects.values().filter(|object| scope.covers(object)) {
         if object.phase == Phase::Pending && object.placement_policy != PlacementPolicy::Record {

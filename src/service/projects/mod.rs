@@ -6,7 +6,7 @@ pub mod visibility;
 
 use crate::error::store_failed;
 use seedbed_api::{ApiError, ProjectResource, ProjectState};
-use seedbed_model::ProjectName;
+use seedbed_model::{CollectMap as _, ProjectName};
 use seedbed_plan::projects::{Allocation, ProjectContent};
 use seedbed_store::Store;
 
@@ -21,5 +21,5 @@ pub fn state(store: &Store, name: &ProjectName) -> Result<ProjectState, ApiError
         let limit = content.limit(&resource).map_or(-1, |limit| i64::try_from(limit).unwrap_or(i64::MAX));
         (resource, ProjectResource { limit, usage })
     });
-    Ok(ProjectState { resources: resources.collect() })
+    Ok(ProjectState { resources: resources.collect_map() })
 }

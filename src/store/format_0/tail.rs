@@ -13,7 +13,7 @@ use crate::machine::format_0::AppliedState;
 use crate::machine::state_view::Packing;
 use crate::raft::codec::{self, ConvertedCommand};
 use crate::raft::types::{LogId, RaftEntry};
-use seedbed_model::{AuditEntry, AuditedAction, ClusterState, Command, Revision, format_0};
+use seedbed_model::{AuditEntry, AuditedAction, ClusterState, CollectMap as _, Command, Revision, format_0};
 
 /// Converts the entries that follow `applied`.
 pub fn convert(
@@ -69,7 +69,7 @@ fn replay(state: &mut ClusterState, revision: Revision, command: &Command) -> Op
 
 /// Format 0 wrote keys differently, and had no action for definitions.
 fn in_old_words(mut entry: AuditEntry, before: &ClusterState, changed: &Changed) -> AuditEntry {
-    let keys: BTreeMap<String, _> = changed.keys().map(|key| (key.to_string(), key)).collect();
+    let keys: BTreeMap<String, _> = changed.keys().map(|key| (key.to_string(), key)).collect_map();
     for change in &mut entry.what {
         let Some(key) = keys.get(&change.key) else { continue };
         if matches!(change.did, AuditedAction::Define | AuditedAction::Create) {

@@ -9,9 +9,9 @@ use super::packed::{PackedObject, SpecText};
 use super::placements::{forget, may_be_created, phase_after, placed, rolled_up};
 use super::state_view::{PackedView, Packing, StateView, versions};
 use seedbed_model::{
-    Assignment, Change, Command, Expect, FailedPrecondition, Generation, KeptContent, Key, Management, MemberName,
-    Object, Phase, Placement, PlacementPhase, PlacementPolicy, PlacementReport, PriorObject, Put, Reply, Revision,
-    Spec, Stage, Timestamp, Version, Write,
+    Assignment, Change, CollectMap as _, Command, Expect, FailedPrecondition, Generation, KeptContent, Key, Management,
+    MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy, PlacementReport, PriorObject, Put, Reply,
+    Revision, Spec, Stage, Timestamp, Version, Write,
 };
 
 /// What a command changes.
@@ -29,7 +29,7 @@ pub type Changed = BTreeMap<Key, Option<PackedObject>>;
 /// Applies `command` as the entry `revision`.
 pub fn transition(view: &dyn StateView, revision: Revision, command: &Command) -> Transition {
     let (changed, reply) = packed_transition(&Packing(view), revision, command);
-    let objects = changed.into_iter().map(|(key, object)| (key, object.map(PackedObject::unpacked))).collect();
+    let objects = changed.into_iter().map(|(key, object)| (key, object.map(PackedObject::unpacked))).collect_map();
     Transition { objects, reply }
 }
 

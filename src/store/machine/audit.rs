@@ -8,8 +8,8 @@ use super::apply::Changed;
 use super::packed::PackedObject;
 use super::state_view::PackedView;
 use seedbed_model::{
-    AuditEntry, AuditedAction, AuditedChange, Command, Condition, ConditionState, Key, Object, Phase, PlacementReport,
-    ReasonCode, Report, Write,
+    AuditEntry, AuditedAction, AuditedChange, CollectMap as _, Command, Condition, ConditionState, Key, Object, Phase,
+    PlacementReport, ReasonCode, Report, Write,
 };
 
 /// What a command has changed in the state `before`; `None` when it is not worth an entry.
@@ -97,13 +97,14 @@ where
     &'a M: IntoIterator<Item = (&'a String, &'a V)>,
     V: PartialEq + 'a,
 {
-    let old: BTreeMap<&String, &V> = was.into_iter().collect();
-    let new: BTreeMap<&String, &V> = is.into_iter().collect();
+    let old: BTreeMap<&String, &V> = was.into_iter().collect_map();
+    let new: BTreeMap<&String, &V> = is.into_iter().collect_map();
     old.keys().chain(new.keys()).copied().filter(|key| old.get(*key) != new.get(*key)).collect()
 }
 
 fn reported(before: &dyn PackedView, report: &Report, changed: &Changed) -> AuditEntry {
-    let old: BTreeMap<&Key, Object> = changed.keys().filter_map(|key| Some((key, before.object(key)?.bare))).collect();
+    let old: BTreeMap<&Key, Object> =
+        changed.keys().filter_map(|key| Some((key, before.object(key)?.bare))).collect_map();
     let change = |entry: &PlacementReport| {
         let was = old.get(&entry.key)?.placements.get(&entry.member)?;
         let is = changed.get(&entry.key)?.as_ref()?.bare.placements.get(&entry.member)?;

@@ -14,7 +14,7 @@ use crate::disk;
 use crate::error::StoreError;
 use crate::failure::FatalFailure;
 use crate::raft::types::{LogId, RaftEntry, StoredMembership};
-use seedbed_model::{ClusterState, Command, Key, Level, Write};
+use seedbed_model::{ClusterState, CollectMap as _, Command, Key, Level, Write};
 
 /// Copies the state in `from`, which may be in use, and returns its last entry.
 pub fn copy(from: &Path, to: &Path) -> Result<Option<LogId>, StoreError> {
@@ -81,7 +81,7 @@ pub fn rewrite(dir: &Path, old: &ClusterState, new: &ClusterState, id: LogId, wr
     let keys: BTreeSet<&Key> = old.objects.keys().chain(new.objects.keys()).collect();
     let differing = keys.into_iter().filter(|key| old.get(key) != new.get(key));
     let (old, packed_new) = (Packing(old), Packing(new));
-    let changed: Changed = differing.map(|key| (key.clone(), packed_new.object(key))).collect();
+    let changed: Changed = differing.map(|key| (key.clone(), packed_new.object(key))).collect_map();
     let audited = audit::entry(&old, &Command::Write(write), &changed);
     change(dir, |connection| {
         for (key, object) in &changed {

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use seedbed_model::{
-    Assignment, Condition, Config, Generation, MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy,
-    Put, Stage, Timestamp,
+    Assignment, CollectMap as _, Condition, Config, Generation, MemberName, Object, Phase, Placement, PlacementPhase,
+    PlacementPolicy, Put, Stage, Timestamp,
 };
 
 /// The phase of an object after a put.
@@ -73,7 +73,7 @@ pub(super) fn placed(
         };
         (member.clone(), placement)
     };
-    let mut placements: BTreeMap<MemberName, Placement> = put.placements.iter().map(place).collect();
+    let mut placements: BTreeMap<MemberName, Placement> = put.placements.iter().map(place).collect_map();
     if put.placement_policy.is_chosen() {
         let was_live = old_phase.is_some_and(|phase| phase != Phase::Pending);
         let is_placed = !placements.is_empty();

@@ -8,7 +8,7 @@ use openraft::{RaftMetrics, ServerState};
 use super::leadership::{Leadership, PeerStatus, Role};
 use super::types::{Config, Node, peer};
 use crate::inner::{Inner, Owner};
-use seedbed_model::millis;
+use seedbed_model::{CollectMap as _, millis};
 
 /// Keeps the table of addresses and the leadership current, until the store closes.
 pub async fn follow(store: Owner, mut metrics: WatchReceiverOf<Config, RaftServerMetrics<Config>>) {
@@ -29,7 +29,7 @@ pub async fn follow(store: Owner, mut metrics: WatchReceiverOf<Config, RaftServe
 
 fn update(store: &Inner, metrics: &RaftServerMetrics<Config>) {
     let nodes = metrics.membership_config.membership().nodes();
-    store.network.addresses.replace(nodes.map(|(id, node)| (*id, node.addr.clone())).collect());
+    store.network.addresses.replace(nodes.map(|(id, node)| (*id, node.addr.clone())).collect_map());
     store.network.pacing.set_learners(metrics.membership_config.membership().learner_ids());
     let now = Leadership::of(metrics);
     store.leadership.send_if_modified(|old| {

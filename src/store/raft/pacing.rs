@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use crate::options::Timing;
+use seedbed_model::CollectMap as _;
 
 /// Fewer learners cost too little to be paced.
 const LEARNERS_MIN: usize = 3;
@@ -54,7 +55,7 @@ impl Pacing {
             last_heartbeat: now,
             heard: None,
         };
-        *learners = ids.map(|id| (id, learners.remove(&id).unwrap_or_else(new))).collect();
+        *learners = ids.map(|id| (id, learners.remove(&id).unwrap_or_else(new))).collect_map();
     }
 
     /// Whether the cluster has enough learners for pacing.

@@ -19,7 +19,7 @@ use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_manifest::{FileOutline, FileRole, OmittedObjects};
-use seedbed_model::{Key, Object};
+use seedbed_model::{CollectMap as _, Key, Object};
 
 /// The objects that have changed in the cluster; `None` for a deleted one.
 pub type StoredChanges = BTreeMap<Key, Option<Object>>;
@@ -71,7 +71,7 @@ impl KnownFiles {
             let keys = keys.remove(path.as_str()).unwrap_or_default();
             (path, Arc::new(KnownFile { digest, outline, keys }))
         };
-        Self(digests.0.into_iter().map(known).collect())
+        Self(digests.0.into_iter().map(known).collect_map())
     }
 
     /// The part of the present `files` that their edits and the cluster's changes reach; `None` for the whole set.

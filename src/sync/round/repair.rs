@@ -8,7 +8,7 @@ use super::state::{RoundState, Withheld, is_of_whole_set};
 use crate::target::{SecretsInPlan, Target};
 use crate::target_error::TargetError;
 use seedbed_api::{ApplyRequest, PlanRequest};
-use seedbed_model::{Desired, Finding, Key, Place, Revision};
+use seedbed_model::{CollectMap as _, Desired, Finding, Key, Place, Revision};
 use seedbed_plan::{Action, Plan};
 
 /// What a repair restores.
@@ -66,7 +66,7 @@ async fn attempt<S>(
         return Err(TargetError::barred(std::mem::take(&mut report.errors)));
     }
     let unresolved = subjects(&report.errors, &set.desired);
-    report.withheld = unresolved.iter().map(|key| (key.clone(), Withheld::Refused)).collect();
+    report.withheld = unresolved.iter().map(|key| (key.clone(), Withheld::Refused)).collect_map();
     let Some(mut set) = without(set, unresolved.iter().cloned()) else { return Ok(None) };
     let mut plan = target.plan(PlanRequest { whole: true, ..set.clone() }, secrets).await?;
     report.errors.extend(plan.barred.iter().cloned());

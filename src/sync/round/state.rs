@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::backoff::{DELAY_MAX, ObjectBackoff, retry_delay};
 use crate::target_error::{TargetError, TargetErrorKind};
 use crate::tracker::Verdict;
-use seedbed_model::{Code, Finding, Key};
+use seedbed_model::{Code, CollectMap as _, Finding, Key};
 use seedbed_plan::{Action, Impact, Plan, PlannedChange};
 
 /// Findings on work that a later round may finish without a change of the set.
@@ -152,7 +152,7 @@ impl<S> RoundState<S> {
         let has_ended = |note: &Finding| plan.notes.iter().all(|it| it.message != note.message);
         let is_deferred = self.open.iter().any(|note| Code::is_any(&note.code, &DEFERRING) && has_ended(note));
         let mut withheld: BTreeMap<Key, Withheld> =
-            refused.iter().map(|key| (key.clone(), Withheld::Refused)).collect();
+            refused.iter().map(|key| (key.clone(), Withheld::Refused)).collect_map();
         let mut missing = BTreeSet::new();
         for change in &plan.changes {
             let streak = self.objects.streak(change);

@@ -16,7 +16,7 @@ use seedbed_api::{ApiError, ObjectsReply, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_model::{Key, Object, ProjectName, plural};
+use seedbed_model::{CollectMap as _, Key, Object, ProjectName, plural};
 use seedbed_status::source_health::fails;
 use seedbed_status::{DEGRADED, StatusView};
 
@@ -58,7 +58,7 @@ pub async fn instances(visit: &Visit) -> Result<Page, ApiError> {
 fn mark_problems(reply: &ObjectsReply, all: &mut [Workload]) {
     let keys: Vec<Key> = all.iter().map(|it| it.key.clone()).collect();
     let view = StatusView::of(reply, &keys);
-    let objects: BTreeMap<&Key, &Object> = reply.objects.iter().map(|it| (&it.key, it)).collect();
+    let objects: BTreeMap<&Key, &Object> = reply.objects.iter().map(|it| (&it.key, it)).collect_map();
     let failing = view.rows.iter().filter(|row| objects.get(&row.key).is_some_and(|object| fails(object, row)));
     let failing: BTreeSet<&Key> = failing.map(|row| &row.key).collect();
     for instance in all {

@@ -13,7 +13,8 @@ use seedbed_host::{ExpectedImage, Fingerprint, ImageFiles, ImageMetadata, ImageU
 use seedbed_kinds::image::{Image, ImageSpec};
 use seedbed_kinds::{self as kinds, Resource as _, UnknownFields};
 use seedbed_model::{
-    Change, ClusterState, Config, Expect, Key, Object, Phase, PlacementPolicy, ProjectName, Put, Spec, Stage, Timestamp,
+    Change, ClusterState, CollectMap as _, Config, Expect, Key, Object, Phase, PlacementPolicy, ProjectName, Put, Spec,
+    Stage, Timestamp,
 };
 use seedbed_plan as plan;
 use seedbed_service::cluster::configuration::configuration;
@@ -106,7 +107,7 @@ pub(super) async fn commit_spec(server: &ServerCore, by: &str, key: &Key, spec: 
         let policy = copies(server)?;
         let (me, liveness) = (server.replica.node().name.clone(), server.replica.liveness());
         let members = plan::copies(key, policy, &me, &state, &liveness);
-        let placements = members.into_iter().map(|member| (member, Config::default())).collect();
+        let placements = members.into_iter().map(|member| (member, Config::default())).collect_map();
         let (mut expect, spec) = decide(&state, key, spec)?;
         expect.push(Expect::at(Key::membership(), state.get(&Key::membership()).map(Object::version)));
         let put = Put {
@@ -164,7 +165,7 @@ pub(super) fn spec_of(
         uploaded_at: now,
         properties,
         profiles: if request.profiles.is_empty() { usual_profiles() } else { request.profiles.clone() },
-        aliases: request.aliases.iter().map(|alias| (alias.clone(), String::new())).collect(),
+        aliases: request.aliases.iter().map(|alias| (alias.clone(), String::new())).collect_map(),
         declared: BTreeMap::new(),
         source: None,
         cached: false,

@@ -11,7 +11,7 @@ use seedbed_host::{ImageDeclaration, RemoteImage};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::{Image, ImageSpec, by_fingerprint};
 use seedbed_kinds::project::Project;
-use seedbed_model::{ClusterState, Expect, Key, KindName, Object, Phase, ProjectName, ReadSet};
+use seedbed_model::{ClusterState, CollectMap as _, Expect, Key, KindName, Object, Phase, ProjectName, ReadSet};
 use seedbed_service::commit::{Changes, commit_changes};
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::records;
@@ -96,7 +96,7 @@ impl Catalog {
             let entry = |(name, text): (&String, &String)| (name.clone(), (object.key.name.clone(), text.clone()));
             now.aliases.iter().map(entry).collect::<Vec<_>>()
         };
-        self.images.iter().flat_map(of_image).collect()
+        self.images.iter().flat_map(of_image).collect_map()
     }
 
     /// The fingerprint of the image with this alias, and the description of the alias.

@@ -18,6 +18,7 @@ use seedbed_api::multipart::FORM;
 use seedbed_api::{ApiError, Image, ImageAliasEntry, paths};
 use seedbed_host::{ByteStream, Fingerprint, Host, ImageUpload};
 use seedbed_kinds::image::PREFIX_MIN;
+use seedbed_model::CollectMap as _;
 
 const PROJECTS: &str = "/1.0/projects/";
 const DOCUMENT_BYTES_MAX: u64 = 1 << 20;
@@ -94,7 +95,7 @@ impl LxdServer<'_> {
         }
         // Every member stores them.
         let is_short = |(name, value): &(String, String)| name.len().max(value.len()) <= PROPERTY_BYTES_MAX;
-        image.put.properties = image.put.properties.into_iter().filter(is_short).take(PROPERTIES_MAX).collect();
+        image.put.properties = image.put.properties.into_iter().filter(is_short).take(PROPERTIES_MAX).collect_map();
         image.filename = image.filename.chars().take(PROPERTY_BYTES_MAX).collect();
         Ok((fingerprint, image))
     }

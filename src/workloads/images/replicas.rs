@@ -8,7 +8,7 @@ use seedbed_host::MemberServices;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::Image;
 use seedbed_kinds::remote_image::DeclaredImage;
-use seedbed_model::{Config, Expect, Key, MemberName, Object, Phase, ProjectName};
+use seedbed_model::{CollectMap as _, Config, Expect, Key, MemberName, Object, Phase, ProjectName};
 use seedbed_plan as plan;
 use seedbed_service::commit::{Changes, commit_changes};
 use seedbed_service::error::store_failed;
@@ -55,7 +55,7 @@ fn decide(server: &ServerCore, found_again: &BTreeSet<Key>) -> Result<Changes, A
     let membership = Expect::at(Key::membership(), state.get(&Key::membership()).map(Object::version));
     let (mut expect, mut changes) = (vec![membership], Vec::new());
     for (object, members) in placed.into_iter().filter(|(object, _)| object.phase != Phase::Deleting) {
-        let placements = members.into_iter().map(|member| (member, Config::default())).collect();
+        let placements = members.into_iter().map(|member| (member, Config::default())).collect_map();
         expect.push(records::unchanged(&object));
         changes.push(records::revised(&object, object.spec.clone(), placements));
     }

@@ -11,6 +11,7 @@ use serde_json::value::RawValue;
 
 use seedbed_host::{Fingerprint, ImageFile, ImageFiles, kernel_architecture};
 use seedbed_kinds::image::PREFIX_MIN;
+use seedbed_model::CollectMap as _;
 
 /// The path of the index below the address of a server.
 pub const INDEX: &str = "streams/v1/index.json";
@@ -110,7 +111,7 @@ where
     T: Deserialize<'de>,
 {
     let entries: BTreeMap<String, &RawValue> = readable(from)?.unwrap_or_default();
-    Ok(entries.into_iter().filter_map(|(name, raw)| Some((name, serde_json::from_str(raw.get()).ok()?))).collect())
+    Ok(entries.into_iter().filter_map(|(name, raw)| Some((name, serde_json::from_str(raw.get()).ok()?))).collect_map())
 }
 
 /// A string, or a number or boolean as it is written; empty for anything else.
@@ -245,7 +246,9 @@ impl Candidate<'_> {
         let kept = all.filter(|(name, value)| name.len().max(value.len()) <= PROPERTY_BYTES_MAX);
         // Clients print them to terminals.
         let printable = |text: &str| text.replace(char::is_control, "");
-        kept.map(|(name, value)| (printable(&name), printable(value))).filter(|(_, value)| !value.is_empty()).collect()
+        kept.map(|(name, value)| (printable(&name), printable(value)))
+            .filter(|(_, value)| !value.is_empty())
+            .collect_map()
     }
 
     /// As LXD 5.0 words it: `ubuntu 24.04 LTS amd64 (release) (20260101)`. Empty when the stream names no system.

@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 use super::sockets::{End, gone, receive, send, send_all};
 use seedbed_api::{ApiError, ControlMessage, InstanceExecPost, Operation, Socket, SocketMessage};
 use seedbed_host::{ByteStream, ExecRequest, Execution, ExecutionControl, TerminalSize};
-use seedbed_model::Config;
+use seedbed_model::{CollectMap as _, Config};
 use seedbed_service::machine::failed;
 use seedbed_service::operations::Subject;
 use seedbed_service::operations::connections::Connections;
@@ -50,7 +50,8 @@ fn environment(post: &InstanceExecPost, expanded: &Config) -> BTreeMap<String, S
     let of_root = [("HOME", "/root"), ("USER", "root")].into_iter().filter(|_| post.user == 0);
     let usual = [("PATH", PATH), ("LANG", "C.UTF-8")].into_iter().chain(of_root);
     let missing = usual.filter(|(name, _)| !expanded.contains_key(&format!("environment.{name}")));
-    let mut all: BTreeMap<String, String> = missing.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let mut all: BTreeMap<String, String> =
+        missing.map(|(name, value)| (name.to_owned(), value.to_owned())).collect_map();
     all.extend(post.environment.clone());
     all
 }

@@ -15,7 +15,7 @@ use seedbed_api::{ApiError, InstancePost, InstancesPost};
 use seedbed_kinds::backups::FROM_BACKUP;
 use seedbed_kinds::instance::{InstanceIdentity, InstanceSpec, ReplacedInstance, RootVolume};
 use seedbed_kinds::lineage::{self, Predecessor};
-use seedbed_model::{Config, Key, MemberName, Object, PartialState, Phase, ProjectName, Spec};
+use seedbed_model::{CollectMap as _, Config, Key, MemberName, Object, PartialState, Phase, ProjectName, Spec};
 use seedbed_plan::lxd::{self, CopiedPart};
 use seedbed_plan::read_set;
 use seedbed_service::access::caller::Caller;
@@ -244,7 +244,7 @@ fn carried(identity: InstanceIdentity, (old, instance): (&Object, &InstanceSpec)
     let replaces =
         Some(ReplacedInstance { original: predecessor(old), generation: old.generation, name: name.to_owned() });
     let identity = InstanceIdentity { is_waiting: true, replaces, ..identity };
-    let mut fields = Spec([(InstanceIdentity::FIELD.to_owned(), json!(identity))].into_iter().collect());
+    let mut fields = Spec([(InstanceIdentity::FIELD.to_owned(), json!(identity))].into_iter().collect_map());
     instance.root_volume.write(&mut fields);
     fields.0.extend(instance.from_backup.iter().map(|from| (FROM_BACKUP.to_owned(), json!(from))));
     fields

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use seedbed_api::{ApiError, internal};
 use seedbed_host::{ContainerEntry, ContainerState, Power};
 use seedbed_kinds::instance::machine_name;
-use seedbed_model::{MemberName, Object, Revision};
+use seedbed_model::{CollectMap as _, MemberName, Object, Revision};
 use seedbed_service::machine::failed;
 use seedbed_service::peers::fanout;
 use seedbed_service::server::ServerCore;
@@ -79,9 +79,9 @@ pub async fn everywhere(server: &ServerCore, detail: Detail) -> Result<Container
     };
     let answers = fanout::get::<Vec<ContainerRuntime>>(server, &path, LIMIT, here(server, detail)).await?;
     let by_name = |containers: Vec<ContainerRuntime>| {
-        containers.into_iter().map(|container| (container.name.clone(), container)).collect()
+        containers.into_iter().map(|container| (container.name.clone(), container)).collect_map()
     };
-    Ok(ContainersByMember(answers.into_iter().map(|(member, answer)| (member, answer.ok().map(by_name))).collect()))
+    Ok(ContainersByMember(answers.into_iter().map(|(member, answer)| (member, answer.ok().map(by_name))).collect_map()))
 }
 
 /// What is known of an instance of this member.

@@ -12,7 +12,7 @@ use seedbed_api::{
 use seedbed_host::{ContainerState, Counters, Link, LinkAddress, Power};
 use seedbed_kinds::instance::{Expanded, InstanceSpec, Snapshot, cloud_init_id, expand};
 use seedbed_kinds::{Inputs, Local, local_of};
-use seedbed_model::{Config, Key, MemberName, Object, PlacementPhase, Spec, Timestamp, read_bool};
+use seedbed_model::{CollectMap as _, Config, Key, MemberName, Object, PlacementPhase, Spec, Timestamp, read_bool};
 use seedbed_service::error::store_failed;
 use seedbed_service::events::rfc3339;
 use seedbed_service::objects::records::{spec_of, typed};
@@ -206,7 +206,7 @@ pub fn state_of(status: InstanceStatus, known: &RuntimeState) -> InstanceState {
         status_code: status.code(),
         disk: BTreeMap::new(),
         memory: MemoryUsage { usage, usage_peak, swap_usage, swap_usage_peak: 0 },
-        network: now.links.iter().map(|link| (link.name.clone(), interface(link))).collect(),
+        network: now.links.iter().map(|link| (link.name.clone(), interface(link))).collect_map(),
         pid: i64::from(now.pid),
         processes: i64::try_from(now.processes).unwrap_or(i64::MAX),
         cpu: CpuUsage { usage: now.cpu_ns },

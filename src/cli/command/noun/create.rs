@@ -9,7 +9,7 @@ use super::{ScopeArgs, has_members, pairs};
 use crate::session::Session;
 use crate::without_effect;
 use seedbed_kinds::Kind;
-use seedbed_model::Key;
+use seedbed_model::{CollectMap as _, Key};
 use seedbed_terminal::failure::Failure;
 
 /// The arguments of `create`.
@@ -88,7 +88,7 @@ fn body(kind: &dyn Kind, args: &CreateArgs) -> Result<Value, Failure> {
     }
     // Some kinds have no configuration keys.
     if !rest.is_empty() {
-        body["config"] = json!(pairs(rest)?.into_iter().collect::<std::collections::BTreeMap<_, _>>());
+        body["config"] = json!(pairs(rest)?.into_iter().collect_map::<std::collections::BTreeMap<_, _>>());
     }
     Ok(body)
 }

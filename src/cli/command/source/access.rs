@@ -6,7 +6,7 @@ use clap::Args;
 use serde_json::{Map, Value};
 
 use seedbed_kinds::source::access;
-use seedbed_model::ciphertext;
+use seedbed_model::{CollectMap as _, ciphertext};
 use seedbed_terminal::failure::Failure;
 
 /// How the repository is reached. An empty value removes a setting.
@@ -38,7 +38,7 @@ impl RepositoryAccess {
     pub fn field(&self) -> Result<Option<(String, Value)>, Failure> {
         let texts = [(access::TOKEN, &self.token), (access::USER, &self.token_user), (access::SSH_KEY, &self.ssh_key)];
         let mut config: Map<String, Value> =
-            texts.into_iter().filter_map(|(key, text)| Some((key.to_owned(), text.clone()?.into()))).collect();
+            texts.into_iter().filter_map(|(key, text)| Some((key.to_owned(), text.clone()?.into()))).collect_map();
         let files = [
             (access::AUTHORITIES, &self.git_ca),
             (access::KNOWN_HOSTS, &self.known_hosts),

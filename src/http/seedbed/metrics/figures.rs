@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
 use seedbed_model::{
-    AttemptMetrics, BUCKETS_MS, ClusterState, ConditionState, DurationHistogram, Key, KindName, Liveness, MemberName,
-    Object, Phase, Placement, Timestamp,
+    AttemptMetrics, BUCKETS_MS, ClusterState, CollectMap as _, ConditionState, DurationHistogram, Key, KindName,
+    Liveness, MemberName, Object, Phase, Placement, Timestamp,
 };
 
 /// The data of one member at one time.
@@ -245,7 +245,7 @@ pub fn gauge(name: &'static str, help: &'static str, figures: Vec<(Labels, f64)>
 
 /// A sample for each known value of a label: 1 for those that hold, 0 for the others. An unknown one that holds is added.
 pub fn state_set(of: &Labels, label: &'static str, known: &[&str], holding: &[String]) -> Vec<(Labels, f64)> {
-    let mut values: BTreeMap<String, f64> = known.iter().map(|value| ((*value).to_owned(), 0.0)).collect();
+    let mut values: BTreeMap<String, f64> = known.iter().map(|value| ((*value).to_owned(), 0.0)).collect_map();
     values.extend(holding.iter().map(|value| (value.to_lowercase(), 1.0)));
     values.into_iter().map(|(value, holds)| (of.iter().cloned().chain([(label, value)]).collect(), holds)).collect()
 }

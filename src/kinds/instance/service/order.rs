@@ -6,7 +6,7 @@ use super::AFTER;
 use crate::declared_object::DeclaredObject;
 use crate::registry::{Problem, Spot};
 use crate::tables::value::hostname_fault;
-use seedbed_model::{Code, Finding, Key, Spec, printable};
+use seedbed_model::{Code, CollectMap as _, Finding, Key, Spec, printable};
 
 /// The highest `count`.
 pub const COUNT_MAX: usize = 100;
@@ -71,7 +71,7 @@ pub fn renamed(
 /// The instances of a cycle, in which each starts after the next.
 pub fn depths(specs: &BTreeMap<&Key, &Spec>, exists: &dyn Fn(&Key) -> bool) -> Result<BTreeMap<Key, usize>, Vec<Key>> {
     let earlier = |key: &Key, spec| names(spec).flat_map(|name| meant(key, name, exists)).collect::<Vec<Key>>();
-    let mut open: BTreeMap<&Key, Vec<Key>> = specs.iter().map(|(key, spec)| (*key, earlier(key, spec))).collect();
+    let mut open: BTreeMap<&Key, Vec<Key>> = specs.iter().map(|(key, spec)| (*key, earlier(key, spec))).collect_map();
     open.retain(|_, earlier| !earlier.is_empty());
     let mut depths = BTreeMap::new();
     while let Some((first, _)) = open.first_key_value() {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Cgroups, MEMORY_FILES};
 use seedbed_host::ContainerUsage;
+use seedbed_model::CollectMap as _;
 
 /// The kinds of memory that version 1 calls otherwise than version 2.
 const RENAMED_MEMORY: [(&str, &str); 5] = [
@@ -37,8 +38,11 @@ impl Cgroups {
             memory: self.memory_of(pid),
             memory_max: limit.min(self.memory()),
             memory_kinds: memory_kinds(&read("memory", "memory.stat"), is_v2),
-            interfaces: self.read(&format!("proc/{pid}/net/dev")).lines().filter_map(interface).collect(),
-            disks: disks.into_iter().filter_map(|(number, counts)| Some((self.disk_name(&number)?, counts))).collect(),
+            interfaces: self.read(&format!("proc/{pid}/net/dev")).lines().filter_map(interface).collect_map(),
+            disks: disks
+                .into_iter()
+                .filter_map(|(number, counts)| Some((self.disk_name(&number)?, counts)))
+                .collect_map(),
             file_systems: Vec::new(),
         }
     }
@@ -71,7 +75,7 @@ fn memory_kinds(stat: &str, is_v2: bool) -> BTreeMap<String, u64> {
         let name = if is_v2 { name } else { name.strip_prefix("total_")? };
         Some((RENAMED_MEMORY.iter().find(|(old, _)| *old == name).map_or(name, |(_, new)| new).to_owned(), bytes))
     };
-    pairs(stat).filter_map(named).collect()
+    pairs(stat).filter_map(named).collect_map()
 }
 
 /// A line of `/proc/net/dev`, which has eight numbers for each direction.
@@ -86,7 +90,7 @@ fn disks_v2(stat: &str) -> BTreeMap<String, [u64; 4]> {
         let count = |key| line.split(' ').find_map(|word| word.strip_prefix(key)?.parse().ok()).unwrap_or(0);
         Some((line.split_once(' ')?.0.to_owned(), ["rbytes=", "wbytes=", "rios=", "wios="].map(count)))
     };
-    stat.lines().filter_map(disk).collect()
+    stat.lines().filter_map(disk).collect_map()
 }
 
 /// From the file with the bytes and the one with the operations.

@@ -14,6 +14,7 @@ use crate::volumes::users::VolumeUsers;
 use crate::volumes::{LinuxVolumes, foreign};
 use seedbed_host::replication::{PieceTree, ReplicaContent, WantedVolume};
 use seedbed_host::{HostError, StepContext};
+use seedbed_model::CollectMap as _;
 
 /// A subvolume in a tree of files.
 struct TreePart {
@@ -83,7 +84,7 @@ async fn current_tree(store: &PieceStore) -> Result<(PieceTree, bool), HostError
     }
     let parts = parts_of(&store.place.volume(), PieceRole::Volume)?;
     let exist = parts.iter().all(|part| store.at.join(&part.id).exists());
-    Ok((parts.into_iter().map(|part| (part.path, part.id)).collect(), exist))
+    Ok((parts.into_iter().map(|part| (part.path, part.id)).collect_map(), exist))
 }
 
 async fn capture_volumes(

@@ -7,6 +7,7 @@ use super::known::DocumentedKey;
 use super::values;
 use seedbed_kinds::device::{self, Shape};
 use seedbed_kinds::tables::key_table;
+use seedbed_model::CollectMap as _;
 
 /// A reference to the schema of one device.
 pub fn schema(definitions: &mut Definitions) -> Value {
@@ -34,7 +35,7 @@ pub fn schema(definitions: &mut Definitions) -> Value {
 fn condition(shape: &Shape) -> Value {
     let (absent, given): (Vec<_>, Vec<_>) = shape.when.iter().partition(|(_, value)| value.is_empty());
     let properties: Map<String, Value> =
-        given.iter().map(|(field, value)| ((*field).to_owned(), json!({ "const": value }))).collect();
+        given.iter().map(|(field, value)| ((*field).to_owned(), json!({ "const": value }))).collect_map();
     let required: Vec<&str> = given.iter().map(|(field, _)| *field).collect();
     let mut condition = json!({ "properties": properties, "required": required });
     for (field, _) in absent {

@@ -9,6 +9,7 @@ use super::{text, values};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::tables::key_table::{self, KeyInfo, KeyScope};
+use seedbed_model::CollectMap as _;
 
 /// Shared definitions of maps, by name.
 #[derive(Default)]
@@ -84,9 +85,10 @@ fn volume_defaults(entity: &str) -> impl Iterator<Item = (String, &'static KeyIn
 pub fn closed(keys: Vec<DocumentedKey>) -> Value {
     let (families, exact): (Vec<DocumentedKey>, Vec<DocumentedKey>) =
         keys.into_iter().partition(|known| key_table::is_pattern(known.info.key));
-    let properties: Map<String, Value> = exact.iter().map(|known| (known.key.clone(), values::value(known))).collect();
+    let properties: Map<String, Value> =
+        exact.iter().map(|known| (known.key.clone(), values::value(known))).collect_map();
     let patterns: Map<String, Value> =
-        families.iter().map(|known| (text::pattern(&known.key), values::value(known))).collect();
+        families.iter().map(|known| (text::pattern(&known.key), values::value(known))).collect_map();
     json!({
         "type": ["object", "null"],
         "properties": properties,

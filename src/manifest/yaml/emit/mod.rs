@@ -7,7 +7,7 @@ mod tree;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::schema::section::{self, KindSection};
-use seedbed_model::{Config, Declared, Desired, Key, MemberName, Policy, Spec};
+use seedbed_model::{CollectMap as _, Config, Declared, Desired, Key, MemberName, Policy, Spec};
 use tree::{EmitEntry, EmitNode};
 
 /// Content of a manifest in addition to the objects.
@@ -38,9 +38,9 @@ pub fn emit(desired: &Desired, options: &EmitOptions) -> String {
 // The members with their own keys, including member-specific server keys.
 fn cluster(desired: &Desired, options: &EmitOptions) -> Option<EmitEntry> {
     let server = desired.objects.get(&Key::server());
-    let own: BTreeMap<&MemberName, &Config> = server.into_iter().flat_map(|server| &server.members).collect();
+    let own: BTreeMap<&MemberName, &Config> = server.into_iter().flat_map(|server| &server.members).collect_map();
     let records: BTreeMap<MemberName, &Declared> =
-        of_kind(desired, Key::MEMBER).map(|(key, declared)| (MemberName(key.name.clone()), declared)).collect();
+        of_kind(desired, Key::MEMBER).map(|(key, declared)| (MemberName(key.name.clone()), declared)).collect_map();
     let names: BTreeSet<&MemberName> = own.keys().copied().chain(records.keys()).collect();
     let mut members = Vec::new();
     for name in names {

@@ -7,7 +7,7 @@ use seedbed_api::joining::{JoinPlacement, JoinPreflight, JoinPreview};
 use seedbed_api::{ApiError, JoinRequest, MemberConfigKey};
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::{self as kinds, Kind};
-use seedbed_model::{Config, Key, Object, Phase};
+use seedbed_model::{CollectMap as _, Config, Key, Object, Phase};
 use seedbed_plan::{self as plan, read_set};
 use seedbed_service::error::store_failed;
 use seedbed_service::replica::Replica;
@@ -40,7 +40,7 @@ pub fn preview(replica: &Replica, request: &JoinRequest) -> Result<JoinPreview, 
 fn open_keys(kind: &dyn Kind, object: &Object, own: &Config) -> Vec<MemberConfigKey> {
     let (words, name) = (kind.words(), &object.key.name);
     let theirs: BTreeMap<String, String> =
-        object.assigned().flat_map(|(_, placement)| kind.declared_config(name, &placement.config).0).collect();
+        object.assigned().flat_map(|(_, placement)| kind.declared_config(name, &placement.config).0).collect_map();
     // Members name what they make after the object by themselves.
     let open = theirs.into_iter().filter(|(key, value)| !own.contains_key(key) && value != name);
     open.map(|(key, value)| MemberConfigKey {

@@ -12,6 +12,7 @@ use self::filter::RowFilter;
 use self::order::SortKey;
 use super::palette::unpainted;
 use super::table::Table;
+use seedbed_model::CollectMap as _;
 
 pub use grammar::with_list_options;
 
@@ -88,7 +89,7 @@ fn cells(table: &Table) -> Value {
     let names = table.column_names();
     let object = |row: &Vec<String>| {
         let fields = names.iter().cloned().zip(row.iter().map(|cell| Value::String(unpainted(cell))));
-        Value::Object(fields.collect::<Map<String, Value>>())
+        Value::Object(fields.collect_map::<Map<String, Value>>())
     };
     table.rows().iter().map(object).collect()
 }

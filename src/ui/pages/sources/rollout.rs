@@ -9,7 +9,7 @@ use crate::budget::{Excerpt, ROWS_MAX};
 use crate::parts::{Tone, badge, known, table};
 use crate::visit::Visit;
 use seedbed_kinds::follow_up::InstanceTurn;
-use seedbed_model::{Object, Revision};
+use seedbed_model::{CollectMap as _, Object, Revision};
 use seedbed_status::{HELD_BACK, Row, State, WaveProgress};
 
 /// So many members or instances of a wave are named.
@@ -35,7 +35,7 @@ struct ShownWave {
 /// The rollouts of these objects.
 pub fn all(objects: &[(&Object, &Row)]) -> Vec<ShownRollout> {
     let of_members: BTreeMap<Revision, &WaveProgress> =
-        objects.iter().filter_map(|(_, row)| row.waves.as_ref()).map(|waves| (waves.id, waves)).collect();
+        objects.iter().filter_map(|(_, row)| row.waves.as_ref()).map(|waves| (waves.id, waves)).collect_map();
     let mut turns: BTreeMap<Revision, Vec<(InstanceTurn, &Row)>> = BTreeMap::new();
     for (turn, row) in objects.iter().filter_map(|(object, row)| Some((InstanceTurn::of(&object.spec)?, *row))) {
         turns.entry(turn.rollout).or_default().push((turn, row));

@@ -21,7 +21,7 @@ use seedbed_host::Fingerprint;
 use seedbed_http::server::requests::CollectionRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_http::server::streaming::{StreamedBody, stream_of, streamed};
-use seedbed_model::read_bool;
+use seedbed_model::{CollectMap as _, read_bool};
 use seedbed_service::operations::Subject;
 use seedbed_service::peers::request_origin;
 
@@ -61,7 +61,7 @@ fn image_request(headers: &HeaderMap) -> Result<ImageRequest, ApiError> {
         fingerprint: fingerprint.map_err(|cause| ApiError::bad_request(cause.to_string()))?,
         filename: text(headers, "x-lxd-filename"),
         public: read_bool(&text(headers, "x-lxd-public")).unwrap_or(false),
-        properties: pairs(headers, "x-lxd-properties").collect(),
+        properties: pairs(headers, "x-lxd-properties").collect_map(),
         profiles: named("x-lxd-profiles"),
         aliases: named("x-lxd-aliases"),
     })

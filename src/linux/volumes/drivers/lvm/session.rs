@@ -10,6 +10,7 @@ use crate::storage::not_mounted;
 use crate::volumes::drivers::names::{Naming, REPLACED};
 use crate::volumes::drivers::tools::{self, PoolCatalog};
 use seedbed_host::HostError;
+use seedbed_model::CollectMap as _;
 
 /// The naming rules of logical volumes: see lvm(8), "Valid names".
 pub const NAMING: Naming = Naming {
@@ -177,7 +178,7 @@ impl<'a> LvmSession<'a> {
             cells.next()?.split(',').find(|tag| *tag == self.group.tag)?;
             Some((cells.next()?.to_owned(), cells.next()?.parse().ok()?))
         };
-        Ok(report.lines().filter_map(row).collect())
+        Ok(report.lines().filter_map(row).collect_map())
     }
 
     async fn change(

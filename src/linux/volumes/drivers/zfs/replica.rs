@@ -14,7 +14,7 @@ use crate::volumes::frames::Increment;
 use crate::volumes::place::VolumeSlot;
 use seedbed_host::replication::{PieceTree, ReplicaContent};
 use seedbed_host::{HostError, VolumeKind};
-use seedbed_model::ReasonCode;
+use seedbed_model::{CollectMap as _, ReasonCode};
 
 /// The pieces of one volume.
 pub struct ZfsReplica<'a> {
@@ -56,7 +56,7 @@ impl ZfsPool {
         let full: Vec<String> = names.iter().map(|name| self.root.full(name)).collect();
         let args = ["get", "-Hp", "-o", "name,value", property].into_iter().chain(full.iter().map(String::as_str));
         let listed = self.run(&Vec::from_iter(args)).await?;
-        let values: BTreeMap<&str, &str> = listed.lines().filter_map(|line| line.split_once('\t')).collect();
+        let values: BTreeMap<&str, &str> = listed.lines().filter_map(|line| line.split_once('\t')).collect_map();
         let lacks =
             |name| HostError::transient(format!("inspect `{name}`"), ReasonCode::ToolFailed, "it is not listed");
         full.iter()
@@ -126,13 +126,13 @@ impl ZfsReplica<'_> {
         let guids = self.pool.values("guid", &snapshots).await?;
         let tree = |id: &str| PieceTree::from([(String::new(), id.to_owned())]);
         let trees = users.into_iter().zip(&guids).map(|((_, name), guid)| (name, tree(guid)));
-        let content = ReplicaContent { volume: tree(head), snapshots: trees.collect() };
+        let content = ReplicaContent { volume: tree(head), snapshots: trees.collect_map() };
 
         let (session, head_name) = (self.pool.session().await?, format!("{}@{REPLICA}{head}", self.volume));
         let pieces = pieces_in(session.datasets(), &own(session.datasets(), &self.volume));
         let captured = pieces.iter().map(|it| (it.name.as_str(), it.id.as_str())).chain([(head_name.as_str(), head)]);
         let ids: BTreeMap<&str, &str> =
-            captured.chain(snapshots.iter().copied().zip(guids.iter().map(String::as_str))).collect();
+            captured.chain(snapshots.iter().copied().zip(guids.iter().map(String::as_str))).collect_map();
         let common = ids.iter().filter(|(_, id)| common.contains(**id)).map(|(name, _)| *name).collect();
         let increment = |(name, base): (&str, Option<&str>)| {
             let from = base.map(|base| format!("-i{}", self.pool.root.full(base)));
