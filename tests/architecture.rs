@@ -18,6 +18,8 @@ mod circles;
 mod commits;
 #[path = "architecture/crates.rs"]
 mod crates;
+#[path = "architecture/decoders.rs"]
+mod decoders;
 #[path = "architecture/lessons.rs"]
 mod lessons;
 #[path = "architecture/literals.rs"]
@@ -500,6 +502,7 @@ const OF_SOURCES: &[Rule] =
 
 /// Rules for what is shipped: `src` without its tests.
 const OF_PRODUCT: &[Rule] = &[
+    decoders::json_has_two_decoders,
     files_are_short,
     nothing_unwraps_outside_tests,
     private_words::names_are_standard_terms,

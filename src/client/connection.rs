@@ -22,6 +22,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use super::connector::{Connector, DaemonAddress, NotConnected};
 use super::error::ClientError;
 use seedbed_api::Envelope;
+use seedbed_model::decode;
 
 /// The body of a request.
 pub type Body = UnsyncBoxBody<Bytes, io::Error>;
@@ -71,7 +72,7 @@ impl BufferedResponse {
     /// When the body is no envelope with metadata of this type.
     pub fn metadata<T: DeserializeOwned>(&self) -> Result<T, ClientError> {
         let envelope: Envelope<serde_json::Value> = self.parsed()?;
-        serde_json::from_value(envelope.metadata.unwrap_or_default()).map_err(|cause| self.unusable(cause))
+        decode::value(&envelope.metadata.unwrap_or_default()).map_err(|cause| self.unusable(cause))
     }
 
     /// The same for a reply that may be large. As a [`serde_json::Value`] it would take many times the memory of its text.
@@ -101,7 +102,7 @@ impl BufferedResponse {
             return Err(ClientError::Api { status, message, findings: Vec::new() });
         };
         let findings = envelope.metadata.and_then(|mut metadata| metadata.get_mut("findings").map(|list| list.take()));
-        let findings = findings.and_then(|list| serde_json::from_value(list).ok()).unwrap_or_default();
+        let findings = findings.and_then(|list| decode::value(&list).ok()).unwrap_or_default();
         Err(ClientError::Api { status, message: envelope.error, findings })
     }
 

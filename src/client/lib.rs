@@ -36,7 +36,7 @@ pub use tls::fetch_member_certificate;
 pub use tls::{Identity, der_of, fetch_certificate, fingerprint, pem_of};
 
 use seedbed_api::{Socket, client_socket, paths, websocket_accept, websocket_key};
-use seedbed_model::Outdated;
+use seedbed_model::{Outdated, decode};
 
 use connection::ConnectionPool;
 use connector::DaemonAddress;
@@ -254,7 +254,7 @@ impl Client {
             },
         }?;
         if let Some(listener) = &self.listener {
-            listener(answer.header(paths::OUTDATED).and_then(|text| serde_json::from_str(text).ok()));
+            listener(answer.header(paths::OUTDATED).and_then(|text| decode::text(text).ok()));
         }
         Ok(answer)
     }

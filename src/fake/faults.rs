@@ -8,6 +8,7 @@ use std::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 
 use seedbed_host::HostError;
+use seedbed_model::decode;
 
 /// The simulated failures and delays of a fake machine. Clones share them.
 #[derive(Clone, Debug, Default)]
@@ -72,7 +73,7 @@ impl Faults {
 
     fn pause_in_file(&self, operation: &str, name: &str) -> Option<Duration> {
         let text = std::fs::read_to_string(self.file.as_ref()?).ok()?;
-        let pauses: BTreeMap<String, u64> = serde_json::from_str(&text).ok()?;
+        let pauses: BTreeMap<String, u64> = decode::text(&text).ok()?;
         pauses.get(&format!("{operation} {name}")).copied().map(Duration::from_millis)
     }
 

@@ -16,7 +16,7 @@ use seedbed_host::{
     HostFuture, HostNetwork, Lease, Link, LinkAddress, Mac, ObservedBridge, Reach, RejectedSetting, Reservation, Rules,
     Service, ServiceState,
 };
-use seedbed_model::{ReasonCode, Revision};
+use seedbed_model::{ReasonCode, Revision, decode};
 
 /// The networks of a fake machine.
 pub struct FakeNetwork {
@@ -72,7 +72,7 @@ impl FakeNetwork {
     pub fn new(faults: Faults, persisted: Option<&Path>) -> Self {
         let file = persisted.map(|dir| dir.join("fake-network.json"));
         let text = file.as_deref().and_then(|file| std::fs::read_to_string(file).ok());
-        let machine = text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
+        let machine = text.and_then(|text| decode::text(&text).ok()).unwrap_or_default();
         Self { faults, file, machine: Mutex::new(machine), disturbance: Notify::new() }
     }
 

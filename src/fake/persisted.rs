@@ -37,7 +37,7 @@ impl<K: Ord + Serialize + DeserializeOwned, V: Serialize + DeserializeOwned> Per
     pub fn new(dir: Option<&Path>, file: &str) -> Self {
         let file = dir.map(|dir| dir.join(file));
         let text = file.as_deref().and_then(|file| std::fs::read_to_string(file).ok()).unwrap_or_default();
-        let maps = serde_json::Deserializer::from_str(&text).into_iter::<BTreeMap<K, Option<V>>>();
+        let maps = serde_json::Deserializer::from_slice(text.as_bytes()).into_iter::<BTreeMap<K, Option<V>>>();
         let last: BTreeMap<K, Option<V>> = maps.map_while(Result::ok).reduce(extended).unwrap_or_default();
         let entries = last.into_iter().filter_map(|(key, value)| Some((key, value?))).collect_map();
         Self { file, table: Mutex::new(Table { entries, appends_left: 0 }) }

@@ -12,7 +12,7 @@ use seedbed_host::{
     BTRFS_MOUNT_OPTIONS, DesiredPool, Disturbance, DriverState, HostError, HostFuture, ObservedPool, PoolMedium,
     PoolStep, PoolUsage, Storage, VolumeId,
 };
-use seedbed_model::{ByteSize, Config, ReasonCode, Revision};
+use seedbed_model::{ByteSize, Config, ReasonCode, Revision, decode};
 
 /// The pools of a fake machine.
 pub struct FakeStorage {
@@ -40,7 +40,7 @@ impl FakeStorage {
     pub fn new(faults: Faults, persisted: Option<&Path>) -> Self {
         let file = persisted.map(|dir| dir.join("fake-storage.json"));
         let text = file.as_deref().and_then(|file| std::fs::read_to_string(file).ok());
-        let pools = text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
+        let pools = text.and_then(|text| decode::text(&text).ok()).unwrap_or_default();
         Self { faults, file, pools: Mutex::new(pools), disturbance: Notify::new() }
     }
 

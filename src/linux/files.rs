@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use crate::Doing;
 use crate::mounts::must_hold_none;
 use seedbed_host::HostError;
+use seedbed_model::decode;
 
 /// The directory of one thing. It is made with its first file.
 #[derive(Clone, Debug)]
@@ -42,7 +43,7 @@ impl Files {
 
     /// The content of a file; `None` when it does not exist, or a crash has damaged it.
     pub fn read<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
-        serde_json::from_str(&fs::read_to_string(self.path(name)).ok()?).ok()
+        decode::text(&fs::read_to_string(self.path(name)).ok()?).ok()
     }
 
     /// Writes a value to a file. A crash leaves the old or the new content.

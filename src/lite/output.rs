@@ -8,7 +8,7 @@ use std::str::FromStr;
 use crate::overwrite;
 use seedbed_manifest::report::{ReportFormat, Run, report};
 use seedbed_manifest::{Colour, render};
-use seedbed_model::printable_json;
+use seedbed_model::{decode, printable_json};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
 use seedbed_terminal::screen::{Palette, Screen};
@@ -123,7 +123,7 @@ impl<'a> Outputs<'a> {
         if !self.screen.format.is_for_programs() || self.reports.iter().any(takes_stdout) {
             return Ok(());
         }
-        let value = serde_json::from_str(&report(ReportFormat::Json, run)).expect("our own report is JSON");
+        let value = decode::text(&report(ReportFormat::Json, run)).expect("our own report is JSON");
         self.screen.write_value(&value)
     }
 }

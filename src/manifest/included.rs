@@ -16,7 +16,7 @@ use crate::regular::{open_regular_below, read_at_most, stray};
 use crate::sops_file::SopsFile;
 use seedbed_kinds::instance::service::files::{self, CONTENT, FILE_BYTES_MAX, FROM};
 use seedbed_kinds::secrets::{self, ENCRYPTED, FILES, SECRET};
-use seedbed_model::{Code, Desired, Finding, Spec, ciphertext, printable};
+use seedbed_model::{Code, Desired, Finding, Spec, ciphertext, decode, printable};
 
 const ENCRYPTED_BYTES_MAX: usize = 256 << 10;
 
@@ -36,7 +36,7 @@ pub struct EncryptedValue {
 impl EncryptedValue {
     /// The value that a text of a declaration stands for.
     pub fn of(value: &str) -> Option<Self> {
-        serde_json::from_str(value.strip_prefix(ENCRYPTED)?).ok()
+        decode::text(value.strip_prefix(ENCRYPTED)?).ok()
     }
 
     fn written(&self) -> String {

@@ -6,7 +6,7 @@ use crate::loaded::InputLimits;
 use crate::source::Source;
 use crate::yaml::dom::YamlNode;
 use crate::yaml::parse::parse;
-use seedbed_model::{Code, Finding, ciphertext, printable};
+use seedbed_model::{Code, Finding, ciphertext, decode, printable};
 
 /// The settings that leave values unencrypted, apart from `unencrypted_suffix`.
 const SELECTORS: [&str; 5] = [
@@ -35,7 +35,7 @@ impl SopsFile {
         let is_well_formed = match ending {
             Some("env") => text.lines().all(|line| line.is_empty() || line.starts_with('#') || line.contains('=')),
             Some("ini" | "yaml" | "yml") => true,
-            _ => serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok(),
+            _ => decode::text::<serde::de::IgnoredAny>(text).is_ok(),
         };
         let (all, prefix) = match ending {
             Some("env") => (dotenv_values(text), "sops_"),

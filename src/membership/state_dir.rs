@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::durable::{self, read};
 use super::error::DaemonError;
 use super::format_0::{self, OldDatabase};
-use seedbed_model::{Config, MemberId, MemberName, Secret};
+use seedbed_model::{Config, MemberId, MemberName, Secret, decode};
 use seedbed_service::Pair;
 use seedbed_store::DirLock;
 
@@ -173,7 +173,7 @@ impl StateDir {
     pub fn owner(&self, dir: &Path) -> Result<Option<DatabaseOwner>, DaemonError> {
         let path = dir.join("member.json");
         let Some(text) = read(&path)? else { return Ok(None) };
-        let owner = serde_json::from_str(&text);
+        let owner = decode::text(&text);
         owner.map(Some).map_err(|cause| DaemonError::Unreadable { path, detail: cause.to_string() })
     }
 

@@ -7,11 +7,12 @@ use serde_json::{Value, json};
 use super::command::{Change, Command, Expect};
 use super::key::Key;
 use super::object::Object;
+use crate::decode;
 
 /// Reads an object.
 pub fn object(mut stored: Value) -> Result<Object, serde_json::Error> {
     rename_policy(&mut stored);
-    serde_json::from_value(stored)
+    decode::value(&stored)
 }
 
 /// Reads a command. See [`write_parts`] for what it lacks.
@@ -19,7 +20,7 @@ pub fn command(mut stored: Value) -> Result<Command, serde_json::Error> {
     if let Some(write) = stored.get_mut("write") {
         rename_write(write);
     }
-    serde_json::from_value(stored)
+    decode::value(&stored)
 }
 
 /// Reads the preconditions and the changes of a write. A precondition of format 0 names only a generation, so the uid
@@ -27,7 +28,7 @@ pub fn command(mut stored: Value) -> Result<Command, serde_json::Error> {
 pub fn write_parts(mut write: Value) -> Result<(Vec<Expect>, Vec<Change>), serde_json::Error> {
     rename_write(&mut write);
     let mut field = |name: &str| write.get_mut(name).map(Value::take).unwrap_or_default();
-    Ok((serde_json::from_value(field("expect"))?, serde_json::from_value(field("changes"))?))
+    Ok((decode::value(&field("expect"))?, decode::value(&field("changes"))?))
 }
 
 /// A key as format 0 wrote it: `KIND/NAME` or `KIND/PROJECT/NAME`.

@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 
 use super::config::Config;
 use crate::CollectMap as _;
+use crate::decode;
 
 /// The part of an object that all members share: a JSON object in the form of its kind.
 ///
@@ -23,7 +24,7 @@ impl Spec {
     pub fn of(typed: &impl Serialize) -> Result<Self, serde_json::Error> {
         match serde_json::to_value(typed)? {
             Value::Object(map) => Ok(Self(map)),
-            other => serde_json::from_value(other),
+            other => decode::value(&other),
         }
     }
 
@@ -32,9 +33,7 @@ impl Spec {
     /// # Errors
     /// When the spec does not have the fields of this type.
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, serde_json::Error> {
-        // From an owned value, as everywhere else: deserialising from a reference would instantiate the code of each
-        // type a second time.
-        serde_json::from_value(Value::Object(self.0.clone()))
+        T::deserialize(&self.0)
     }
 
     /// The `config` map, empty when there is none.

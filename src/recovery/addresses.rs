@@ -9,7 +9,7 @@ use seedbed_membership::durable;
 use seedbed_membership::error::api_error;
 use seedbed_membership::state_dir::StateDir;
 use seedbed_model::with_port;
-use seedbed_model::{Change, Config, Object};
+use seedbed_model::{Change, Config, Object, decode};
 use seedbed_service::cluster::listen::moved;
 use seedbed_service::objects::records;
 use seedbed_service::peers::address_change::AddressChange;
@@ -21,7 +21,7 @@ const FILE: &str = "address-changes.json";
 pub fn read(dir: &StateDir) -> Result<Vec<AddressChange>, ApiError> {
     let path = dir.path(FILE);
     let Some(text) = durable::read(&path).map_err(|error| api_error(&error))? else { return Ok(Vec::new()) };
-    serde_json::from_str(&text).map_err(|cause| {
+    decode::text(&text).map_err(|cause| {
         ApiError::failed(format!(
             "`{}` cannot be read ({cause}): remove it, and run `seedbed cluster edit`",
             path.display()

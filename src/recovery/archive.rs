@@ -14,7 +14,7 @@ use seedbed_host::ByteStream;
 use seedbed_membership::durable;
 use seedbed_membership::error::api_error;
 use seedbed_membership::state_dir::StateDir;
-use seedbed_model::{MemberName, Revision, Timestamp};
+use seedbed_model::{MemberName, Revision, Timestamp, decode};
 use seedbed_service::{Release, rfc3339, store_failed};
 use seedbed_store::{DatabaseCopy, StoreError};
 
@@ -128,7 +128,7 @@ pub fn unpack(file: &Path, scratch: &Scratch) -> Result<(BackupInfo, DatabaseCop
 fn extract(archive: File, dir: &Path) -> io::Result<BackupInfo> {
     let mut archive = tar::Archive::new(archive);
     let mut entries = archive.entries()?.raw(true);
-    let info = serde_json::from_reader(next_file(&mut entries, INFO)?.take(INFO_BYTES_MAX))?;
+    let info = decode::text(&io::read_to_string(next_file(&mut entries, INFO)?.take(INFO_BYTES_MAX))?)?;
     io::copy(&mut next_file(&mut entries, DatabaseCopy::FILE)?, &mut File::create(dir.join(DatabaseCopy::FILE))?)?;
     Ok(info)
 }

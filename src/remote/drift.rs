@@ -21,7 +21,7 @@ use seedbed_kinds::instance::service::{FILES, files::CONTENT};
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{
-    ApplyMode, ClusterState, CollectMap as _, Config, Declared, Key, MemberName, Object, Phase, Spec, own_of,
+    ApplyMode, ClusterState, CollectMap as _, Config, Declared, Key, MemberName, Object, Phase, Spec, decode, own_of,
 };
 use seedbed_plan::as_stored;
 
@@ -208,7 +208,7 @@ impl DriftComparison<'_> {
 /// The member-specific keys of a recorded declaration.
 fn of_member(declaration: &Spec, member: &MemberName) -> Config {
     let configs = |field: &str| -> BTreeMap<MemberName, Config> {
-        declaration.0.get(field).and_then(|value| serde_json::from_value(value.clone()).ok()).unwrap_or_default()
+        declaration.0.get(field).and_then(|value| decode::value(value).ok()).unwrap_or_default()
     };
     own_of(&configs("members"), member).overlaid(&configs("here").remove(member).unwrap_or_default())
 }

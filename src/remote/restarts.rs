@@ -10,7 +10,7 @@ use crate::records::inventory::Inventory;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{Expanded, PowerState, expanded, is_read_at_start_on_lxd, needs_restart, power};
 use seedbed_kinds::profile::is_heritable;
-use seedbed_model::{ClusterState, Config, Desired, Key, Object, ReasonCode};
+use seedbed_model::{ClusterState, Config, Desired, Key, Object, ReasonCode, decode};
 use seedbed_plan::{Action, Impact, Plan, PlannedChange, effective};
 
 /// Names the restart of a running instance whose root moves to another pool.
@@ -79,7 +79,7 @@ pub fn add_open(plan: &mut Plan, inventory: &Inventory, (desired, state): (&Desi
         });
         let stays_off = desired.objects.get(&key).is_some_and(|it| it.spec.text(STATE) == PowerState::Stopped.word());
         if !stays_off && plan.changes.iter().all(|change| change.stored_key() != key) {
-            plan.changes.extend(serde_json::from_value(retry).ok());
+            plan.changes.extend(decode::value(&retry).ok());
             plan.summary.resume += 1;
         }
     }

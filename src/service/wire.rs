@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 
 use seedbed_api::ApiError;
+use seedbed_model::decode;
 
 /// Refuses the request when it carries `If-Match` and the object has changed since it was read.
 pub fn check_match(headers: &HeaderMap, editable: &impl Serialize) -> Result<(), ApiError> {
@@ -51,7 +52,7 @@ pub fn merged(mut now: Map<String, Value>, new: Map<String, Value>) -> Map<Strin
 pub fn patched<T: DeserializeOwned>(now: &impl Serialize, body: &[u8]) -> Result<T, ApiError> {
     let unreadable = |cause| ApiError::bad_request(format!("the body of the request cannot be read: {cause}"));
     let now = serde_json::to_value(now).map_err(unreadable)?.as_object().cloned().unwrap_or_default();
-    serde_json::from_value(Value::Object(merged(now, parse(body)?))).map_err(unreadable)
+    decode::value(&Value::Object(merged(now, parse(body)?))).map_err(unreadable)
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::backend::Backend;
 use seedbed_api::ApiError;
-use seedbed_model::{CollectMap as _, MemberName, Outdated};
+use seedbed_model::{CollectMap as _, MemberName, Outdated, decode};
 use seedbed_status::DisplayTime;
 
 /// Who asks which member for what.
@@ -61,7 +61,7 @@ impl Visit {
 
 /// Reads a response of the API.
 pub fn typed<T: DeserializeOwned>(value: Value) -> Result<T, ApiError> {
-    serde_json::from_value(value).map_err(|cause| ApiError::failed(format!("cannot read the API's response: {cause}")))
+    decode::value(&value).map_err(|cause| ApiError::failed(format!("cannot read the API's response: {cause}")))
 }
 
 /// The fields of a query or of a form.

@@ -6,7 +6,7 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
-use seedbed_model::{Object, PlacementPolicy};
+use seedbed_model::{Object, PlacementPolicy, decode};
 
 #[derive(Serialize)]
 struct WithRollout<'a> {
@@ -31,12 +31,12 @@ pub(super) fn with_rollout<S: Serializer>(objects: &[Object], serializer: S) -> 
 pub(super) fn members<'de, D: Deserializer<'de>, T: DeserializeOwned>(deserializer: D) -> Result<Vec<T>, D::Error> {
     let mut given = Value::deserialize(deserializer)?;
     if given.is_object() {
-        let by_name: BTreeMap<String, Map<String, Value>> = serde_json::from_value(given).map_err(D::Error::custom)?;
+        let by_name: BTreeMap<String, Map<String, Value>> = decode::value(&given).map_err(D::Error::custom)?;
         let named = by_name.into_iter().map(|(name, mut member)| {
             member.insert("name".to_owned(), name.into());
             member
         });
         given = named.collect();
     }
-    serde_json::from_value(given).map_err(D::Error::custom)
+    decode::value(&given).map_err(D::Error::custom)
 }

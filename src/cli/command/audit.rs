@@ -9,7 +9,7 @@ use crate::duration;
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
 use seedbed_api::{AuditOfMember, AuditRecord, AuditVerdict, paths};
-use seedbed_model::{AuditedChange, Key, is_sha256_hex};
+use seedbed_model::{AuditedChange, Key, decode, is_sha256_hex};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -70,7 +70,7 @@ async fn list(args: &ListArgs, session: &Session) -> Result<Exit, Failure> {
     }
     let (value, _) = session.fetch(&path).await?;
     let records: Vec<AuditRecord> =
-        serde_json::from_value(value.clone()).map_err(|cause| Failure::because("read the audit log", &cause))?;
+        decode::value(&value).map_err(|cause| Failure::because("read the audit log", &cause))?;
     let mut table = Table::new(["REVISION", "WHEN", "WHO", "FROM", "WHAT"]);
     for record in &records {
         let what = shown(&record.what, args.object.as_ref());

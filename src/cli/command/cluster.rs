@@ -22,7 +22,7 @@ use super::cluster_group::{self, GroupVerb};
 use crate::session::{Session, failure};
 use seedbed_api::{ClusterCertificatePut, ClusterMember, ClusterPut, JoinToken, Operation, paths};
 use seedbed_client::Force;
-use seedbed_model::{MemberName, Secret, printable};
+use seedbed_model::{MemberName, Secret, decode, printable};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -263,7 +263,7 @@ async fn tokens(session: &Session) -> Result<Vec<Operation>, Failure> {
     let (mut all, _) = session.fetch(&format!("{}?recursion=1", paths::OPERATIONS)).await?;
     let running = all.get_mut("running").map(Value::take).unwrap_or_else(|| json!([]));
     let operations: Vec<Operation> =
-        serde_json::from_value(running).map_err(|cause| Failure::because("read the list of operations", &cause))?;
+        decode::value(&running).map_err(|cause| Failure::because("read the list of operations", &cause))?;
     Ok(operations.into_iter().filter(|operation| !metadata(operation, "serverName").is_empty()).collect())
 }
 

@@ -9,6 +9,7 @@ use super::list::addresses;
 use crate::instance::InProject;
 use crate::session::{Session, failure};
 use seedbed_api::{Instance, InstanceState};
+use seedbed_model::decode;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -34,7 +35,7 @@ pub async fn run(args: &InfoArgs, session: &Session) -> Result<Exit, Failure> {
         session.screen.write_value(&shown)?;
     } else {
         let instance: Instance =
-            serde_json::from_value(shown).map_err(|cause| Failure::because("read the instance", &cause))?;
+            decode::value(&shown).map_err(|cause| Failure::because("read the instance", &cause))?;
         session.screen.write(&text_of(&instance))?;
     }
     if args.show_log {

@@ -8,7 +8,7 @@ use super::noun::pairs;
 use crate::instance::InProject;
 use crate::session::Session;
 use seedbed_api::{Instance, InstancePut};
-use seedbed_model::Config;
+use seedbed_model::{Config, decode};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -104,7 +104,7 @@ impl InstanceConfig {
     pub async fn fetch(name: &str, place: &InProject, session: &Session) -> Result<Self, Failure> {
         let path = place.one(name, "", &[]);
         let (shown, etag) = session.fetch(&path).await?;
-        let instance = serde_json::from_value(shown).map_err(|cause| Failure::because("read the instance", &cause))?;
+        let instance = decode::value(&shown).map_err(|cause| Failure::because("read the instance", &cause))?;
         Ok(Self { instance, path, project: place.option(), etag })
     }
 

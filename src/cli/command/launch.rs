@@ -10,7 +10,7 @@ use crate::instance::{InProject, image_source, naming_image, operate};
 use crate::session::Session;
 use seedbed_api::{Instance, InstanceSource, Operation, paths};
 use seedbed_client::ClientError;
-use seedbed_model::{CollectMap as _, Key, PlacementPhase};
+use seedbed_model::{CollectMap as _, Key, PlacementPhase, decode};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::variable;
@@ -73,8 +73,7 @@ pub async fn run(args: &LaunchArgs, session: &Session) -> Result<Exit, Failure> 
         session.screen.write_value(&shown)?;
         return Ok(Exit::Done);
     }
-    let instance: Instance =
-        serde_json::from_value(shown).map_err(|cause| Failure::because("read the instance", &cause))?;
+    let instance: Instance = decode::value(&shown).map_err(|cause| Failure::because("read the instance", &cause))?;
     let location = if instance.location == "none" { String::new() } else { format!(" on {}", instance.location) };
     session.screen.say(&format!("{name} is {}{location}", instance.status.to_lowercase()));
     Ok(Exit::Done)

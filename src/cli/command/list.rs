@@ -5,6 +5,7 @@ use clap::Args;
 use crate::instance::InProject;
 use crate::session::Session;
 use seedbed_api::{Instance, InstanceInterface, InstanceState};
+use seedbed_model::decode;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -34,7 +35,7 @@ pub async fn run(args: &ListArgs, session: &Session) -> Result<Exit, Failure> {
         all.retain(|it| args.names.is_empty() || args.names.iter().any(|begin| name(it).starts_with(begin)));
     }
     let instances: Vec<Instance> =
-        serde_json::from_value(all.clone()).map_err(|cause| Failure::because("read the list of instances", &cause))?;
+        decode::value(&all).map_err(|cause| Failure::because("read the list of instances", &cause))?;
     session.screen.write_table(&table(&instances, args.all_projects), &all)?;
     Ok(Exit::Done)
 }

@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::instance::InProjects;
 use crate::session::{Session, failure};
 use seedbed_api::{Event, SocketMessage, paths};
-use seedbed_model::printable_json;
+use seedbed_model::{decode, printable_json};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Format;
@@ -40,7 +40,7 @@ pub async fn run(args: &MonitorArgs, session: &Session) -> Result<Exit, Failure>
                 .hint("to see what has changed since: seedbed audit"));
         };
         let SocketMessage::Text(text) = message else { continue };
-        let event: Event = serde_json::from_str(&text).map_err(|cause| Failure::because("read an event", &cause))?;
+        let event: Event = decode::text(&text).map_err(|cause| Failure::because("read an event", &cause))?;
         match session.screen.format {
             Format::Json => session.screen.write_exactly(&format!("{}\n", printable_json(&text)))?,
             Format::Yaml => session.screen.write("---\n").and_then(|()| session.screen.write_value(&json!(event)))?,

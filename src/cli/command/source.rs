@@ -20,7 +20,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::source::access::AGE_KEY;
 use seedbed_kinds::source::{ROLLBACK, Reason, STRICT_SYNC, SourceKind, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{ClusterState, CollectMap as _, Key, Object};
+use seedbed_model::{ClusterState, CollectMap as _, Key, Object, decode};
 use seedbed_plan::users;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -281,7 +281,7 @@ fn path(name: &str) -> String {
 
 async fn status(name: &str, session: &Session) -> Result<SourceStatus, Failure> {
     let (value, _) = session.fetch(&format!("{}/status", path(name))).await?;
-    serde_json::from_value(value).map_err(|cause| Failure::because("read the status of the source", &cause))
+    decode::value(&value).map_err(|cause| Failure::because("read the status of the source", &cause))
 }
 
 async fn is_suspended(name: &str, session: &Session) -> Result<bool, Failure> {

@@ -13,6 +13,7 @@ use crate::instance::InProjects;
 use crate::session::{Session, failure};
 use seedbed_api::{Certificate, CertificateAdd, CertificateToken, Operation, paths};
 use seedbed_client::der_of;
+use seedbed_model::decode;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -97,7 +98,7 @@ pub async fn run(args: &TrustArgs, session: &Session) -> Result<Exit, Failure> {
 pub async fn list(session: &Session) -> Result<(), Failure> {
     let (all, _) = session.fetch(&format!("{}?recursion=1", paths::CERTIFICATES)).await?;
     let certificates: Vec<Certificate> =
-        serde_json::from_value(all).map_err(|cause| Failure::because("read the list of certificates", &cause))?;
+        decode::value(&all).map_err(|cause| Failure::because("read the list of certificates", &cause))?;
     let mut table = Table::new(["TYPE", "NAME", "FINGERPRINT", "PROJECTS"]);
     for Certificate { kind, name, fingerprint, projects, .. } in &certificates {
         table.push([kind, name, &fingerprint.chars().take(DIGITS).collect(), &projects.join("\n")]);
@@ -144,7 +145,7 @@ fn token_of(operation: &Operation) -> Option<CertificateToken> {
     let mut fields = json!(operation.metadata);
     fields["client_name"] = fields.pointer("/request/name")?.clone();
     fields["expires_at"] = fields["expiresAt"].take();
-    serde_json::from_value(fields).ok()
+    decode::value(&fields).ok()
 }
 
 async fn list_tokens(session: &Session) -> Result<(), Failure> {

@@ -12,6 +12,7 @@ use super::noun::{change_config, pairs};
 use crate::instance::InProject;
 use crate::session::{Session, failure};
 use seedbed_api::{StorageVolume, paths};
+use seedbed_model::decode;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -203,7 +204,7 @@ pub async fn run(verb: &VolumeVerb, session: &Session) -> Result<Exit, Failure> 
 async fn list(pool: &str, place: &VolumeScope, session: &Session) -> Result<(), Failure> {
     let (all, _) = session.fetch(&place.with_query(paths::volumes(pool), &["recursion=1"])).await?;
     let volumes: Vec<StorageVolume> =
-        serde_json::from_value(all.clone()).map_err(|cause| Failure::because("read the list of volumes", &cause))?;
+        decode::value(&all).map_err(|cause| Failure::because("read the list of volumes", &cause))?;
     session.screen.write_table(&table(volumes), &all)
 }
 

@@ -13,7 +13,7 @@ use crate::session::Session;
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_api::paths;
 use seedbed_kinds::webhook::{EventKind, SECRET, SECRET_PREFIX, WebhookSpec, WebhookStatus};
-use seedbed_model::ciphertext;
+use seedbed_model::{ciphertext, decode};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Format, Table};
@@ -151,11 +151,11 @@ impl Shown {
     async fn of(object: Value, session: &Session) -> Result<Self, Failure> {
         let path = format!("{}/status", path(object["name"].as_str().unwrap_or_default()));
         let (status, _) = session.fetch(&path).await?;
-        let status = serde_json::from_value(status)
-            .map_err(|cause| Failure::because("read the status of the webhook", &cause))?;
+        let status =
+            decode::value(&status).map_err(|cause| Failure::because("read the status of the webhook", &cause))?;
         let mut fields: Map<String, Value> = object.as_object().cloned().unwrap_or_default();
         fields.retain(|field, _| !matches!(field.as_str(), "name" | "used_by"));
-        let spec = serde_json::from_value(Value::Object(fields)).unwrap_or_default();
+        let spec = decode::value(&Value::Object(fields)).unwrap_or_default();
         Ok(Self { object, spec, status })
     }
 

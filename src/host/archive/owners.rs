@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{ArchiveEntry, ArchiveError, to_first_version};
+use seedbed_model::decode;
 
 /// The first file of a backup, and how much of it is read.
 const INDEX: &str = "backup/index.yaml";
@@ -50,7 +51,7 @@ struct MapEntry {
 impl BackupOwners {
     /// The maps in the index of a backup. Files that are not shifted have an empty one, or none.
     fn of(index: &Value) -> Self {
-        let map_of = |it: &Value, key| it["config"][key].as_str().and_then(|text| serde_json::from_str(text).ok());
+        let map_of = |it: &Value, key| it["config"][key].as_str().and_then(|text| decode::text(text).ok());
         let mut maps = Vec::new();
         for (own, snapshots, folder, below, key) in LAYOUTS {
             let all = index["config"][snapshots].as_array().into_iter().flatten();

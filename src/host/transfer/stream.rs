@@ -14,7 +14,7 @@ use super::{
 };
 use crate::archive::Section;
 use crate::{ByteStream, DesiredVolume, HostError, MemberServices, StepContext};
-use seedbed_model::{Key, ReasonCode, Revision};
+use seedbed_model::{Key, ReasonCode, Revision, decode};
 
 const VOLUME: &str = "volume";
 const HEAD_BYTES_MAX: u64 = 1 << 20;
@@ -103,8 +103,7 @@ async fn from_member(
     let mut line = String::new();
     let read = timeout(HEAD_TIME_MAX, (&mut stream).take(HEAD_BYTES_MAX).read_line(&mut line)).await;
     read.map_err(|_| broken("the other member is silent".to_owned()))?.map_err(|cause| broken(cause.to_string()))?;
-    let Head { sections, fulfilled, format } =
-        serde_json::from_str(&line).map_err(|cause| broken(cause.to_string()))?;
+    let Head { sections, fulfilled, format } = decode::text(&line).map_err(|cause| broken(cause.to_string()))?;
     // The stream is not compressed, and has fitted into a pool before.
     Ok((VolumeImport { sections, fulfilled, bytes_max: u64::MAX }, format, Box::pin(stream)))
 }

@@ -11,7 +11,7 @@ use crate::server::query::RequestQuery;
 use crate::server::requests::CollectionRequest;
 use crate::server::response::{ApiResponse, ApiResult};
 use seedbed_api::{ApiError, LogLevel, paths};
-use seedbed_model::Timestamp;
+use seedbed_model::{Timestamp, decode};
 use seedbed_service::server::ServerCore;
 use seedbed_service::telemetry::log_buffer::LogFilter;
 use seedbed_service::telemetry::logs;
@@ -33,7 +33,7 @@ async fn list((State(server), Extension(caller), query): CollectionRequest, RawQ
 }
 
 fn filter<'a>(query: &'a RequestQuery, me: &str) -> Result<LogFilter<'a>, ApiError> {
-    let level = query.value("level").map(|word| serde_json::from_value::<LogLevel>(word.into())).transpose();
+    let level = query.value("level").map(|word| decode::value::<LogLevel>(&word.into())).transpose();
     Ok(LogFilter {
         after: number("after", query.values("after").find_map(|it| it.strip_prefix(me)?.strip_prefix(':')))?,
         since: number::<i64>("since", query.value("since"))?.map(Timestamp),

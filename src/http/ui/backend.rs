@@ -16,7 +16,7 @@ use seedbed_kinds::instance::Instance;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_model::{Config, Key, Management, Object, Outdated, PlacementPolicy};
+use seedbed_model::{Config, Key, Management, Object, Outdated, PlacementPolicy, decode};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::scope::AccessScope;
 use seedbed_service::blocking;
@@ -76,7 +76,7 @@ fn metadata(body: &[u8]) -> Result<Value, ApiError> {
     if envelope.error_code == 0 {
         return Ok(metadata);
     }
-    let findings = serde_json::from_value(metadata["findings"].clone()).unwrap_or_default();
+    let findings = decode::value(&metadata["findings"]).unwrap_or_default();
     Err(ApiError::new(envelope.error_code, envelope.error).with_findings(findings))
 }
 

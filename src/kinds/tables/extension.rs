@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 use super::key_table;
 use crate::device;
-use seedbed_model::{Config, Declared, Key};
+use seedbed_model::{Config, Declared, Key, decode};
 
 /// An element of an object that needs an API extension.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -83,9 +83,8 @@ fn of_device(name: &str, config: &Config) -> Vec<Required> {
 
 fn devices(declared: &Declared) -> Vec<(String, Config)> {
     let devices = declared.spec.0.get("devices").and_then(|devices| devices.as_object());
-    let read = |(name, value): (&String, &serde_json::Value)| {
-        Some((name.clone(), serde_json::from_value::<Config>(value.clone()).ok()?))
-    };
+    let read =
+        |(name, value): (&String, &serde_json::Value)| Some((name.clone(), decode::value::<Config>(value).ok()?));
     devices.into_iter().flatten().filter_map(read).collect()
 }
 

@@ -11,7 +11,7 @@ use crate::device::unsupported::{NODE_TYPES, QUERY_TYPES};
 use crate::profile::is_heritable;
 use crate::registry::Problem;
 use crate::server::METRICS_AUTHENTICATION;
-use seedbed_model::{Code, Config, Declared, Key, Spec};
+use seedbed_model::{Code, Config, Declared, Key, Spec, decode};
 
 /// A key or kind that needs a grant.
 struct Privilege {
@@ -171,9 +171,8 @@ fn is_off(value: &str) -> bool {
 
 pub(crate) fn devices(spec: &Spec) -> Vec<(String, Config)> {
     let devices = spec.0.get("devices").and_then(|devices| devices.as_object());
-    let read = |(name, device): (&String, &serde_json::Value)| {
-        Some((name.clone(), serde_json::from_value::<Config>(device.clone()).ok()?))
-    };
+    let read =
+        |(name, device): (&String, &serde_json::Value)| Some((name.clone(), decode::value::<Config>(device).ok()?));
     devices.into_iter().flatten().filter_map(read).collect()
 }
 

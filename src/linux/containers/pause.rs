@@ -15,7 +15,7 @@ use crate::files::gone;
 use crate::process::Process;
 use crate::volumes::{Paused, VolumeUsers};
 use seedbed_host::{HostError, HostFuture, VolumeId};
-use seedbed_model::ReasonCode;
+use seedbed_model::{ReasonCode, decode};
 
 /// The file with the daemon that has paused the container. After that daemon's end, the container counts as frozen.
 const PAUSED_BY: &str = "paused.json";
@@ -61,7 +61,7 @@ struct Pause {
 /// Whether a running daemon has paused a container.
 pub fn is_paused(folder: &Folder) -> bool {
     let text = std::fs::read_to_string(folder.path(PAUSED_BY)).unwrap_or_default();
-    serde_json::from_str::<Process>(&text).is_ok_and(Process::runs)
+    decode::text::<Process>(&text).is_ok_and(Process::runs)
 }
 
 fn is_frozen(folder: &Folder) -> Option<bool> {

@@ -8,7 +8,7 @@ use super::{digest, ruleset};
 use crate::files::Files;
 use crate::{Output, Runner, ToolCommand};
 use seedbed_host::{HostError, ServiceState};
-use seedbed_model::ReasonCode;
+use seedbed_model::{ReasonCode, decode};
 
 const RECORD: &str = "rules.json";
 
@@ -89,7 +89,7 @@ impl<'a> RuleTable<'a> {
         }
         let doing = format!("list {}", self.what);
         let text = output.checked(&doing)?;
-        let mut listed: Value = serde_json::from_str(&text).map_err(|cause| {
+        let mut listed: Value = decode::text(&text).map_err(|cause| {
             HostError::transient(doing, ReasonCode::UnreadableAnswer, format!("nft wrote no JSON: {cause}"))
         })?;
         drop_handles(&mut listed);

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{LinuxNetwork, digest, sysctl};
 use crate::ToolCommand;
 use seedbed_host::{Cidr, HostError, Link, Mac, Tunnel, TunnelEnds};
-use seedbed_model::ReasonCode;
+use seedbed_model::{ReasonCode, decode};
 
 /// The interfaces that the daemon has made for a bridge. It never removes others.
 const RECORD: &str = "tunnels.json";
@@ -94,7 +94,7 @@ impl LinuxNetwork {
     /// The interface of the default route.
     async fn uplink(&self, doing: &str) -> Result<String, HostError> {
         let listed = self.runner.run(ToolCommand::new("ip", ["-json", "route", "show", "default"])).await?;
-        let routes: Value = serde_json::from_str(&listed.checked(doing)?).unwrap_or_default();
+        let routes: Value = decode::text(&listed.checked(doing)?).unwrap_or_default();
         routes[0]["dev"].as_str().map(str::to_owned).ok_or_else(|| {
             HostError::permanent(doing, ReasonCode::InterfaceMissing, "the member has no default route")
                 .hinting("name the interface for multicast in `tunnel.NAME.interface`")

@@ -49,7 +49,7 @@ pub(super) struct ProxyConfig {
 /// Why it cannot listen or go on. The daemon expects that as a line of the standard output.
 pub fn serve() -> io::Result<()> {
     close_inherited()?;
-    let order: ProxyConfig = serde_json::from_reader(io::stdin().lock())?;
+    let order: ProxyConfig = serde_json::from_slice(io::read_to_string(io::stdin().lock())?.as_bytes())?;
     let container = order.init.handle()?.ok_or_else(|| io::Error::other("the container has ended"))?;
     let listeners = if order.proxy.mode == ProxyMode::Outbound {
         namespaces::on_own_thread(|| listen_inside(&order, &container))?

@@ -15,7 +15,7 @@ use crate::session::Session;
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_api::PlanRequest;
 use seedbed_kinds::{self as kinds, secrets};
-use seedbed_model::{Desired, Finding, Key, Timestamp};
+use seedbed_model::{Desired, Finding, Key, Timestamp, decode};
 use seedbed_plan::Plan;
 use seedbed_remote::LxdTarget;
 use seedbed_terminal::exit::Exit;
@@ -91,8 +91,8 @@ pub fn keep(
 pub fn find(args: &[String]) -> Option<RemotePlan> {
     let [only] = args else { return None };
     let mut value: serde_json::Value =
-        serde_json::from_str(std::fs::read_to_string(only).ok()?.trim_start_matches('\u{feff}')).ok()?;
-    serde_json::from_value(value.get_mut(FIELD)?.take()).ok()
+        decode::text(std::fs::read_to_string(only).ok()?.trim_start_matches('\u{feff}')).ok()?;
+    decode::value(&value.get_mut(FIELD)?.take()).ok()
 }
 
 impl RemotePlan {

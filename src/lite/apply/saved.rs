@@ -18,7 +18,7 @@ use crate::follow::{Goal, follow};
 use crate::session::{Session, failure};
 use seedbed_api::{ApplyReply, SavePlanRequest, paths};
 use seedbed_client::{BufferedResponse, ClientError};
-use seedbed_model::{Key, millis};
+use seedbed_model::{Key, decode, millis};
 use seedbed_plan::Plan;
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::failure::Failure;
@@ -92,7 +92,7 @@ pub async fn find(args: &[String], name: Option<&str>, session: &Session) -> Res
     let [only] = args else { return Ok(None) };
     let text = fs::read_to_string(only).unwrap_or_default();
     // Manifests are no JSON objects with a signature.
-    Ok(serde_json::from_str(&text).ok().and_then(file))
+    Ok(decode::text(&text).ok().and_then(file))
 }
 
 impl File {
@@ -186,5 +186,5 @@ fn file(value: Value) -> Option<File> {
 }
 
 fn plan(value: &Value) -> Result<Plan, Failure> {
-    serde_json::from_value(value.clone()).map_err(|cause| Failure::because("read the plan", &cause))
+    decode::value(value).map_err(|cause| Failure::because("read the plan", &cause))
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
 use seedbed_api::paths;
-use seedbed_model::Timestamp;
+use seedbed_model::{Timestamp, decode};
 use seedbed_plan::AppliedChange;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -89,7 +89,7 @@ async fn show(revision: u64, shows_secrets: bool, session: &Session) -> Result<(
         text.push_str(&format!("Reason: {}\n", reason(&value)));
     }
     for change in value["changes"].as_array().into_iter().flatten() {
-        let change: AppliedChange = serde_json::from_value(change.clone())
+        let change: AppliedChange = decode::value(change)
             .map_err(|cause| Failure::because(format!("read the changes of revision {revision}"), &cause))?;
         text.push_str(&lines(&change, screen));
     }
@@ -157,10 +157,8 @@ fn reason(apply: &Value) -> String {
 
 fn objects(apply: &Value) -> String {
     let keys = apply["objects"].as_array().into_iter().flatten();
-    let mut named: Vec<String> = keys
-        .filter_map(|key| serde_json::from_value(key.clone()).ok())
-        .map(|key: seedbed_model::Key| key.to_string())
-        .collect();
+    let mut named: Vec<String> =
+        keys.filter_map(|key| decode::value(key).ok()).map(|key: seedbed_model::Key| key.to_string()).collect();
     let all: u64 =
         apply["counts"].as_object().into_iter().flat_map(|counts| counts.values()).filter_map(Value::as_u64).sum();
     let more = usize::try_from(all).unwrap_or(usize::MAX).saturating_sub(named.len());

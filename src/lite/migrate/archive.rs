@@ -18,7 +18,7 @@ use super::scan::{FileScan, FileScanner};
 use seedbed_client::Body;
 use seedbed_host::archive::{SHIFT_KEYS, to_first_version};
 use seedbed_kinds::instance::IMAGE_KEYS;
-use seedbed_model::{Config, Spec, printable_json};
+use seedbed_model::{Config, Spec, decode, printable_json};
 use seedbed_terminal::failure::Failure;
 
 const BLOCK: usize = 512;
@@ -135,7 +135,7 @@ fn declare(index: &mut Value, declared: &Spec) -> io::Result<()> {
     let Some(own) = index.pointer_mut(own).and_then(Value::as_object_mut) else {
         return Err(io::Error::other("its index has a format that this version does not read"));
     };
-    let mut config: Config = serde_json::from_value(own.remove("config").unwrap_or_default()).unwrap_or_default();
+    let mut config: Config = decode::value(&own.remove("config").unwrap_or_default()).unwrap_or_default();
     config.retain(|key, _| key.starts_with(IMAGE_KEYS) || SHIFT_KEYS.contains(&key.as_str()));
     own.insert("config".to_owned(), json!(config.overlaid(&declared.config())));
     own.remove("devices");
@@ -149,8 +149,7 @@ fn declare(index: &mut Value, declared: &Spec) -> io::Result<()> {
 fn give_ids(description: &mut Value, count: u32) {
     let give = |described: &mut Value| {
         let Some(fields) = described.as_object_mut() else { return };
-        let mut config: Config =
-            serde_json::from_value(fields.remove("config").unwrap_or_default()).unwrap_or_default();
+        let mut config: Config = decode::value(&fields.remove("config").unwrap_or_default()).unwrap_or_default();
         config.insert(ID_COUNT_KEY.to_owned(), count.to_string());
         fields.insert("config".to_owned(), json!(config));
     };

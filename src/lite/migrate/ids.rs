@@ -10,7 +10,7 @@ use seedbed_host::{IdMap, IdRange};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::tables::value::read_bool;
-use seedbed_model::{Config, Key};
+use seedbed_model::{Config, Key, decode};
 
 pub const ID_COUNT_KEY: &str = "security.idmap.size";
 
@@ -40,7 +40,7 @@ impl IdCounts {
     }
 
     fn new(map_there: Option<&str>, config: &Config) -> Option<Self> {
-        let entries: Vec<Value> = map_there.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
+        let entries: Vec<Value> = map_there.and_then(|text| decode::text(text).ok()).unwrap_or_default();
         let end = |entry: &Value| entry["Nsid"].as_u64()?.checked_add(entry["Maprange"].as_u64()?)?.try_into().ok();
         let there = entries.iter().filter_map(end).max().unwrap_or(IDS_MAX);
         let here = config.value(ID_COUNT_KEY).and_then(|size| size.parse().ok()).unwrap_or(0).max(IdRange::COUNT);

@@ -9,7 +9,7 @@ use seedbed_client::{Client, ClientError};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
-use seedbed_model::{ClusterState, Config, Desired, Key};
+use seedbed_model::{ClusterState, Config, Desired, Key, decode};
 use seedbed_plan::ExportedManifest;
 use seedbed_remote::snapshot::ServerSnapshot;
 use seedbed_remote::{below_object, state};
@@ -65,7 +65,7 @@ impl SourceServer {
     /// The devices of an instance, with those of its profiles.
     pub fn devices(&self, instance: &Key) -> impl Iterator<Item = (&String, Config)> {
         let all = self.answer(instance)["expanded_devices"].as_object().into_iter().flatten();
-        all.map(|(name, device)| (name, serde_json::from_value(device.clone()).unwrap_or_default()))
+        all.map(|(name, device)| (name, decode::value(device).unwrap_or_default()))
     }
 
     /// The instances that have a volume attached.

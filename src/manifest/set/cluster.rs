@@ -8,7 +8,7 @@ use crate::schema::validate::SchemaResult;
 use crate::yaml::dom::{Document, Span, YamlNode};
 use crate::yaml::pem::{self, Pasted};
 use seedbed_kinds::tables::key_table::{self, KeyScope};
-use seedbed_model::{Code, CollectMap as _, Config, MemberName, Place, Secret, pointer};
+use seedbed_model::{Code, CollectMap as _, Config, MemberName, Place, Secret, decode, pointer};
 
 /// The `cluster:` section of a manifest. Empty strings count as absent, because `lxd init` prints them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -104,7 +104,7 @@ pub fn read<'d>(
 ) -> Option<ClusterNode<'d>> {
     let entry = document.root.entry("cluster").filter(|entry| !entry.value.entries().is_empty())?;
     let path = ["cluster".to_owned()];
-    let grammar: ClusterGrammar = serde_json::from_value(validation.usable(&entry.value, || path.to_vec())).ok()?;
+    let grammar: ClusterGrammar = decode::value(&validation.usable(&entry.value, || path.to_vec())).ok()?;
     let members = grammar.members.iter().flatten();
     let remotes = members.filter_map(|(name, it)| Some((name.clone(), it.as_ref()?.remote.clone()?))).collect_map();
     let mut section =

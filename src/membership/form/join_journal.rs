@@ -18,7 +18,7 @@ use crate::durable;
 use crate::error::DaemonError;
 use crate::state_dir::{DatabaseOwner, StateDir};
 use seedbed_api::PeerInfo;
-use seedbed_model::{Config, MemberName};
+use seedbed_model::{Config, MemberName, decode};
 
 const PREPARED: &str = "prepared";
 const COMMITTED: &str = "committed";
@@ -80,7 +80,7 @@ impl StateDir {
         let (dir, path) = (self.joining(), self.joining().join(PREPARED));
         let Some(text) = durable::read(&path)? else { return Ok(None) };
         let unreadable = |detail: String| DaemonError::Unreadable { path: path.clone(), detail };
-        let contacts = serde_json::from_str(&text).map_err(|cause| unreadable(cause.to_string()))?;
+        let contacts = decode::text(&text).map_err(|cause| unreadable(cause.to_string()))?;
         let missing = || unreadable("files beside it are missing".to_owned());
         let owner = self.owner(&dir)?.ok_or_else(missing)?;
         Ok(Some(Prepared { owner, contacts }))

@@ -19,7 +19,7 @@ use super::durable;
 use super::error::DaemonError;
 use seedbed_client::fingerprint;
 use seedbed_kinds::format_0::SpecConversion;
-use seedbed_model::{CollectMap as _, MemberId, Spec};
+use seedbed_model::{CollectMap as _, MemberId, Spec, decode};
 use seedbed_service::access::password;
 use seedbed_service::cluster::listen::{CLUSTER_ADDRESS, HTTPS_ADDRESS};
 use seedbed_service::{CLUSTER_CERTIFICATE, CLUSTER_ID};
@@ -114,7 +114,7 @@ impl OldDatabase<'_> {
 }
 
 fn read_json(path: &Path) -> Result<Option<Value>, DaemonError> {
-    let parsed = durable::read(path)?.map(|text| serde_json::from_str(&text)).transpose();
+    let parsed = durable::read(path)?.map(|text| decode::text(&text)).transpose();
     parsed.map_err(|cause| DaemonError::Unreadable { path: path.to_owned(), detail: cause.to_string() })
 }
 

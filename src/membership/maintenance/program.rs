@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use crate::error::DaemonError;
-use seedbed_model::Level;
+use seedbed_model::{Level, decode};
 use seedbed_service::cluster::release::Release;
 
 /// The time limit for the program to name its release.
@@ -41,7 +41,7 @@ async fn release() -> Result<Release, String> {
     let answer = timeout(ANSWER_LIMIT, command.output()).await.map_err(|_| "it does not end".to_owned())?;
     let output = answer.map_err(|cause| cause.to_string())?;
     // A wrapper may print lines of its own.
-    let release = String::from_utf8_lossy(&output.stdout).lines().find_map(|line| serde_json::from_str(line).ok());
+    let release = String::from_utf8_lossy(&output.stdout).lines().find_map(|line| decode::text(line).ok());
     release.ok_or_else(|| format!("it names no release, {}", output.status))
 }
 

@@ -15,7 +15,7 @@ use seedbed_kinds::tables::key_table::{self, Edit};
 use seedbed_kinds::{self as kinds, Kind};
 use seedbed_model::{
     Code, CollectMap as _, Config, Declared, Finding, Generation, Key, MemberName, Object, Placement, PlacementPolicy,
-    Spec, own_of,
+    Spec, decode, own_of,
 };
 
 /// Keys without which a member would become unreachable. A manifest that leaves them out does not unset them.
@@ -252,7 +252,7 @@ impl DeclaredConfigs {
         let map = |field: &str| {
             let value = applied.and_then(|spec| spec.0.get(field)).cloned().unwrap_or(Value::Null);
             // The value was written by `write`; anything else counts as no declaration.
-            serde_json::from_value(value).unwrap_or_default()
+            decode::value(&value).unwrap_or_default()
         };
         Self { members: map(APPLIED_MEMBERS), here: map(APPLIED_HERE) }
     }

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::reading::FutureMember;
 use seedbed_manifest::MEMBER_REMOTE;
-use seedbed_model::{Config, Key};
+use seedbed_model::{Config, Key, decode};
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange};
 
 pub const LISTEN_KEY: &str = "core.https_address";
@@ -68,7 +68,7 @@ pub fn add_to(plan: &mut Plan, steps: &[FormationStep]) {
         let change = json!({
             "key": key, "action": Action::Create, "variant": step.word(), "fields": fields, "at": step.member.at,
         });
-        plan.changes.splice(position..position, serde_json::from_value(change).ok());
+        plan.changes.splice(position..position, decode::value(&change).ok());
         plan.summary.create += 1;
     }
     if !steps.is_empty() {

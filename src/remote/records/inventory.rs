@@ -21,7 +21,7 @@ use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
     ClusterState, CollectMap as _, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object,
-    Placement, ReasonCode, Revision, Spec,
+    Placement, ReasonCode, Revision, Spec, decode,
 };
 use seedbed_plan::effective;
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
@@ -131,11 +131,11 @@ impl Inventory {
     }
 
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
-        let value: Value = serde_json::from_str(text).map_err(|cause| cause.to_string())?;
+        let value: Value = decode::text(text).map_err(|cause| cause.to_string())?;
         if value["format"].as_u64().is_some_and(|format| format > u64::from(FORMAT)) {
             return Err("a newer version of Seedbed has written it".to_owned());
         }
-        serde_json::from_value(value).map_err(|cause| cause.to_string())
+        decode::value(&value).map_err(|cause| cause.to_string())
     }
 
     pub fn text(&self) -> String {

@@ -22,7 +22,7 @@ use crate::{paths, records};
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
-use seedbed_model::{Key, ProjectName};
+use seedbed_model::{Key, ProjectName, decode};
 use seedbed_sync::{Outage, RefusalKind, TargetError, TargetErrorKind};
 
 /// How long a lock lasts without a renewal, and so how long a killed holder delays the next.
@@ -265,7 +265,7 @@ impl RecordList {
 /// A lock that is gone or unreadable counts as released.
 async fn record(client: &Client, key: &Key) -> Result<LockRecord, TargetError> {
     match client.get::<Value>(&paths::of_object(key, None)).await {
-        Ok(profile) => Ok(serde_json::from_str(&records::text(&profile)).unwrap_or_default()),
+        Ok(profile) => Ok(decode::text(&records::text(&profile)).unwrap_or_default()),
         Err(error) if error.status() == Some(404) => Ok(LockRecord::default()),
         Err(error) => Err(error.into()),
     }

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
+use seedbed_model::decode;
+
 /// How the keys of parts begin.
 pub const PREFIX: &str = "user.seedbed.part.";
 
@@ -40,7 +42,7 @@ pub fn split(mut text: &str) -> (String, Vec<(String, &str)>) {
 
 /// The text of a record in parts; `None` for another record. If a part is missing, the text is empty, which is no valid record.
 pub fn joined(head: &str, config: &Value) -> Option<String> {
-    let list = serde_json::from_str::<PartList>(head).ok().filter(|list| list.format == FORMAT)?;
+    let list = decode::text::<PartList>(head).ok().filter(|list| list.format == FORMAT)?;
     Some(list.parts.iter().map(|key| config[key].as_str()).collect::<Option<String>>().unwrap_or_default())
 }
 

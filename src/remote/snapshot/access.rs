@@ -15,7 +15,7 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::tables::restricted;
 use seedbed_kinds::{self as kinds, Resource as _, Scope};
-use seedbed_model::{CollectMap as _, Config, Key, ProjectName, read_bool};
+use seedbed_model::{CollectMap as _, Config, Key, ProjectName, decode, read_bool};
 
 const PROFILES: &str = "features.profiles";
 /// The key with which a restricted project lets its clients choose the member of an instance.
@@ -34,9 +34,8 @@ impl ClientAccess {
     pub async fn read(client: &Client) -> Result<Self, ClientError> {
         let server: Value = client.get(SERVER).await?;
         let listed: Vec<Value> = client.get(&format!("{SERVER}/projects?recursion=1&project=default")).await?;
-        let project = |it: &Value| {
-            Some((it["name"].as_str()?.into(), serde_json::from_value(it["config"].clone()).unwrap_or_default()))
-        };
+        let project =
+            |it: &Value| Some((it["name"].as_str()?.into(), decode::value(&it["config"]).unwrap_or_default()));
         let projects: BTreeMap<ProjectName, Config> = listed.iter().filter_map(project).collect_map();
         let is_restricted = hides_keys(client, &server) || !projects.contains_key(&ProjectName::default());
         Ok(Self { projects: is_restricted.then_some(projects), pools: BTreeSet::new() })

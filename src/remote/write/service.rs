@@ -17,7 +17,7 @@ use seedbed_host::health::{CheckFailure, HealthState, HealthTracker};
 use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::instance::service::{COMMAND_LIMIT, RELOAD_TIME, files, output};
-use seedbed_model::{Key, Spec};
+use seedbed_model::{Key, Spec, decode};
 use seedbed_sync::{Outage, TargetError, TargetErrorKind};
 
 /// The pause between two attempts to run a command in an instance that has just started.
@@ -186,7 +186,7 @@ impl<'a> InstanceService<'a> {
     /// The values that no output may show; `None` unless the instance runs.
     async fn secrets_if_running(&self) -> Result<Option<Vec<String>>, TargetError> {
         let answer: Value = self.guest.client.get(&paths::of_object(self.guest.instance, None)).await?;
-        let config = serde_json::from_value(answer["expanded_config"].clone()).unwrap_or_default();
+        let config = decode::value(&answer["expanded_config"]).unwrap_or_default();
         let runs = instance::power(&answer) == Some(PowerState::Running);
         Ok(runs.then(|| output::secret_values(files::of(self.spec).values(), &config, self.declared)))
     }

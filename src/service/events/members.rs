@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 use crate::loop_context::LoopContext;
 use crate::{Channel, ServerCore, unreachable};
 use seedbed_api::{ApiError, EventPosition, MemberEvent, Socket, SocketMessage, internal};
-use seedbed_model::{Revision, millis};
+use seedbed_model::{Revision, decode, millis};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 
 /// The pause before a new connection to a member that has closed it, or could not be reached.
@@ -121,7 +121,7 @@ async fn listen(
 async fn pass_on(server: &ServerCore, mut socket: Socket, received: &mut Option<EventPosition>) {
     while let Some(Ok(message)) = socket.next().await {
         let SocketMessage::Text(text) = message else { continue };
-        match serde_json::from_str::<MemberEvent>(&text) {
+        match decode::text::<MemberEvent>(&text) {
             Ok(MemberEvent { position, event }) => {
                 server.events.pass_on(event);
                 *received = Some(position);

@@ -7,7 +7,7 @@ use crate::error::store_failed;
 use seedbed_api::ApiError;
 use seedbed_kinds as kinds;
 use seedbed_model::{
-    Change, Config, Expect, Finding, Key, MemberName, Object, Phase, PlacementPolicy, Put, Spec, Stage,
+    Change, Config, Expect, Finding, Key, MemberName, Object, Phase, PlacementPolicy, Put, Spec, Stage, decode,
 };
 use seedbed_store::Store;
 
@@ -95,7 +95,7 @@ pub fn typed<T: serde::de::DeserializeOwned>(object: &Object) -> Result<T, ApiEr
 /// Reads a record that may be large from the store, directly as its type.
 pub fn read_large<T: serde::de::DeserializeOwned>(store: &Store, key: &Key) -> Result<Option<T>, ApiError> {
     let text = store.spec_text(key).map_err(store_failed)?;
-    text.map(|text| serde_json::from_str(&text)).transpose().map_err(|cause| unreadable(key, &cause))
+    text.map(|text| decode::text(&text)).transpose().map_err(|cause| unreadable(key, &cause))
 }
 
 fn unreadable(key: &Key, cause: &serde_json::Error) -> ApiError {

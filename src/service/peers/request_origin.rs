@@ -3,7 +3,7 @@
 
 use hyper::HeaderMap;
 
-use seedbed_model::{Command, Origin};
+use seedbed_model::{Command, Origin, decode};
 
 /// The header with the origin of a forwarded request.
 pub const HEADER: &str = "x-seedbed-origin";
@@ -40,5 +40,5 @@ pub fn header() -> Option<String> {
 
 /// The origin in the headers of a forwarded request.
 pub fn from_headers(headers: &HeaderMap) -> Option<Origin> {
-    serde_json::from_str(headers.get(HEADER)?.to_str().ok()?).ok()
+    decode::text(headers.get(HEADER)?.to_str().ok()?).ok()
 }

@@ -11,7 +11,7 @@ use super::requests::{self, ApplyTimes};
 use crate::peers::forward;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, paths};
-use seedbed_model::millis;
+use seedbed_model::{decode, millis};
 
 /// Applies manifests in the name of `by`. The leader plans and commits, as for any client.
 ///
@@ -50,9 +50,9 @@ pub async fn hand_over_on_trial(
     if envelope.kind == ResponseKind::Error {
         // The findings are kept: they say what is wrong with the manifests.
         let findings = metadata.get("findings").cloned().unwrap_or_default();
-        let findings = serde_json::from_value(findings).unwrap_or_default();
+        let findings = decode::value(&findings).unwrap_or_default();
         return Err(ApiError::new(envelope.error_code, envelope.error).with_findings(findings));
     }
-    serde_json::from_value(metadata)
+    decode::value(&metadata)
         .map_err(|cause| ApiError::unavailable(format!("the leader's answer cannot be read: {cause}")))
 }

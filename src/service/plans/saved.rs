@@ -21,7 +21,7 @@ use seedbed_api::{ApiError, ApplyReply, paths};
 use seedbed_kinds::records::saved_plan::{PLANS_MAX, SavedPlan, SavedWork, Used};
 use seedbed_model::{
     Change, Code, Config, Expect, FailedPrecondition, Finding, Key, MemberName, Object, ReadSet, Revision, Timestamp,
-    Version,
+    Version, decode,
 };
 use seedbed_plan::Plan;
 
@@ -132,7 +132,7 @@ fn check_usable(replica: &Replica, record: &Object, saved: &SavedPlan) -> Result
     }
     let unreadable =
         || ApiError::failed(format!("the saved plan {name} cannot be read: a newer version may have made it"));
-    let shown: Plan = serde_json::from_value(saved.plan.clone()).map_err(|_| unreadable())?;
+    let shown: Plan = decode::value(saved.plan).map_err(|_| unreadable())?;
     let SavedWork { mut expect, changes } = saved.work.clone().ok_or_else(unreadable)?;
     add_missing_uids(replica, record, &mut expect)?;
     let plan = shown.with_write_parts(expect, changes);

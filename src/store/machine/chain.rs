@@ -6,7 +6,7 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use super::rows;
-use seedbed_model::{AuditCheck, AuditEntry, BrokenEntry, ChainedEntry, Key, Revision, format_0};
+use seedbed_model::{AuditCheck, AuditEntry, BrokenEntry, ChainedEntry, Key, Revision, decode, format_0};
 
 /// SHA-256 of the previous hash, the index of the entry, and its text.
 pub(super) type Hash = [u8; 32];
@@ -72,7 +72,7 @@ pub(super) fn list(connection: &Connection, query: &AuditQuery) -> rusqlite::Res
     while let Some(row) = rows.next()? {
         let (revision, text, hash) = stored(row)?;
         // An entry that cannot be parsed was tampered with; the check reports it.
-        let Ok(entry) = serde_json::from_str::<AuditEntry>(&text) else { continue };
+        let Ok(entry) = decode::text::<AuditEntry>(&text) else { continue };
         let is_of = |keys: &[String; 3]| entry.what.iter().any(|change| keys.contains(&change.key));
         let is_new = |since: i64| entry.at.0 >= since;
         if spellings.as_ref().is_none_or(is_of) && query.since_ms.is_none_or(is_new) {
@@ -102,7 +102,7 @@ pub(super) fn next(connection: &Connection, after: Revision, limit: usize) -> ru
     while let Some(row) = rows.next()? {
         let (revision, text, hash) = stored(row)?;
         // An entry that cannot be parsed was tampered with; the check reports it.
-        let Ok(entry) = serde_json::from_str::<AuditEntry>(&text) else { continue };
+        let Ok(entry) = decode::text::<AuditEntry>(&text) else { continue };
         found.push(ChainedEntry { revision, entry, hash: HEXLOWER.encode(&hash) });
     }
     Ok(found)

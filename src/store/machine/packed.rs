@@ -9,7 +9,7 @@ use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 
-use seedbed_model::{Object, Spec};
+use seedbed_model::{Object, Spec, decode};
 
 /// A spec as its row has it. Maps are written in the order of their keys, so equal specs have equal texts.
 #[derive(Clone, Debug, Serialize)]
@@ -24,7 +24,7 @@ impl SpecText {
 
     /// The spec. The text was written from one, or was checked when it was read.
     pub fn parsed(&self) -> Spec {
-        serde_json::from_str(self.0.get()).unwrap_or_default()
+        decode::text(self.0.get()).unwrap_or_default()
     }
 
     pub fn into_string(self) -> String {
@@ -44,7 +44,7 @@ impl<'de> Deserialize<'de> for SpecText {
         if !text.get().starts_with('{') {
             return Err(D::Error::custom("a spec is not a map"));
         }
-        serde_json::from_str::<Discarded>(text.get()).map_err(D::Error::custom)?;
+        decode::text::<Discarded>(text.get()).map_err(D::Error::custom)?;
         Ok(Self(text))
     }
 }

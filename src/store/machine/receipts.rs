@@ -5,7 +5,7 @@ use std::collections::{HashMap, VecDeque};
 use rusqlite::Connection;
 use sha2::{Digest, Sha256};
 
-use seedbed_model::{Reply, Revision};
+use seedbed_model::{Reply, Revision, decode};
 
 /// The number of entries for which a retry is recognised. Calls time out long before that.
 const KEPT: u64 = 32_768;
@@ -33,7 +33,7 @@ impl Receipts {
         while let Some(row) = rows.next()? {
             let index = row.get::<_, i64>(0)?.cast_unsigned();
             let reply = match row.get_ref(2)?.as_str_or_null()? {
-                Some(text) => Some(serde_json::from_str(text).map_err(|error| {
+                Some(text) => Some(decode::text(text).map_err(|error| {
                     rusqlite::Error::FromSqlConversionFailure(2, rusqlite::types::Type::Text, Box::new(error))
                 })?),
                 None => None,

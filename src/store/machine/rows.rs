@@ -12,7 +12,9 @@ use super::record::{Record, RecordRef};
 use crate::block_in_place::{FEW, block_in_place, block_in_place_if};
 use crate::raft::codec;
 use crate::raft::types::{LogId, StoredMembership};
-use seedbed_model::{Key, KindName, MemberName, Object, Phase, Placement, ProjectName, ReadSet, Revision, Spec};
+use seedbed_model::{
+    Key, KindName, MemberName, Object, Phase, Placement, ProjectName, ReadSet, Revision, Spec, decode,
+};
 
 fn json_error(column: usize) -> impl FnOnce(serde_json::Error) -> rusqlite::Error {
     move |error| rusqlite::Error::FromSqlConversionFailure(column, Type::Text, Box::new(error))
@@ -23,7 +25,7 @@ fn to_json<T: Serialize>(value: &T) -> rusqlite::Result<String> {
 }
 
 pub(super) fn from_json<T: for<'a> Deserialize<'a>>(row: &Row<'_>, column: usize) -> rusqlite::Result<T> {
-    serde_json::from_str(row.get_ref(column)?.as_str()?).map_err(json_error(column))
+    decode::text(row.get_ref(column)?.as_str()?).map_err(json_error(column))
 }
 
 /// The columns that make up a key, in the order of keys.

@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 
 use seedbed_host::{Fingerprint, ImageFile, ImageFiles, kernel_architecture};
 use seedbed_kinds::image::PREFIX_MIN;
-use seedbed_model::CollectMap as _;
+use seedbed_model::{CollectMap as _, decode};
 
 /// The path of the index below the address of a server.
 pub const INDEX: &str = "streams/v1/index.json";
@@ -96,12 +96,12 @@ struct Item {
 /// # Errors
 /// When it is no JSON, or lacks its `index` or `products`.
 pub fn parse<D: DeserializeOwned>(document: &[u8]) -> serde_json::Result<D> {
-    serde_json::from_str(String::from_utf8_lossy(document).trim_start_matches('\u{feff}'))
+    decode::text(String::from_utf8_lossy(document).trim_start_matches('\u{feff}'))
 }
 
 /// A value of this type; `None` for any other.
 fn readable<'de, D: Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<Option<T>, D::Error> {
-    Ok(serde_json::from_str(<&RawValue>::deserialize(from)?.get()).ok())
+    Ok(decode::text(<&RawValue>::deserialize(from)?.get()).ok())
 }
 
 /// Those entries of a map that are of this type.
@@ -111,14 +111,14 @@ where
     T: Deserialize<'de>,
 {
     let entries: BTreeMap<String, &RawValue> = readable(from)?.unwrap_or_default();
-    Ok(entries.into_iter().filter_map(|(name, raw)| Some((name, serde_json::from_str(raw.get()).ok()?))).collect_map())
+    Ok(entries.into_iter().filter_map(|(name, raw)| Some((name, decode::text(raw.get()).ok()?))).collect_map())
 }
 
 /// A string, or a number or boolean as it is written; empty for anything else.
 fn text<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     let raw = <&RawValue>::deserialize(from)?.get();
     Ok(match raw.as_bytes().first() {
-        Some(b'"') => serde_json::from_str(raw).unwrap_or_default(),
+        Some(b'"') => decode::text(raw).unwrap_or_default(),
         Some(b'{' | b'[' | b'n') | None => String::new(),
         Some(_) => raw.to_owned(),
     })

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::view::{View, put_of, tagged, without_given};
 use seedbed_api::{ApiError, InstancePut};
 use seedbed_kinds::instance::InstanceSpec;
-use seedbed_model::{Key, Object, Spec};
+use seedbed_model::{Key, Object, Spec, decode};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
@@ -66,7 +66,7 @@ fn replaced(now: &InstancePut, requested: &Spec, is_patch: bool) -> Result<Insta
         Value::Object(now) if is_patch => merged(now, requested.0.clone()),
         _ => requested.0.clone(),
     };
-    serde_json::from_value(Value::Object(new))
+    decode::value(&Value::Object(new))
         .map_err(|cause| ApiError::bad_request(format!("the body of the request cannot be read: {cause}")))
 }
 

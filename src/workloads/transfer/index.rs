@@ -10,7 +10,7 @@ use seedbed_api::ApiError;
 use seedbed_host::archive::{BACKUP_SNAPSHOTS_MAX, Section, shown, to_first_version};
 use seedbed_kinds::instance::RootVolume;
 use seedbed_kinds::lenient;
-use seedbed_model::{Config, Revision};
+use seedbed_model::{Config, Revision, decode};
 
 /// The first file of every backup.
 pub const INDEX: &str = "backup/index.yaml";
@@ -162,7 +162,7 @@ pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, ApiError> {
     let mut value: Value = serde_saphyr::from_str(text).map_err(|cause| unreadable(cause.to_string()))?;
     let description = if value.get("config").is_some() { &mut value["config"] } else { &mut value };
     to_first_version(description).map_err(|cause| refusal(&cause.to_string()))?;
-    serde_json::from_value(value).map_err(|cause| unreadable(cause.to_string()))
+    decode::value(&value).map_err(|cause| unreadable(cause.to_string()))
 }
 
 /// The refusal of a backup.

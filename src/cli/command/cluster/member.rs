@@ -10,6 +10,7 @@ use crate::editor::edited;
 use crate::session::Session;
 use seedbed_api::{ClusterMemberPut, paths};
 use seedbed_kinds::member::roles::is_automatic;
+use seedbed_model::decode;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -128,7 +129,7 @@ fn parsed(text: &str, shown: &Value) -> Result<ClusterMemberPut, Failure> {
         return Err(Failure::new(Exit::Failed, format!("a member has no field `{unknown}`"))
             .hint("its settings are description, failure_domain, roles, groups and config"));
     }
-    serde_json::from_value(value).map_err(|cause| Failure::because(DOING, &cause))
+    decode::value(&value).map_err(|cause| Failure::because(DOING, &cause))
 }
 
 async fn set(member: &str, pairs: Vec<(String, String)>, session: &Session) -> Result<(), Failure> {
@@ -181,8 +182,7 @@ impl Settings {
     async fn read(member: &str, session: &Session) -> Result<Self, Failure> {
         let path = paths::member(&member.into());
         let (shown, etag) = session.fetch(&path).await?;
-        let fields =
-            serde_json::from_value(shown.clone()).map_err(|cause| Failure::because("read the member", &cause))?;
+        let fields = decode::value(&shown).map_err(|cause| Failure::because("read the member", &cause))?;
         Ok(Self { path, etag, shown, fields })
     }
 

@@ -11,7 +11,7 @@ use crate::command::database::consent::{ask, execute, local_dir, refused, show_u
 use crate::editor::edited;
 use crate::session::{Session, failure};
 use seedbed_api::{MemberAddressPut, paths};
-use seedbed_model::MemberName;
+use seedbed_model::{MemberName, decode};
 use seedbed_recovery::{DatabaseListing, StoppedMember, list_database};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -145,7 +145,7 @@ pub fn edit(yes: bool, session: &Session) -> Result<(), Failure> {
     let text = serde_saphyr::to_string(&old).map_err(|cause| Failure::because("write the addresses", &cause))?;
     let read: Value =
         serde_saphyr::from_str(&edited(&text)?).map_err(|cause| Failure::because("read the text", &cause))?;
-    let read: Addresses = serde_json::from_value(read).map_err(|cause| {
+    let read: Addresses = decode::value(&read).map_err(|cause| {
         Failure::because("read the addresses", &cause).hint(format!("they are written like this:\n{}", text.trim_end()))
     })?;
     let new = member.check_addresses(&read.addresses).map_err(refused)?;

@@ -16,6 +16,7 @@ use crate::instance::InProject;
 use crate::session::{Session, failure};
 use seedbed_api::Envelope;
 use seedbed_client::{BodyReader, body};
+use seedbed_model::decode;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -146,7 +147,7 @@ async fn text_of(found: Response<Incoming>) -> Result<String, Failure> {
 
 fn names_of(answer: &str) -> Result<Vec<String>, Failure> {
     let envelope: Envelope<Vec<String>> =
-        serde_json::from_str(answer).map_err(|cause| Failure::because("read the names in a directory", &cause))?;
+        decode::text(answer).map_err(|cause| Failure::because("read the names in a directory", &cause))?;
     Ok(envelope.metadata.unwrap_or_default())
 }
 

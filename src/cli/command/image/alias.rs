@@ -8,6 +8,7 @@ use super::{DIGITS, fingerprint};
 use crate::instance::InProject;
 use crate::session::Session;
 use seedbed_api::{ImageAliasEntry, paths};
+use seedbed_model::decode;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
 
@@ -81,7 +82,7 @@ async fn list(place: &InProject, session: &Session) -> Result<(), Failure> {
     let path = place.with_query(format!("{}/aliases", paths::IMAGES), &["recursion=1".to_owned()]);
     let (all, _) = session.fetch(&path).await?;
     let aliases: Vec<ImageAliasEntry> =
-        serde_json::from_value(all.clone()).map_err(|cause| Failure::because("read the list of aliases", &cause))?;
+        decode::value(&all).map_err(|cause| Failure::because("read the list of aliases", &cause))?;
     let mut table = Table::new(["ALIAS", "FINGERPRINT", "DESCRIPTION"]);
     for ImageAliasEntry { name, target, description, .. } in aliases {
         table.push([name, target.chars().take(DIGITS).collect(), description]);

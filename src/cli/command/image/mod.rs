@@ -18,7 +18,7 @@ use crate::status_view::DisplayTime;
 use seedbed_api::{Image, ImageAliasEntry, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::Image as Kind;
-use seedbed_model::{Key, ProjectName, Timestamp};
+use seedbed_model::{Key, ProjectName, Timestamp, decode};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -111,7 +111,7 @@ pub async fn list(place: &InProject, session: &Session) -> Result<(), Failure> {
     let path = place.with_query(paths::IMAGES.to_owned(), &["recursion=1".to_owned()]);
     let (all, _) = session.fetch(&path).await?;
     let images: Vec<Image> =
-        serde_json::from_value(all.clone()).map_err(|cause| Failure::because("read the list of images", &cause))?;
+        decode::value(&all).map_err(|cause| Failure::because("read the list of images", &cause))?;
     session.screen.write_table(&table(&images, &DisplayTime::here()), &all)
 }
 
@@ -151,7 +151,7 @@ pub async fn show(name: &str, place: &InProject, session: &Session) -> Result<()
 
 async fn info(Named { name, place }: &Named, session: &Session) -> Result<Exit, Failure> {
     let (shown, _) = session.fetch(&path_of(&fingerprint(name, place, session).await?, "", place)).await?;
-    let image: Image = serde_json::from_value(shown).map_err(|cause| Failure::because("read the image", &cause))?;
+    let image: Image = decode::value(&shown).map_err(|cause| Failure::because("read the image", &cause))?;
     if !session.screen.format.is_for_programs() {
         session.screen.write(&text_of(&image, &DisplayTime::here()))?;
     }

@@ -8,7 +8,7 @@ use super::{SOURCES, path, status};
 use crate::session::{Session, failure};
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_kinds::source::{SourceSpec, SourceState, SourceStatus};
-use seedbed_model::Finding;
+use seedbed_model::{Finding, decode};
 use seedbed_status::DEGRADED;
 use seedbed_status::source_health::{SourceHealth, SourceObjects};
 use seedbed_terminal::failure::Failure;
@@ -141,7 +141,7 @@ fn owned(name: &str, all: &SourceObjects) -> Option<String> {
 fn spec(object: &Value) -> SourceSpec {
     let mut fields = object.as_object().cloned().unwrap_or_default();
     fields.retain(|field, _| !matches!(field.as_str(), "name" | "used_by"));
-    serde_json::from_value(Value::Object(fields)).unwrap_or_default()
+    decode::value(&Value::Object(fields)).unwrap_or_default()
 }
 
 fn in_force(status: &SourceStatus) -> String {

@@ -19,6 +19,7 @@ use super::Kernel;
 use super::watch::Watch;
 use crate::{Runner, ToolCommand};
 use seedbed_host::{DesiredBridge, Family, Link, Reach};
+use seedbed_model::decode;
 
 /// One listing serves all bridges that are observed within this time.
 const LISTING_AGE_MAX: Duration = Duration::from_secs(2);
@@ -85,7 +86,7 @@ impl Firewalls {
     /// The tables of other programs. Those that cannot be read are left out.
     async fn list(&self) -> Vec<FilterTable> {
         let listed = self.output("nft", &["--json", "--terse", "list", "ruleset"]).await;
-        let mut tables = nftables::tables(&serde_json::from_str(&listed).unwrap_or_default());
+        let mut tables = nftables::tables(&decode::text(&listed).unwrap_or_default());
         tables.retain(|table| !table.name.starts_with("seedbed"));
         for (family, names, nft_save, legacy_save) in [
             ("ip", "ip_tables_names", "iptables-nft-save", "iptables-legacy-save"),

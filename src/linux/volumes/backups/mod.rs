@@ -17,7 +17,7 @@ use seedbed_host::backups::{
     BackupRepository, BackupTree, BackupUpload, Backups, CapturedVolumes, RepositoryTask, StoredBackup, UploadSummary,
 };
 use seedbed_host::{ByteStream, DesiredVolume, HostError, HostFuture, StepContext, VolumeId};
-use seedbed_model::{ReasonCode, Revision, Timestamp};
+use seedbed_model::{ReasonCode, Revision, Timestamp, decode};
 
 pub use readers::BackupReaders;
 
@@ -57,7 +57,7 @@ async fn initialize(restic: &Restic<'_>) -> Result<(), HostError> {
 async fn list(restic: &Restic<'_>, tag: &str) -> Result<Vec<StoredBackup>, HostError> {
     let text = restic.query("list the backups of", &["snapshots", "--json", "--tag", tag]).await?;
     let unreadable = |cause: String| HostError::permanent("read the list of restic", ReasonCode::BackupFailed, cause);
-    let all: Option<Vec<ResticSnapshot>> = serde_json::from_str(&text).map_err(|it| unreadable(it.to_string()))?;
+    let all: Option<Vec<ResticSnapshot>> = decode::text(&text).map_err(|it| unreadable(it.to_string()))?;
     let mut backups = Vec::new();
     for ResticSnapshot { id, time, hostname, tags } in all.unwrap_or_default() {
         let time = time.parse::<jiff::Timestamp>().map_err(|cause| unreadable(cause.to_string()))?;

@@ -14,7 +14,7 @@ use crate::run::{program, start_failure};
 use crate::volumes::pipe::{CHUNK_BYTES, pipe};
 use seedbed_host::backups::BackupRepository;
 use seedbed_host::{ByteStream, HostError, StepContext};
-use seedbed_model::{ReasonCode, ciphertext, dotenv};
+use seedbed_model::{ReasonCode, ciphertext, decode, dotenv};
 
 const RESTIC: &str = "restic";
 /// The time limit of a call that moves no files.
@@ -286,8 +286,7 @@ async fn next_line(from: &mut Option<BufReader<impl AsyncRead + Unpin>>) -> Opti
 async fn read_output(from: Option<impl AsyncRead + Unpin>, output: &mut String, text: &str, context: &StepContext) {
     let mut from = from.map(BufReader::new);
     while let Some(line) = next_line(&mut from).await {
-        let message: Value =
-            line.starts_with('{').then(|| serde_json::from_str(&line).ok()).flatten().unwrap_or_default();
+        let message: Value = line.starts_with('{').then(|| decode::text(&line).ok()).flatten().unwrap_or_default();
         if message["message_type"] == "status" {
             let done = message["bytes_done"].as_u64().or(message["bytes_restored"].as_u64());
             context.report(text, done.unwrap_or_default(), message["total_bytes"].as_u64());
@@ -311,7 +310,7 @@ impl Complaints {
     }
 
     fn add(&mut self, line: &str) {
-        let message: Value = serde_json::from_str(line).unwrap_or_default();
+        let message: Value = decode::text(line).unwrap_or_default();
         let text = match message["message_type"].as_str() {
             Some("error") => {
                 self.lacks_file = true;

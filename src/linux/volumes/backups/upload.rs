@@ -7,7 +7,7 @@ use super::{OURS, list, maintain, short};
 use crate::Doing;
 use seedbed_host::backups::{BackupUpload, RepositoryTask, UploadSummary};
 use seedbed_host::{HostError, StepContext};
-use seedbed_model::ReasonCode;
+use seedbed_model::{ReasonCode, decode};
 
 /// Writes the directory with the trees mounted in it.
 pub async fn upload(
@@ -45,7 +45,7 @@ async fn delete(restic: &Restic<'_>, attempt: &str) -> Result<(), HostError> {
 }
 
 fn summary(output: &str) -> Result<UploadSummary, HostError> {
-    let mut messages = output.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let mut messages = output.lines().filter_map(|line| decode::text::<Value>(line).ok());
     let found = messages.find_map(|message| {
         let count = |field: &str| message[field].as_u64().unwrap_or_default();
         let id = short(message["snapshot_id"].as_str()?);

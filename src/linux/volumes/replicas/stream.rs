@@ -13,6 +13,7 @@ use crate::volumes::frames::{Increment, broken, finish, read_frames, skip_frames
 use crate::volumes::pipe::{PipeWriter, in_time};
 use seedbed_host::replication::{ReplicaContent, WantedVolume};
 use seedbed_host::{ByteStream, HostError, StepContext};
+use seedbed_model::decode;
 
 const HEAD_BYTES_MAX: u64 = 16 << 20;
 
@@ -70,7 +71,7 @@ pub async fn read(
 ) -> Result<Vec<ReplicaContent>, HostError> {
     let (mut stream, mut line) = (BufReader::new(stream), String::new());
     in_time((&mut stream).take(HEAD_BYTES_MAX).read_line(&mut line)).await.map_err(|cause| broken(&cause))?;
-    let shipments: Vec<VolumeShipment> = serde_json::from_str(&line).map_err(|cause| broken(&cause.into()))?;
+    let shipments: Vec<VolumeShipment> = decode::text(&line).map_err(|cause| broken(&cause.into()))?;
     if shipments.len() != stores.len() {
         return Err(broken(&io::ErrorKind::InvalidData.into()));
     }
