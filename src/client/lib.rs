@@ -235,13 +235,7 @@ impl Client {
     }
 
     /// Sends a raw request and returns the complete response, whatever its status.
-    #[expect(clippy::missing_errors_doc, reason = "see `get`")]
-    pub async fn exchange(&self, request: hyper::Request<Body>) -> Result<BufferedResponse, ClientError> {
-        self.boxed_exchange(request).await
-    }
-
-    /// Boxed, so that callers neither compile this future again nor hold it in their own.
-    fn boxed_exchange(&self, request: hyper::Request<Body>) -> BoxFuture<'_, Result<BufferedResponse, ClientError>> {
+    pub fn exchange(&self, request: hyper::Request<Body>) -> BoxFuture<'_, Result<BufferedResponse, ClientError>> {
         Box::pin(self.exchange_now(request))
     }
 

@@ -15,6 +15,7 @@ use crate::notify;
 use crate::options::DaemonOptions;
 use crate::released::Server;
 use seedbed_api::ApiError;
+use seedbed_host::task;
 use seedbed_http::serve_unix;
 use seedbed_linux::limits;
 use seedbed_membership::error::DaemonError;
@@ -54,7 +55,7 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
         signal(SignalKind::interrupt()).map_err(|source| DaemonError::disk("wait for signals of", "/", source))?;
     limits::prepare();
     seedbed_host::tool_group::enable();
-    tokio::spawn(limits::trim_after_growth());
+    task::spawn(limits::trim_after_growth());
     let notify_socket = options.notify_socket.clone();
     let mut daemon = Daemon::start(options).await?;
     let reserve = DiskReserve(daemon.membership.dir.database());
@@ -135,7 +136,7 @@ impl Daemon {
         server.trust.refresh(&server.replica.store());
         let (stop, stopped) = watch::channel(false);
         if let Some(sockets) = server.host.containers.guest_sockets() {
-            tokio::spawn(serve_guests(sockets, stopped.clone()));
+            task::spawn(serve_guests(sockets, stopped.clone()));
         }
         match membership.dir.prepared()? {
             None => {
@@ -146,7 +147,7 @@ impl Daemon {
         }
         let mut loops = LoopDriver::without_store(server.replica.loops.clone());
         seedbed_recovery::start_loops(membership, &mut loops);
-        tokio::spawn(serve_unix(Arc::clone(server), router.clone(), listener, stopped));
+        task::spawn(serve_unix(Arc::clone(server), router.clone(), listener, stopped));
         tracing::info!(member = %server.replica.node().name, socket = %socket.display(), "ready");
         let membership = Arc::clone(membership);
         Ok(Self { server: Arc::new(Server::of(assembly)), membership, loops: Some(loops), stop, socket })

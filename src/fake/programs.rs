@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio::io::{AsyncWriteExt, DuplexStream, duplex};
 use tokio::sync::watch;
 
-use seedbed_host::{ByteStream, ExecRequest, Execution, ExecutionControl, HostError, HostFuture, TerminalSize};
+use seedbed_host::{ByteStream, ExecRequest, Execution, ExecutionControl, HostError, HostFuture, TerminalSize, task};
 use seedbed_model::ReasonCode;
 
 /// What a program finds around it.
@@ -30,7 +30,7 @@ pub fn run(desired: &ExecRequest, around: ProgramContext) -> Execution {
     let has_terminal = desired.terminal.is_some();
     let control = Arc::new(Control { ended: sender.clone(), observed: ended });
     let program = Program { desired: desired.clone(), around, stdin, stdout, stderr };
-    tokio::spawn(async move {
+    task::spawn(async move {
         let mut signalled = sender.subscribe();
         let code = tokio::select! {
             code = program.run() => code,

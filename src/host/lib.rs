@@ -25,6 +25,7 @@ pub mod replication;
 mod shutdown;
 mod step_context;
 mod storage;
+pub mod task;
 pub mod tool_group;
 pub mod transfer;
 mod volumes;

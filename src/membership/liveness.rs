@@ -12,6 +12,7 @@ use crate::cluster::poll_schedule::PollSchedule;
 use crate::leader_report::fetch_report;
 use crate::state::Membership;
 use seedbed_api::{ApiError, internal};
+use seedbed_host::task;
 use seedbed_kinds::member::id_of;
 use seedbed_model::{
     CollectMap as _, Config, Key, LivenessReport, LogFault, MemberId, MemberLiveness, MemberName, Object, Phase,
@@ -261,7 +262,7 @@ async fn send_report(
     let Ok(client) = server.peers.client(&address, Channel::Liveness) else { return (name, false) };
     // A late call goes on by itself, so that the next one finds an open connection.
     let (client, table) = (client.with_timeout(QUERY_TIMEOUT), table.clone());
-    let call = tokio::spawn(async move { client.put::<serde_json::Value>(internal::LIVENESS, &table).await });
+    let call = task::spawn(async move { client.put::<serde_json::Value>(internal::LIVENESS, &table).await });
     let Ok(Ok(answer)) = timeout(NOTIFY_TIMEOUT, call).await else { return (name, false) };
     match answer {
         Ok(_) => (name, true),

@@ -9,6 +9,7 @@ use crate::form;
 use crate::form::LeaveReason;
 use crate::state::Membership;
 use seedbed_api::{MembershipStatus, internal};
+use seedbed_host::task;
 use seedbed_kinds::member::id_of;
 use seedbed_model::Key;
 use seedbed_service::{Channel, LocalMember, ServerCore};
@@ -43,7 +44,7 @@ pub async fn check(
     tracing::error!(member = %node.name, "this member was removed from its cluster while it was away: it leaves");
     let membership = Arc::clone(membership);
     // In a task of its own, because leaving ends the loop that runs this check.
-    tokio::spawn(async move {
+    task::spawn(async move {
         if let Err(error) = form::leave(&membership, LeaveReason::RemovedWhileOffline, "daemon").await {
             tracing::error!(error = %error.message, "cannot become standalone; restart the daemon");
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::form;
 use crate::state::Membership;
 use seedbed_api::ApiError;
+use seedbed_host::task;
 use seedbed_kinds::member::id_of;
 use seedbed_model::{Generation, Key, Object};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
@@ -64,7 +65,7 @@ fn notice_rename(membership: &Arc<Membership>) {
     }
     let membership = Arc::clone(membership);
     // In a task of its own, because it ends this loop.
-    tokio::spawn(async move {
+    task::spawn(async move {
         if let Err(error) = form::follow_rename(&membership).await {
             tracing::warn!(error = %error.message, "cannot follow a rename of this member");
         }

@@ -7,6 +7,7 @@ use crate::form::join_journal::Prepared;
 use crate::state::Membership;
 use crate::state_dir::StateDir;
 use crate::{certificate, form, initial_records};
+use seedbed_host::task;
 use seedbed_service::cluster::listen::listen_on;
 use seedbed_service::{Credentials, configuration, listen_keys};
 
@@ -53,7 +54,7 @@ pub async fn wait_for_the_cluster(membership: &Arc<Membership>, prepared: &Prepa
     form::stand_by(membership, prepared).await.map_err(DaemonError::Api)?;
     listen_on(server, &prepared.contacts.listen).await.map_err(DaemonError::Api)?;
     let membership = Arc::clone(membership);
-    tokio::spawn(async move { form::resume(&membership).await });
+    task::spawn(async move { form::resume(&membership).await });
     Ok(())
 }
 

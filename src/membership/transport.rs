@@ -12,6 +12,7 @@ use bytes::Bytes;
 use crate::routes::raft::{SNAPSHOT, TO, TO_CONVERTED};
 use seedbed_api::internal;
 use seedbed_client::{Body, BufferedResponse, ClientError, body, reader_body};
+use seedbed_host::task;
 use seedbed_service::{Channel, Peers};
 use seedbed_store::{BoxFuture, Peer, Rpc, Transport, TransportError};
 
@@ -49,7 +50,7 @@ impl HttpsTransport {
         let exchange = async move { client.exchange(request).await };
         let answer = if limit < EXCHANGE_LIMIT_MIN {
             let ended =
-                tokio::time::timeout(limit, tokio::spawn(exchange)).await.map_err(|_| TransportError::Timeout)?;
+                tokio::time::timeout(limit, task::spawn(exchange)).await.map_err(|_| TransportError::Timeout)?;
             ended.map_err(|cause| TransportError::Unreachable(cause.to_string()))?
         } else {
             exchange.await

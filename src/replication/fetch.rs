@@ -11,7 +11,7 @@ use crate::state::ReplicationService;
 use seedbed_api::{ApiError, internal};
 use seedbed_client::{BodyReader, Client};
 use seedbed_host::replication::{ReplicaContent, WantedVolume};
-use seedbed_host::{ByteStream, DesiredVolume, Host, HostError, StepContext, VolumeId, shut_down_users};
+use seedbed_host::{ByteStream, DesiredVolume, Host, HostError, StepContext, VolumeId, shut_down_users, task};
 use seedbed_model::{Key, MemberName, ReasonCode};
 use seedbed_service::machine::failed;
 use seedbed_service::peers::volumes::is_leaving;
@@ -99,5 +99,5 @@ pub async fn answer(service: &ReplicationService, request: IncrementRequest) -> 
             None => Ok(stream),
         }
     };
-    tokio::spawn(send).await.map_err(|cause| ApiError::failed(cause.to_string()))?
+    task::spawn(send).await.map_err(|cause| ApiError::failed(cause.to_string()))?
 }

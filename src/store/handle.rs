@@ -1,4 +1,7 @@
 //! The store of one member: the handle that every other layer uses.
+//!
+//! Calls into Raft return boxed futures. An `async fn` is compiled in the crate that awaits it, and with that crate's
+//! optimisation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,6 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
 use openraft::error::{InitializeError, RaftError};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
@@ -49,7 +53,11 @@ impl Store {
     /// # Errors
     /// Where the directory cannot be written, is in use, belongs to another member, or holds files that are foreign,
     /// newer than this program, or damaged.
-    pub async fn open(options: StoreOptions, transport: Arc<dyn Transport>) -> Result<Store, StoreError> {
+    pub fn open(options: StoreOptions, transport: Arc<dyn Transport>) -> BoxFuture<'static, Result<Store, StoreError>> {
+        Self::start(options, transport).boxed()
+    }
+
+    async fn start(options: StoreOptions, transport: Arc<dyn Transport>) -> Result<Store, StoreError> {
         let StoreOptions { dir, me, level, timing, io } = options;
         let failure = FatalFailure::default();
         let opened = {
@@ -160,13 +168,13 @@ impl Store {
     /// # Errors
     /// After [`StoreError::Unknown`] the command may have been applied; after any other error it was not. A failed
     /// precondition is not an error but [`Reply::Refused`].
-    pub async fn submit(&self, command: Command) -> Result<Reply, StoreError> {
-        submit::submit(&self.inner, command).boxed().await
+    pub fn submit(&self, command: Command) -> BoxFuture<'_, Result<Reply, StoreError>> {
+        submit::submit(&self.inner, command).boxed()
     }
 
     /// Makes local reads linearizable: whatever was acknowledged anywhere before this call is applied here after it.
-    pub async fn read_index(&self) -> Result<Revision, StoreError> {
-        read_index::catch_up(&self.inner).boxed().await
+    pub fn read_index(&self) -> BoxFuture<'_, Result<Revision, StoreError>> {
+        read_index::catch_up(&self.inner).boxed()
     }
 
     /// A watch on the revision of the state on this member.
@@ -209,8 +217,8 @@ impl Store {
     ///
     /// # Errors
     /// When it does not answer, and when it does not speak the level of the group.
-    pub async fn add_learner(&self, peer: Peer, level: Level) -> Result<(), StoreError> {
-        members::add_learner(&self.inner, peer, level).boxed().await
+    pub fn add_learner(&self, peer: Peer, level: Level) -> BoxFuture<'_, Result<(), StoreError>> {
+        members::add_learner(&self.inner, peer, level).boxed()
     }
 
     /// Stores the level that a member speaks after an upgrade. When all members speak a new level, the group switches
@@ -218,8 +226,8 @@ impl Store {
     ///
     /// # Errors
     /// When the group has already switched to a later level.
-    pub async fn set_level(&self, id: MemberId, level: Level) -> Result<(), StoreError> {
-        members::set_level(&self.inner, id, level).boxed().await
+    pub fn set_level(&self, id: MemberId, level: Level) -> BoxFuture<'_, Result<(), StoreError>> {
+        members::set_level(&self.inner, id, level).boxed()
     }
 
     /// The level that all members speak, at which commands are written.
@@ -228,13 +236,13 @@ impl Store {
     }
 
     /// Makes exactly these members voters; other voters become learners. On the leader only.
-    pub async fn set_voters(&self, voters: BTreeSet<MemberId>) -> Result<(), StoreError> {
-        members::set_voters(&self.inner, voters).boxed().await
+    pub fn set_voters(&self, voters: BTreeSet<MemberId>) -> BoxFuture<'_, Result<(), StoreError>> {
+        members::set_voters(&self.inner, voters).boxed()
     }
 
     /// Finishes an interrupted change of the voters: until then, both sets need a majority. On the leader only.
-    pub async fn finish_change(&self) -> Result<(), StoreError> {
-        members::finish_change(&self.inner).boxed().await
+    pub fn finish_change(&self) -> BoxFuture<'_, Result<(), StoreError>> {
+        members::finish_change(&self.inner).boxed()
     }
 
     /// Sends a heartbeat ahead of its time. Does nothing unless this member leads.
@@ -243,29 +251,29 @@ impl Store {
     }
 
     /// Removes a member for good. On the leader only, which cannot remove itself.
-    pub async fn remove(&self, id: MemberId) -> Result<(), StoreError> {
-        members::remove(&self.inner, id).boxed().await
+    pub fn remove(&self, id: MemberId) -> BoxFuture<'_, Result<(), StoreError>> {
+        members::remove(&self.inner, id).boxed()
     }
 
     /// Changes the address of a member. On the leader only.
-    pub async fn set_address(&self, peer: Peer) -> Result<(), StoreError> {
-        members::set_address(&self.inner, peer).boxed().await
+    pub fn set_address(&self, peer: Peer) -> BoxFuture<'_, Result<(), StoreError>> {
+        members::set_address(&self.inner, peer).boxed()
     }
 
     /// Transfers the leadership to another voter, and returns when that one leads. On the leader only.
-    pub async fn transfer_leadership(&self, to: MemberId) -> Result<(), StoreError> {
-        members::transfer(&self.inner, to).boxed().await
+    pub fn transfer_leadership(&self, to: MemberId) -> BoxFuture<'_, Result<(), StoreError>> {
+        members::transfer(&self.inner, to).boxed()
     }
 
     /// The same for any member: a learner gets a vote first.
     #[doc(hidden)]
-    pub async fn hand_over(&self, to: MemberId) -> Result<(), StoreError> {
-        members::hand_over(&self.inner, to).boxed().await
+    pub fn hand_over(&self, to: MemberId) -> BoxFuture<'_, Result<(), StoreError>> {
+        members::hand_over(&self.inner, to).boxed()
     }
 
     /// Answers an RPC of a peer. The caller has verified that the peer is a member.
-    pub async fn answer(&self, rpc: Rpc, body: Bytes) -> Result<Bytes, StoreError> {
-        rpc_server::answer(&self.inner, rpc, &body).boxed().await
+    pub fn answer(&self, rpc: Rpc, body: Bytes) -> BoxFuture<'_, Result<Bytes, StoreError>> {
+        async move { rpc_server::answer(&self.inner, rpc, &body).await }.boxed()
     }
 
     /// A new file in the store's directory for an incoming snapshot.

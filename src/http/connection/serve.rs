@@ -25,6 +25,7 @@ use super::limits::Slot;
 use crate::server::frontend::Frontend;
 use crate::server::main_runtime::AbortOnDrop;
 use seedbed_api::{MEMBER_NAME, internal};
+use seedbed_host::task;
 use seedbed_model::Origin;
 use seedbed_service::access::caller::{Caller, PeerCertificate};
 use seedbed_service::access::format_0::Format0Caller;
@@ -63,7 +64,7 @@ pub async fn serve_unix(
                 // The socket is only open to permitted users. The user id is for the audit log.
                 let uid = stream.peer_cred().map_or(u32::MAX, |credentials| credentials.uid());
                 let service = (router.clone(), None);
-                tokio::spawn(serve(Arc::clone(&server), service, stream, ConnectionInfo::Unix { uid }, stop.clone()));
+                task::spawn(serve(Arc::clone(&server), service, stream, ConnectionInfo::Unix { uid }, stop.clone()));
             }
             Err(error) => pause("the unix socket", &error).await,
         }

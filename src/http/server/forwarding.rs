@@ -16,6 +16,7 @@ use tokio::io::copy_bidirectional;
 use super::response::relayed;
 use super::streaming::streamed;
 use seedbed_api::ApiError;
+use seedbed_host::task;
 use seedbed_model::MemberName;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::peers::forward;
@@ -53,7 +54,7 @@ pub async fn read(request: Request) -> Result<(Parts, Bytes), ApiError> {
 /// Relays bytes between a client and a member until one of them closes the connection, the member is offline, or the client
 /// is no longer trusted.
 fn relay(server: Arc<ServerCore>, caller: Caller, client: OnUpgrade, (name, member): (MemberName, OnUpgrade)) {
-    tokio::spawn(async move {
+    task::spawn(async move {
         let (Ok(client), Ok(member)) = tokio::join!(client, member) else { return };
         let (mut client, mut member) = (TokioIo::new(client), TokioIo::new(member));
         tokio::select! {

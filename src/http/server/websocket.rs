@@ -7,6 +7,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 
 use seedbed_api::{ApiError, Socket, server_socket, websocket_accept};
+use seedbed_host::task;
 
 /// Accepts an upgrade request, and runs `talk` with the websocket once it is open.
 ///
@@ -21,7 +22,7 @@ where
     let key = key.ok_or_else(|| ApiError::bad_request("this path needs a websocket upgrade"))?;
     let accepted = websocket_accept(key.as_bytes());
     let upgrade = hyper::upgrade::on(&mut request);
-    tokio::spawn(async move {
+    task::spawn(async move {
         match upgrade.await {
             Ok(connection) => talk(server_socket(connection).await).await,
             Err(error) => tracing::debug!(%error, "a client disconnected before its websocket was open"),

@@ -18,6 +18,7 @@ use super::visitor::Visitor;
 use crate::server::frontend::Frontend;
 use seedbed_api::ApiError;
 use seedbed_api::paths::{self, escape};
+use seedbed_host::task;
 use seedbed_ui::{Backend as _, Fields, Visit};
 
 /// How soon a program notices that its visitor's session has ended.
@@ -35,7 +36,7 @@ pub async fn start(
     let started = seedbed_ui::terminal::start(visit).await?;
     // The API itself ends the program of a certificate that is no longer trusted.
     if visitor.has_session() {
-        tokio::spawn(end_with_session(frontend, visitor, backend, operation_path(&started.operation)));
+        task::spawn(end_with_session(frontend, visitor, backend, operation_path(&started.operation)));
     }
     Ok(Json(started).into_response())
 }

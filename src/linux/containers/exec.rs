@@ -22,7 +22,7 @@ use super::terminal::{Terminal, TerminalStream};
 use crate::process::{Process, numbered};
 use crate::run::{program, start_failure};
 use crate::{io_failure, signals};
-use seedbed_host::{ByteStream, ExecRequest, Execution, ExecutionControl, HostError, HostFuture, TerminalSize};
+use seedbed_host::{ByteStream, ExecRequest, Execution, ExecutionControl, HostError, HostFuture, TerminalSize, task};
 use seedbed_model::ReasonCode;
 use variables::ProgramVariables;
 
@@ -107,7 +107,7 @@ fn run(
     if let Some(pipe) = child.stdin.take() {
         input = Box::pin(pipe);
     }
-    tokio::spawn(async move {
+    task::spawn(async move {
         let code = child.wait().await.map_or(1, exit_code);
         drop(configuration);
         sender.send_replace(Some(code));

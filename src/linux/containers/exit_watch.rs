@@ -7,6 +7,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use crate::process::Process;
+use seedbed_host::task;
 
 /// The engine's processes that are looked after.
 #[derive(Default)]
@@ -22,7 +23,7 @@ impl ExitWatch {
             return;
         }
         let this = Arc::clone(self);
-        tokio::spawn(async move {
+        task::spawn(async move {
             let observed = monitor.ended().await;
             let was_watched = this.watched().remove(&monitor);
             match observed {

@@ -17,7 +17,7 @@ use rtnetlink::{
 use rustix::io::Errno;
 use tokio::sync::OnceCell;
 
-use seedbed_host::{Cidr, Counters, Family, HostError, Link, LinkAddress, Mac, Nic, Reach};
+use seedbed_host::{Cidr, Counters, Family, HostError, Link, LinkAddress, Mac, Nic, Reach, task};
 use seedbed_model::ReasonCode;
 
 /// The kernel's networks. The socket for questions and changes is opened at its first use and kept; see [`open`] for lists.
@@ -182,7 +182,7 @@ impl Kernel {
 pub fn open() -> Result<Handle, HostError> {
     let failed = |cause| HostError::transient("open a netlink socket", ReasonCode::NetlinkFailed, cause);
     let (connection, handle, _) = rtnetlink::new_connection_with_strict_check().map_err(failed)?;
-    tokio::spawn(connection);
+    task::spawn(connection);
     Ok(handle)
 }
 

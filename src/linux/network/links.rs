@@ -11,6 +11,7 @@ use rtnetlink::packet_route::link::{LinkAttribute, LinkFlags, LinkMessage};
 
 use super::kernel::to_address;
 use super::watch::Watch;
+use seedbed_host::task;
 
 const GROUPS: [MulticastGroup; 3] = [MulticastGroup::Link, MulticastGroup::Ipv4Ifaddr, MulticastGroup::Ipv6Ifaddr];
 
@@ -23,9 +24,9 @@ pub fn listen(watch: &Arc<Watch>) {
             return;
         }
     };
-    tokio::spawn(connection);
+    task::spawn(connection);
     let watch = Arc::clone(watch);
-    tokio::spawn(async move {
+    task::spawn(async move {
         while let Some((message, _)) = messages.next().await {
             let NetlinkPayload::InnerMessage(message) = message.payload else { continue };
             if let Some(bridge) = changed_bridge(&message, &watch) {

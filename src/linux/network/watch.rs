@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::process::Process;
-use seedbed_host::Cidr;
+use seedbed_host::{Cidr, task};
 
 /// The pause before a server that has ended is reported. It limits how often a server that fails at once is started
 /// again. After it, a server that was stopped on purpose has no record any more.
@@ -39,7 +39,7 @@ impl Watch {
             return;
         }
         let this = Arc::clone(self);
-        tokio::spawn(async move {
+        task::spawn(async move {
             let ended = process.ended().await;
             this.watched().remove(&process);
             if let Err(error) = ended {

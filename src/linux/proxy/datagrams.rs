@@ -10,6 +10,8 @@ use tokio::net::UdpSocket;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use seedbed_host::task;
+
 /// The clients of one port. The one that has been silent longest makes room for another.
 const CLIENTS_MAX: usize = 1024;
 const DATAGRAM_BYTES_MAX: usize = 65_535;
@@ -66,7 +68,7 @@ impl Session {
         let server = Arc::new(UdpSocket::bind((any, 0)).await?);
         server.connect(to).await?;
         let answering = Arc::clone(&server);
-        let answers = tokio::spawn(async move {
+        let answers = task::spawn(async move {
             while let Ok((datagram, _)) = receive(&answering).await {
                 let _lost = listener.send_to(&datagram, client).await;
             }

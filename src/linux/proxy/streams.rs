@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use tokio::sync::Semaphore;
 
-use seedbed_host::ProxySocket;
+use seedbed_host::{ProxySocket, task};
 
 /// The connections of one device at a time; further ones wait. This process is outside of the container's limits.
 static CONNECTIONS: Semaphore = Semaphore::const_new(8192);
@@ -53,7 +53,7 @@ where
         return Ok(());
     };
     let (place, to) = (CONNECTIONS.acquire().await.map_err(io::Error::other)?, to.clone());
-    tokio::spawn(async move {
+    task::spawn(async move {
         let _the_client_sees_the_end = pass_on(client, header, to).await;
         drop(place);
     });

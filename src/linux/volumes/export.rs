@@ -20,7 +20,7 @@ use seedbed_host::Held;
 use seedbed_host::archive::{ArchiveEntry, EntryKind, Section, Writer};
 use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport};
 use seedbed_host::{
-    ByteStream, DesiredVolume, HostError, ImageMetadata, MetadataFile, StepContext, VolumeId, VolumeKind,
+    ByteStream, DesiredVolume, HostError, ImageMetadata, MetadataFile, StepContext, VolumeId, VolumeKind, task,
 };
 use seedbed_model::ReasonCode;
 
@@ -50,7 +50,7 @@ pub async fn export(
     }
     job.must_be_unused()?;
     let (writer, reader) = pipe();
-    tokio::spawn(async move {
+    task::spawn(async move {
         let (context, id) = (StepContext::detached(), job.id.clone());
         let written = job.run(&driver, mode, &writer, &StepGuard { context: &context, held }).await;
         if let Err(error) = written {

@@ -19,6 +19,7 @@ use crate::error::failed;
 use crate::state::Membership;
 use seedbed_api::joining::{JoinPlacement, JoinPreflight, JoinPreview};
 use seedbed_api::{ApiError, InitOutcome, InitReply, JoinCommit, JoinEnd, JoinOffer, JoinRequest, JoinUndo, internal};
+use seedbed_host::task;
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, Export, records};
 use seedbed_model::{
@@ -195,7 +196,7 @@ async fn enter(
             let text = in_doubt::waits_for(&prepared);
             server.undecided.send_replace(Some(text.clone()));
             let membership = Arc::clone(membership);
-            tokio::spawn(async move { in_doubt::resume(&membership).await });
+            task::spawn(async move { in_doubt::resume(&membership).await });
             Err(ApiError::unavailable(text))
         }
     }

@@ -12,6 +12,7 @@ use crate::cluster::shared_certificate;
 use crate::cluster::shared_certificate::{fingerprint_of, requested_pair, wanted};
 use crate::state::Membership;
 use seedbed_api::{ApiError, ClusterCertificatePut, SharedPair};
+use seedbed_host::task;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_model::{MemberName, Object};
 use seedbed_service::access::caller::Caller;
@@ -35,7 +36,7 @@ pub async fn replace(
         None => shared_certificate::new_pair()?,
     };
     // The work continues when the caller closes its connection.
-    let work = tokio::spawn(async move {
+    let work = task::spawn(async move {
         let late = update(&membership, &caller.audit(), pair.clone()).await?;
         ApiResponse::of(&json!({"fingerprint": fingerprint_of(&pair.certificate)?, "late": late}))
     });

@@ -19,6 +19,7 @@ use seedbed_api::{
     ApiError, JoinChallenge, JoinCommit, JoinHello, JoinProof, JoinRequest, JoinUndo, JoinWelcome, internal,
 };
 use seedbed_client::fingerprint;
+use seedbed_host::task;
 use seedbed_http::server::response::{ApiResponse, ApiResult, relayed};
 use seedbed_model::{MemberId, Object, Secret};
 use seedbed_service::access::caller::Caller;
@@ -144,7 +145,7 @@ pub async fn commit(
         return Ok(relayed(answer));
     }
     // The work continues when the joiner closes its connection.
-    let work = tokio::spawn(async move {
+    let work = task::spawn(async move {
         let server = &membership.server;
         let outcome = follow_and_commit(&membership, &request, id, &joiner).await;
         if outcome.is_err() {

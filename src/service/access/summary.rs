@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
+use seedbed_host::task;
+
 const PERIOD: Duration = Duration::from_secs(1);
 /// The largest number of addresses in a line.
 const NAMED_MAX: usize = 4;
@@ -42,7 +44,7 @@ impl EventSummary {
             return;
         }
         let (what, unreported) = (self.what, Arc::clone(&self.unreported));
-        tokio::spawn(async move {
+        task::spawn(async move {
             tokio::time::sleep(PERIOD).await;
             let Unreported { count, addresses, .. } = std::mem::take(&mut *unreported.lock());
             tracing::warn!(count, ?addresses, "{what}");

@@ -2,7 +2,6 @@
 
 use std::future::Future;
 
-use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 
 use super::entry::{Changes, Submitted, entry, submit};
@@ -83,11 +82,9 @@ pub async fn commit<D: Decide>(
     for _ in 0..ATTEMPTS_MAX {
         match decision.decide().await? {
             Decision::Write(write, result) => {
-                host_check::check(server, &write.changes).boxed().await?;
-                match submit(server, write).boxed().await? {
-                    Submitted::Applied(revision) => return Ok((Some(revision), result)),
-                    // This member has applied the entry that got in between: it decides on the newer state next.
-                    Submitted::Refused(_) => {}
+                // After a refusal, this member has applied the entry that got in between, and decides on the newer state.
+                if let Submitted::Applied(revision) = check_and_submit(server, write).await? {
+                    return Ok((Some(revision), result));
                 }
             }
             Decision::Answer(answer) if is_current => return answer.map(|result| (None, result)),
@@ -100,6 +97,14 @@ pub async fn commit<D: Decide>(
     Err(ApiError::conflict("every attempt conflicted with another write to the same objects; try again"))
 }
 
+/// The part of [`commit`] that is the same for all types of decisions.
+fn check_and_submit(server: &ServerCore, write: Write) -> BoxFuture<'_, Result<Submitted, ApiError>> {
+    Box::pin(async move {
+        host_check::check(server, &write.changes).await?;
+        submit(server, write).await
+    })
+}
+
 /// Commits the changes that `decide` gives, in the name of `by`. `None` when there was nothing to change.
 ///
 /// # Errors
@@ -109,8 +114,19 @@ pub async fn commit_changes(
     by: &str,
     mut decide: impl FnMut() -> Result<Changes, ApiError> + Send,
 ) -> Result<Option<Revision>, ApiError> {
-    let mut decision = || Decision::of(decide().map(|changes| (entry(&server.replica, by, changes), ())));
-    commit(server, Consistency::Linearizable, &mut decision).await.map(|(revision, ())| revision)
+    commit_any_changes(server, by, &mut decide).await
+}
+
+/// Not generic, so that the loop is compiled once for all callers.
+fn commit_any_changes<'a>(
+    server: &'a ServerCore,
+    by: &'a str,
+    decide: &'a mut (dyn FnMut() -> Result<Changes, ApiError> + Send),
+) -> BoxFuture<'a, Result<Option<Revision>, ApiError>> {
+    Box::pin(async move {
+        let mut decision = || Decision::of(decide().map(|changes| (entry(&server.replica, by, changes), ())));
+        commit(server, Consistency::Linearizable, &mut decision).await.map(|(revision, ())| revision)
+    })
 }
 
 /// Commits a decision about one object, and returns its key.

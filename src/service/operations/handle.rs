@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use crate::events::{Events, rfc3339};
 use seedbed_api::{ApiError, Operation, OperationStatus};
-use seedbed_host::{Clock, ClusterClock};
+use seedbed_host::{Clock, ClusterClock, task};
 use seedbed_model::{CollectMap as _, ProjectName};
 
 /// The outcome of an operation: further metadata, or the error.
@@ -97,8 +97,8 @@ impl OperationHandle {
     /// Runs the work in the background, independently of the request.
     pub(super) fn run(&self, work: BoxFuture<'static, Outcome>) {
         let handle = self.clone();
-        let mut work = tokio::spawn(work);
-        tokio::spawn(async move {
+        let mut work = task::spawn(work);
+        task::spawn(async move {
             let mut ended = tokio::select! {
                 ended = &mut work => Some(ended),
                 () = handle.cancelled() => None,

@@ -13,6 +13,7 @@ use tokio::task::AbortHandle;
 use crate::blocking::block_in_place;
 use crate::replica::Replica;
 use seedbed_api::ApiError;
+use seedbed_host::task;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::hold::Hold;
 use seedbed_model::{ClusterState, Desired, Liveness, MemberName, Revision, Selection, SyncPolicy};
@@ -59,7 +60,7 @@ impl ShownPlan {
             return;
         }
         let slot = Arc::downgrade(&self.0);
-        let expiry = tokio::spawn(async move {
+        let expiry = task::spawn(async move {
             tokio::time::sleep(KEPT_FOR).await;
             let expired = slot.upgrade().and_then(|slot| slot.lock().take());
             block_in_place(|| drop(expired));

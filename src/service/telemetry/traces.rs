@@ -13,6 +13,7 @@ use super::rollout;
 use crate::replica::Replica;
 use seedbed_api::ApiError;
 use seedbed_client::ExternalServer;
+use seedbed_host::task;
 use seedbed_model::{Key, Revision};
 
 /// How many traces may be open. Further ones are dropped.
@@ -68,7 +69,7 @@ impl TraceExporter {
         let trace = Trace { id: Uuid::new_v4(), member: replica.node().name.clone(), anchor: (now, replica.now()) };
         let keys = apply.outcome.map_or(Vec::new(), |(_, keys)| keys.iter().take(OBJECTS_MAX).cloned().collect());
         let (mut root, store, collector) = (apply.span(now), replica.store(), Arc::clone(&self.collector));
-        tokio::spawn(async move {
+        task::spawn(async move {
             for span in rollout::spans(store, keys, now).await {
                 root.push(span);
             }

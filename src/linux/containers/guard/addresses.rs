@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::{LinuxGuard, leases};
 use crate::{Doing, ToolCommand};
-use seedbed_host::{Family, HostError, Link};
+use seedbed_host::{Family, HostError, Link, task};
 use seedbed_model::ReasonCode;
 
 const ADDRESSES: &str = "addresses.json";
@@ -70,7 +70,7 @@ impl LinuxGuard {
         if address.is_ipv4() && is_new {
             let (runner, arping) =
                 (self.runner.clone(), ToolCommand::new("arping", ["-U", "-c", "3", "-I", link, &address.to_string()]));
-            tokio::spawn(async move {
+            task::spawn(async move {
                 if let Err(error) = runner.run(arping).await {
                     tracing::warn!(%error, %address, "the address is not announced, so neighbours find it later");
                 }

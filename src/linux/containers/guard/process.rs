@@ -15,7 +15,7 @@ use crate::containers::record::{Folder, Running};
 use crate::files::Files;
 use crate::process::Process;
 use crate::{SEARCH_PATH, io_failure};
-use seedbed_host::HostError;
+use seedbed_host::{HostError, task};
 
 /// The first argument of the guard. The state directory follows.
 pub const GUARD_COMMAND: &str = "lease-guard";
@@ -102,7 +102,7 @@ pub fn kill_frozen(folder: &Folder, running: Running, cgroups: &Cgroups) -> Resu
     folder.write(KILLED, &serde_json::json!(running.init).to_string())?;
     // The guard may be about to freeze it once more.
     let (cgroups, init) = (cgroups.clone(), running.init);
-    tokio::spawn(async move {
+    task::spawn(async move {
         while init.runs() {
             cgroups.set_frozen(init.pid, false);
             tokio::time::sleep(POLL_INTERVAL).await;

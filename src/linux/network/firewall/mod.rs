@@ -18,7 +18,7 @@ use self::filter::FilterTable;
 use super::Kernel;
 use super::watch::Watch;
 use crate::{Runner, ToolCommand};
-use seedbed_host::{DesiredBridge, Family, Link, Reach};
+use seedbed_host::{DesiredBridge, Family, Link, Reach, task};
 use seedbed_model::decode;
 
 /// One listing serves all bridges that are observed within this time.
@@ -49,7 +49,7 @@ impl Firewalls {
             earlier.abort();
         }
         if let Some(verdict) = &verdict {
-            let task = tokio::spawn(poll(Arc::downgrade(self), bridge.clone(), verdict.clone()));
+            let task = task::spawn(poll(Arc::downgrade(self), bridge.clone(), verdict.clone()));
             polls.insert(bridge.name.clone(), task.abort_handle());
         }
         verdict

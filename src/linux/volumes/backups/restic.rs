@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::run::{program, start_failure};
 use crate::volumes::pipe::{CHUNK_BYTES, pipe};
 use seedbed_host::backups::BackupRepository;
-use seedbed_host::{ByteStream, HostError, StepContext};
+use seedbed_host::{ByteStream, HostError, StepContext, task};
 use seedbed_model::{ReasonCode, ciphertext, decode, dotenv};
 
 const RESTIC: &str = "restic";
@@ -181,7 +181,7 @@ impl<'a> Restic<'a> {
         let (mut stdout, stderr) = (child.stdout.take(), child.stderr.take());
         let (repository, cache, environment) = (self.repository.clone(), self.cache.clone(), self.environment.clone());
         let (writer, reader) = pipe();
-        tokio::spawn(async move {
+        task::spawn(async move {
             let (mut complaints, mut chunk) = (Complaints::default(), vec![0; CHUNK_BYTES]);
             let copy = async {
                 while let Some(stdout) = &mut stdout

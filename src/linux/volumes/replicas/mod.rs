@@ -15,7 +15,7 @@ use super::place::REPLICA_SUFFIX;
 use crate::storage::{names_in, pool_mount_point};
 use pieces::{PieceStore, format_of};
 use seedbed_host::replication::{IncrementFormat, ReplicaContent, VolumeReplicas, WantedVolume};
-use seedbed_host::{ByteStream, DesiredVolume, Held, HostError, HostFuture, StepContext, VolumeId, VolumeKind};
+use seedbed_host::{ByteStream, DesiredVolume, Held, HostError, HostFuture, StepContext, VolumeId, VolumeKind, task};
 use seedbed_model::ReasonCode;
 
 /// The replicas of this machine.
@@ -46,7 +46,7 @@ impl LinuxReplicas {
             store.retain(&(&shipment.content.pieces() | &wanted.pieces)).await?;
         }
         let (writer, reader) = pipe();
-        tokio::spawn(async move {
+        task::spawn(async move {
             let _until_it_is_sent = held;
             if let Err(error) = stream::write(&shipments, &stores, &writer).await {
                 tracing::warn!(%error, "an increment was not sent to its end");

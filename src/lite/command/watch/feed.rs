@@ -8,6 +8,7 @@ use tokio::task::JoinHandle;
 
 use super::WatchArgs;
 use crate::apply::as_source::NamedSet;
+use seedbed_host::task;
 use seedbed_model::Finding;
 use seedbed_sync::git::{self, Checkout, GitAccess, GitRemote};
 use seedbed_sync::round::retry_delay;
@@ -150,7 +151,7 @@ impl RepositoryFeed {
         loop {
             let fetch = self.fetch.get_or_insert_with(|| {
                 let (remote, home, named) = (self.remote.clone(), self.home.path().join("git"), self.named.clone());
-                tokio::spawn(newest(std::mem::replace(&mut self.pause, self.interval), remote, home, named))
+                task::spawn(newest(std::mem::replace(&mut self.pause, self.interval), remote, home, named))
             });
             let fetched = fetch.await.unwrap_or_else(|cause| Err(cause.to_string()));
             self.fetch = None;

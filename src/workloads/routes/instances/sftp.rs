@@ -9,6 +9,7 @@ use hyper_util::rt::TokioIo;
 
 use super::{Here, InstanceRequest, on_its_member};
 use seedbed_api::ApiError;
+use seedbed_host::task;
 use seedbed_kinds::instance::machine_name;
 
 const PROTOCOL: &str = "sftp";
@@ -30,7 +31,7 @@ async fn open_here(Here { server, caller, instance, .. }: Here, request: Request
         return Err(ApiError::new(501, "the simulated host has no SFTP: use `seedbed file` or `lxc file`"));
     }
     let upgrade = hyper::upgrade::on(request);
-    tokio::spawn(async move {
+    task::spawn(async move {
         let Ok(connection) = upgrade.await else { return };
         let (name, (requests, replies)) = (machine_name(&instance.key), tokio::io::split(TokioIo::new(connection)));
         tokio::select! {
