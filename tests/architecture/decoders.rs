@@ -3,12 +3,15 @@
 use super::{Source, every_token, is_separator, name_at, planted};
 
 pub fn json_has_two_decoders(source: &Source) -> Vec<String> {
+    if source.path.contains("/tests/") {
+        return Vec::new();
+    }
     let mut faults = Vec::new();
     every_token(&source.tokens, &mut |tokens, at| {
         let is_named = |at, names: &[&str]| name_at(tokens, at).is_some_and(|name| names.contains(&name.as_str()));
         if is_named(at, &["serde_json"])
             && is_separator(tokens, at + 1)
-            && is_named(at + 3, &["from_str", "from_value"])
+            && is_named(at + 3, &["from_reader", "from_str", "from_value"])
             && !source.is_test_line(tokens[at].span().start().line)
         {
             faults.push(source.fault(tokens[at].span(), "use `decode::text` or `decode::value`"));

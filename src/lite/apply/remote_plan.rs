@@ -90,9 +90,9 @@ pub fn keep(
 /// The saved plan that the arguments name, if any.
 pub fn find(args: &[String]) -> Option<RemotePlan> {
     let [only] = args else { return None };
-    let mut value: serde_json::Value =
+    let value: serde_json::Value =
         decode::text(std::fs::read_to_string(only).ok()?.trim_start_matches('\u{feff}')).ok()?;
-    decode::value(&value.get_mut(FIELD)?.take()).ok()
+    decode::value(value.get(FIELD)?).ok()
 }
 
 impl RemotePlan {

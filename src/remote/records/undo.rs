@@ -15,7 +15,7 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundK
 use ring::rand::{SystemRandom, generate};
 
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
-use seedbed_model::{ClusterState, Key, Revision};
+use seedbed_model::{ClusterState, Key, Revision, decode};
 use seedbed_plan::{Plan, PlannedChange, RENAMED};
 
 /// The size of all records in an inventory, which every apply writes several times. The oldest are dropped.
@@ -69,7 +69,7 @@ impl HistoryKey {
         let mut bytes = BASE64.decode(text.as_bytes()).ok()?;
         let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
         let packed = self.0.open_in_place(Nonce::assume_unique_for_key(*nonce), label(revision), rest).ok()?;
-        serde_json::from_reader(io::BufReader::new(DeflateDecoder::new(&*packed))).ok()
+        decode::text(&io::read_to_string(DeflateDecoder::new(&*packed)).ok()?).ok()
     }
 }
 
