@@ -204,7 +204,7 @@ struct Compared {
 }
 
 fn compare(input: &PlanInput<'_>, findings: &mut PlanFindings, rng: &mut dyn Rng) -> Compared {
-    let mut projected = Projected::default();
+    let mut projected = Projected::new(input);
     let (mut changes, mut unchanged, mut refused) = (Vec::new(), 0, Vec::new());
     for key in order(input.wanted) {
         let declared = &*start_order::with_stored_names(&key, &input.wanted[&key], input);

@@ -9,6 +9,7 @@
 //! Types that several modules share import no algorithm:
 //! - `context`: the input of a plan in addition to the two states
 //! - `change`, `report`: one planned change, and the plan as a value
+//! - `overlay`: the state after changes
 //!
 //! Algorithms:
 //! - `compute`: the plan itself
@@ -47,6 +48,7 @@ pub mod lxd;
 pub mod maintenance;
 pub mod masked_text;
 pub mod membership;
+mod overlay;
 pub mod projects;
 pub mod read_set;
 mod render;
@@ -78,6 +80,7 @@ pub use export::{ExportedManifest, export};
 pub use impact::consequence::{Consequence, ConsequenceKind};
 pub use impact::left_behind::{of_stranded_forwards, stranded_forwards};
 pub use impact::moves::DataMove;
+pub use overlay::Overlay;
 pub use render::{RenderOptions, Style};
 pub use report::{OfflineMember, Plan, Summary};
 pub use resume_pending::{PendingCreates, resume_pending};

@@ -14,6 +14,7 @@ mod impacts;
 mod instances;
 mod joins;
 mod laws;
+mod overlay;
 mod ownership;
 mod plans;
 mod references;

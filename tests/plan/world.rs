@@ -100,7 +100,13 @@ impl World {
     /// Puts a command into the log, which may refuse it.
     pub fn try_commit(&mut self, command: &Command) -> Reply {
         self.revision += 1;
+        let before = self.state().clone();
         let reply = self.ledger.apply(Revision(self.revision), command);
+        if let Command::Write(write) = command
+            && reply == (Reply::Applied { revision: Revision(self.revision) })
+        {
+            crate::overlay::assert_predicts(&before, &write.changes, self.state());
+        }
         for object in self.state().objects.values().filter(|object| kinds::find(object.key.kind.as_str()).is_some()) {
             let named = kinds::references(&object.key, &object.spec);
             assert_eq!(object.references, named, "what {} refers to was not said: {command:?}", object.key);

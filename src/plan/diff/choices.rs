@@ -2,24 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::projected::Projected;
-use crate::context::PlanInput;
-use seedbed_kinds::OtherObjects;
-use seedbed_model::{ClusterState, Config, Spec};
-
-/// The stored state overlaid with the declarations, computed on demand.
-pub struct ProjectedObjects<'a> {
-    /// What the plan has decided so far.
-    pub draft: &'a mut Projected,
-    /// The input of the plan.
-    pub input: &'a PlanInput<'a>,
-}
-
-impl OtherObjects for ProjectedObjects<'_> {
-    fn state(&mut self) -> &ClusterState {
-        self.draft.state(self.input)
-    }
-}
+use seedbed_model::{Config, Spec};
 
 /// The completed spec, with the paths where it differs from the merged one.
 pub fn with_paths(merged: &Spec, chosen: Spec) -> (Spec, Vec<String>) {

@@ -3,7 +3,6 @@
 mod spec;
 
 use super::applied::applied;
-use super::choices::ProjectedObjects;
 use super::failed_attempt::is_created;
 use super::fields;
 use super::locations::awaited_member;
@@ -37,7 +36,7 @@ pub fn change(
     key: &Key,
     declared: &Declared,
     input: &PlanInput<'_>,
-    draft: &mut Projected,
+    draft: &mut Projected<'_>,
     rng: &mut dyn Rng,
 ) -> Result<DiffOutcome, Vec<ObjectFinding>> {
     let Some(kind) = kinds::of(key) else { return Ok(DiffOutcome::Unchanged) };
@@ -72,7 +71,7 @@ pub fn change(
         spec.0.retain(|field, _| !kind.handling().of_data.contains(&field.as_str()));
     }
     if stored.is_some_and(|stored| placed.leaves(stored).is_some()) {
-        draft.move_to(key, &placed.placements, input);
+        draft.move_to(key, &placed.placements);
     }
     let applied = applied(key, declared, (stored, mode), &placed.declared);
     let Some(action) = diff.action(&spec, &placed, &applied) else {
@@ -85,10 +84,7 @@ pub fn change(
     let may_move = must_stay.is_none();
     problems.extend(must_stay);
     if action != Action::Adopt && !input.unchecked.contains(key) {
-        let mut others = ProjectedObjects { draft: &mut *draft, input };
-        problems.extend(
-            kind.check_with_others(key, &spec, &mut others).into_iter().filter(|it| input.hosts.minds(it.code)),
-        );
+        problems.extend(kind.check_with_others(key, &spec, draft).into_iter().filter(|it| input.hosts.minds(it.code)));
     }
     if problems.iter().any(|problem| problem.severity == Severity::Error) {
         let action = if may_move && diff.is_creatable(&spec, &placed) { Action::Recreate } else { Action::Refused };

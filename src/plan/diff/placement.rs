@@ -55,7 +55,7 @@ pub fn place(
     declared: &Declared,
     stored: Option<&Object>,
     input: &PlanInput<'_>,
-    draft: &mut Projected,
+    draft: &mut Projected<'_>,
 ) -> Result<Placed, Vec<ObjectFinding>> {
     if kind.placement_policy() == PlacementPolicy::Record {
         return Ok(Placed { placements: BTreeMap::new(), declared: DeclaredConfigs::default() });
@@ -163,7 +163,7 @@ fn targets(
     declared: &Declared,
     stored: Option<&Object>,
     input: &PlanInput<'_>,
-    draft: &mut Projected,
+    draft: &mut Projected<'_>,
 ) -> Result<BTreeSet<MemberName>, Vec<ObjectFinding>> {
     let policy = kind.placement_policy();
     if !policy.is_chosen() {
@@ -172,10 +172,10 @@ fn targets(
     }
     let named = declared.members.keys().chain(&key.location).filter(|member| !member.is_every()).cloned().collect();
     let PlanInput { state, members, context, .. } = input;
-    let requirements = kind.requirements(key, spec, draft.state(input));
+    let (planned, load) = draft.state_and_load();
+    let requirements = kind.requirements(key, spec, planned);
     let wanted = scheduler::Request { policy, named, stored, requirements };
     let cluster = SchedulerInput { state, members, liveness: context.liveness, here: context.here };
-    let (planned, load) = draft.state_and_load(input);
     let mut candidates = scheduler::candidates_after(planned, &key.kind, cluster, load);
     draft.spread.rank(key, declared, state, &mut candidates);
     let mut chosen = scheduler::choose(&wanted, &candidates);

@@ -7,67 +7,61 @@ use super::implied::features;
 use super::merge::merge;
 use super::spread::Spread;
 use crate::context::{Mode, PlanInput};
-use crate::rules::effective::assume_moved;
+use crate::overlay::Overlay;
 use crate::rules::ownership::is_left_alone;
 use crate::scheduler::Load;
-use seedbed_kinds::project_of;
-use seedbed_model::{ClusterState, Config, Key, MemberName, Object, Spec};
+use seedbed_kinds::{OtherObjects, project_of};
+use seedbed_model::{ClusterState, Config, Key, MemberName, Spec};
 
 /// The stored state overlaid with the declarations. It is computed on first use, because most plans choose no values.
-#[derive(Default)]
-pub struct Projected {
-    state: Option<ClusterState>,
+pub struct Projected<'a> {
+    input: &'a PlanInput<'a>,
+    overlay: Option<Overlay<'a>>,
     /// What the plan has placed on each member so far.
     pub load: Load,
     /// The same for the instances that are spread.
     pub spread: Spread,
 }
 
-impl Projected {
-    /// The state with all declarations.
-    pub fn state(&mut self, input: &PlanInput<'_>) -> &ClusterState {
-        self.state_and_load(input).0
+impl<'a> Projected<'a> {
+    /// The projection before the first object is compared.
+    pub fn new(input: &'a PlanInput<'a>) -> Self {
+        Self { input, overlay: None, load: Load::default(), spread: Spread::default() }
     }
 
-    /// The same together with the load.
-    pub fn state_and_load(&mut self, input: &PlanInput<'_>) -> (&ClusterState, &Load) {
-        (self.state.get_or_insert_with(|| with_declarations(input)), &self.load)
+    /// The state with all declarations, and the load.
+    pub fn state_and_load(&mut self) -> (&ClusterState, &Load) {
+        (self.overlay.get_or_insert_with(|| with_declarations(self.input)).state(), &self.load)
     }
 
-    /// Records that an instance moves.
-    pub fn move_to(&mut self, key: &Key, placements: &BTreeMap<MemberName, Config>, input: &PlanInput<'_>) {
-        self.state(input);
-        if let Some(object) = self.state.as_mut().and_then(|state| state.objects.get_mut(key)) {
-            assume_moved(object, placements);
-        }
+    /// Records that an object moves.
+    pub fn move_to(&mut self, key: &Key, placements: &BTreeMap<MemberName, Config>) {
+        self.overlay.get_or_insert_with(|| with_declarations(self.input)).set_members(key, placements);
     }
 
     /// Records the planned spec of an object.
     pub fn set(&mut self, key: &Key, spec: &Spec) {
-        if let Some(object) = self.state.as_mut().and_then(|state| state.objects.get_mut(key)) {
-            object.spec = spec.clone();
-        }
+        self.overlay.iter_mut().for_each(|overlay| overlay.set_spec(key, spec.clone()));
     }
 }
 
-fn with_declarations(input: &PlanInput<'_>) -> ClusterState {
-    let mut state = input.state.clone();
-    for (key, declared) in input.wanted {
-        if is_left_alone(declared, input.state.get(key)) {
-            continue;
-        }
-        let object = state.objects.entry(key.clone()).or_insert_with(|| placeholder(key));
-        object.spec = merge(&object.spec, None, &declared.spec, Mode::Merge);
+impl OtherObjects for Projected<'_> {
+    fn state(&mut self) -> &ClusterState {
+        self.state_and_load().0
+    }
+}
+
+fn with_declarations<'a>(input: &PlanInput<'a>) -> Overlay<'a> {
+    let mut overlay = Overlay::of(input.state);
+    for (key, declared) in input.wanted.iter().filter(|(key, it)| !is_left_alone(it, input.state.get(key))) {
+        let mut spec = merge(overlay.spec(key).unwrap_or(&Spec::default()), None, &declared.spec, Mode::Merge);
         // Its default features decide in which project the references of its objects end.
         if let Some(config) =
             project_of(key).and_then(|it| features(&it, input.wanted, input.state, input.context.mode))
         {
-            object.spec.set_config(&config);
+            spec.set_config(&config);
         }
+        overlay.set_spec(key, spec);
     }
-    state
-}
-
-fn placeholder(key: &Key) -> Object {
-    Object::blank(key.clone())
+    overlay
 }

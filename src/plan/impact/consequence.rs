@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::lost_files::{AWAITS_RESTORE, awaits_restore};
 use crate::change::{Action, FieldChange, PlannedChange};
+use crate::overlay::Overlay;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
 use seedbed_kinds::instance::expanded;
@@ -92,7 +93,8 @@ fn rounded(bytes: u64) -> String {
 /// The consequences of a change whose users are known.
 pub fn of(
     change: &PlannedChange,
-    (state, after): (&ClusterState, &ClusterState),
+    state: &ClusterState,
+    after: &Overlay<'_>,
     host_power: Vec<String>,
 ) -> Vec<Consequence> {
     let new = |message| Consequence {
@@ -105,7 +107,7 @@ pub fn of(
     host_power.into_iter().map(new).chain(of_stored(change, state, after)).collect()
 }
 
-fn of_stored(change: &PlannedChange, state: &ClusterState, after: &ClusterState) -> Vec<Consequence> {
+fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) -> Vec<Consequence> {
     let new =
         |kind, message| Consequence { key: change.key.clone(), kind, message, used_bytes: None, quota_bytes: None };
     if awaits_restore(change, state) {
@@ -146,7 +148,7 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &ClusterState)
             found.push(new(ConsequenceKind::InterfaceReplaced, text));
         }
     }
-    let interfaces = replaced_interfaces(change, stored, (state, after));
+    let interfaces = replaced_interfaces(change, stored, state, after);
     found.extend(interfaces.into_iter().map(|text| new(ConsequenceKind::InterfaceReplaced, text)));
     let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
     for (size, bytes) in
@@ -173,18 +175,18 @@ pub fn destination<'a>(change: &'a PlannedChange, stored: &Object) -> Option<&'a
 }
 
 /// Whether a reference means a network of the type `physical`.
-pub fn is_physical_network(network: &Key, state: &ClusterState) -> bool {
-    let features = |project: &ProjectName| Some(state.get(&Project::key(project.as_str()))?.spec.config());
-    state.get(&effective_key(network, features)).is_some_and(|it| host_access::is_physical(&it.spec))
+pub fn is_physical_network(network: &Key, state: &Overlay<'_>) -> bool {
+    let features = |project: &ProjectName| Some(state.spec(&Project::key(project.as_str()))?.config());
+    state.spec(&effective_key(network, features)).is_some_and(host_access::is_physical)
 }
 
 /// The interfaces of an instance that are devices of its member, and have no `hwaddr` of their own.
-fn with_address_of_parent(key: &Key, state: &ClusterState) -> Vec<String> {
+fn with_address_of_parent(key: &Key, state: &Overlay<'_>) -> Vec<String> {
     let is_physical = |nic: &Config| match nic.value("network") {
         Some(name) => is_physical_network(&Key::in_project(Network::KIND, &key.project, name), state),
         None => nic.value("nictype") == Some("physical"),
     };
-    let mut all = state.get(key).map(|it| devices(it, PlacementPolicy::One, state)).unwrap_or_default();
+    let mut all = devices(key, PlacementPolicy::One, state);
     all.retain(|_, it| it.value("type") == Some("nic") && it.value("hwaddr").is_none() && is_physical(it));
     all.into_keys().collect()
 }
@@ -192,7 +194,8 @@ fn with_address_of_parent(key: &Key, state: &ClusterState) -> Vec<String> {
 fn replaced_interfaces(
     change: &PlannedChange,
     stored: &Object,
-    (state, after): (&ClusterState, &ClusterState),
+    state: &ClusterState,
+    after: &Overlay<'_>,
 ) -> Vec<String> {
     let is_reached = |name: &str| {
         let device = format!("devices.{name}.");
@@ -201,8 +204,8 @@ fn replaced_interfaces(
     if !change.fields.iter().any(|field| field.path == "profiles" || field.path.starts_with("devices.")) {
         return Vec::new();
     }
-    let planned = after.get(&change.key).map(|it| devices(it, stored.placement_policy, after)).unwrap_or_default();
-    let mut interfaces = devices(stored, stored.placement_policy, state);
+    let planned = devices(&change.key, stored.placement_policy, after);
+    let mut interfaces = devices(&stored.key, stored.placement_policy, &Overlay::of(state));
     interfaces.retain(|name, old| {
         let differs = |key: &&str| old.value(key) != planned.get(name).and_then(|new| new.value(key));
         old.value("type") == Some("nic") && is_reached(name) && FIXED_OF_INTERFACES.iter().any(differs)
@@ -219,11 +222,12 @@ fn replaced_interfaces(
 }
 
 /// The devices of a profile, or those of an instance together with its profiles.
-fn devices(object: &Object, policy: PlacementPolicy, state: &ClusterState) -> BTreeMap<String, Config> {
+fn devices(key: &Key, policy: PlacementPolicy, state: &Overlay<'_>) -> BTreeMap<String, Config> {
+    let Some(spec) = state.spec(key) else { return BTreeMap::new() };
     if policy == PlacementPolicy::One {
-        return object.spec.read().map(|spec| expanded(&object.key, &spec, state).devices).unwrap_or_default();
+        return spec.read().map(|spec| expanded(key, &spec, state.state()).devices).unwrap_or_default();
     }
-    object.spec.0.get("devices").and_then(|own| BTreeMap::deserialize(own).ok()).unwrap_or_default()
+    spec.0.get("devices").and_then(|own| BTreeMap::deserialize(own).ok()).unwrap_or_default()
 }
 
 fn lowered_quota(field: &FieldChange) -> Option<(&str, u64)> {

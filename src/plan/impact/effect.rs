@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{consequence, host_power, left_behind};
 use crate::change::{Action, PlannedChange};
+use crate::overlay::Overlay;
 use crate::read_set;
 use crate::report::Plan;
 use crate::rules::effective;
@@ -96,11 +97,11 @@ impl Plan {
                 .collect();
             change.used_by = all.into_iter().cloned().collect();
         }
-        let after = effective::after(&self.planned_write.changes.iter().collect::<Vec<_>>(), state);
+        let after = Overlay::before_removals(state, &self.planned_write.changes);
         self.consequences = self
             .changes
             .iter()
-            .flat_map(|change| consequence::of(change, (state, &after), host_power::gained(change, state, &after)))
+            .flat_map(|change| consequence::of(change, state, &after, host_power::gained(change, state, &after)))
             .collect();
         self.notes.extend(left_behind::warnings(&self, state, &after));
         self

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use super::moves::DataMove;
 use crate::change::{Action, PlannedChange};
+use crate::overlay::Overlay;
 use crate::report::Plan;
 use crate::rules::effective::{self, is_instance};
 use crate::rules::references::snapshots_naming;
@@ -22,11 +23,11 @@ pub fn read(reads: &mut ReadSet, plan: &Plan) {
 }
 
 /// The warnings of a plan that turns `state` into `after`.
-pub fn warnings(plan: &Plan, state: &ClusterState, after: &ClusterState) -> Vec<Finding> {
+pub fn warnings(plan: &Plan, state: &ClusterState, after: &Overlay<'_>) -> Vec<Finding> {
     let stays = |object: &Object| !plan.changes.iter().any(|it| it.action == Action::Delete && it.key == object.key);
     let mut texts = Vec::new();
     for DataMove { stored: Object { key, .. }, from, to, .. } in DataMove::all(plan, state) {
-        texts.extend(forwards(key, (from, to), after, stays));
+        texts.extend(forwards(key, (from, to), after.state(), stays));
     }
     for deleted in deleted_references(plan) {
         for (Object { key, .. }, names) in snapshots_naming(deleted, state).into_iter().filter(|(it, _)| stays(it)) {

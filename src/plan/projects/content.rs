@@ -1,25 +1,20 @@
 //! A project with all that is in it, before or after changes.
 
-use std::collections::BTreeMap;
-
+use crate::overlay::Overlay;
 use seedbed_kinds::cluster_group::ClusterGroup;
 use seedbed_kinds::instance::{Expanded, Instance, InstanceSpec, expand_with};
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::value::read_size;
 use seedbed_kinds::{Resource as _, effective_key};
-use seedbed_model::{
-    Change, ClusterState, CollectMap as _, Config, Key, MemberName, Object, Phase, ProjectName, ReadSet,
-};
+use seedbed_model::{Change, ClusterState, Config, Key, Object, Phase, ProjectName, ReadSet};
 
 /// A project and its objects. Those that are being removed no longer count.
 pub struct ProjectContent {
     pub(super) name: ProjectName,
     pub(super) config: Config,
-    /// Its objects, and those of the cluster that decide about them. Only keys and specs are kept.
+    /// Its objects, and those of the cluster that decide about them.
     pub(super) state: ClusterState,
-    /// The members of each object.
-    pub(super) members: BTreeMap<Key, Vec<MemberName>>,
 }
 
 impl ProjectContent {
@@ -36,24 +31,9 @@ impl ProjectContent {
     /// The project as the changes would leave it; `None` when there would be none.
     pub fn after(name: &ProjectName, state: &ClusterState, changes: &[&Change]) -> Option<Self> {
         let reads = Self::read_set(name);
-        let staying = state.objects.values().filter(|it| it.phase != Phase::Deleting && reads.covers(&it.key));
-        let mut all: BTreeMap<_, (_, Vec<_>)> = staying
-            .map(|it| (&it.key, (&it.spec, it.assigned().map(|(member, _)| member.clone()).collect())))
-            .collect_map();
-        for change in changes {
-            match change {
-                Change::Put(put) => all.insert(&put.key, (&put.spec, put.placements.keys().cloned().collect())),
-                Change::Delete { key } | Change::Forget { key } => all.remove(key),
-                Change::ForgetMember { .. } | Change::Remember { .. } | Change::RenameMember { .. } => None,
-            };
-        }
-        let (mut state, mut members) = (ClusterState::default(), BTreeMap::new());
-        for (key, (spec, placed)) in all {
-            state.objects.insert(key.clone(), Object { spec: spec.clone(), ..Object::blank(key.clone()) });
-            members.insert(key.clone(), placed);
-        }
+        let state = Overlay::excerpt(state, changes, &|it| it.phase != Phase::Deleting && reads.covers(&it.key));
         let config = state.get(&Project::key(name.as_str()))?.spec.config();
-        Some(Self { name: name.clone(), config, state, members })
+        Some(Self { name: name.clone(), config, state })
     }
 
     /// The limit for a resource, such as `memory`.

@@ -30,7 +30,8 @@ pub fn violated(project: &ProjectContent) -> BTreeSet<String> {
         let problems = forbidden_in_instance(&project.config, instance_type, &instance.config, &instance.devices);
         found.extend(problems.iter().map(|problem| format!("{key}: {}", problem.message)));
         found.extend(instance.devices.values().filter_map(|device| in_pool(key, device.value("pool")?)));
-        let outside = project.members.get(key).into_iter().flatten().filter(is_outside);
+        let outside =
+            project.state.get(key).into_iter().flat_map(Object::assigned).map(|(member, _)| member).filter(is_outside);
         found.extend(outside.map(|member| format!("{key}: its project may not use the member {member}: see {GROUPS}")));
     }
     let forbids_backups = is_restricted(&project.config) && project.config.value(BACKUPS) != Some("allow");

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::prior_state::PriorState;
+use crate::overlay::Overlay;
 use crate::rules::effective::is_instance;
 use crate::rules::references;
 use crate::succession::with_new_name;
@@ -54,10 +55,10 @@ fn links(past: &PriorState, state: &ClusterState) -> Vec<(Key, Key)> {
     if links.is_empty() {
         return links;
     }
-    let mut before = state.clone();
-    before.objects.extend(past.steps(state).into_iter().filter_map(|key| Some((key.clone(), previous(&key)?.clone()))));
+    let mut before = Overlay::of(state);
+    past.steps(state).iter().filter_map(previous).for_each(|object| before.insert(object.clone()));
     let earlier: Vec<Key> = links.iter().map(|(earlier, _)| earlier.clone()).collect();
-    for (earlier, users) in references::users(&earlier, &before) {
+    for (earlier, users) in references::users(&earlier, before.state()) {
         links.extend(users.into_iter().filter(|user| previous(user).is_some()).map(|user| (earlier.clone(), user)));
     }
     links

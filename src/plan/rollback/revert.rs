@@ -9,6 +9,7 @@ use crate::compute::{compute, for_display};
 use crate::context::{Context, HostedBy};
 use crate::diff::subject::{ObjectFinding, PlanFindings};
 use crate::lxd::{self, ApiRequest, Stamp};
+use crate::overlay::Overlay;
 use crate::report::{Plan, Summary};
 use crate::rules::{ownership, references};
 use seedbed_kinds::{self as kinds, Prune, Rng};
@@ -45,7 +46,7 @@ pub(super) fn revert_with_subjects(
     }
     let still_used = remainder::pools_being_left(&plan);
     let created = created.into_iter().filter(|key| !still_used.contains(key)).collect();
-    complete(plan, (past, created), state, context)
+    complete(plan, past, created, state, context)
 }
 
 /// [`revert`] for LXD or Incus. Its errors are in [`Plan::barred`].
@@ -55,45 +56,23 @@ pub fn revert_for_lxd(past: &PriorState, state: &ClusterState, context: &Context
     if !plan.barred.is_empty() {
         return plan;
     }
-    complete(plan.clone(), (past, created), state, context)
+    complete(plan.clone(), past, created, state, context)
         .unwrap_or_else(|findings| Plan { barred: findings.all, ..plan })
 }
 
 /// Adds the earlier declarations and the deletions to the plan for the earlier objects.
 fn complete(
     mut plan: Plan,
-    (past, mut created): (&PriorState, Vec<Key>),
+    past: &PriorState,
+    created: Vec<Key>,
     state: &ClusterState,
     context: &Context<'_>,
 ) -> Result<Plan, PlanFindings> {
     plan.restore_declarations(past, state);
     // A revert affects all members at once.
     plan.waves = None;
-    // Only removals look at the state after the other changes.
-    let mut after = if created.is_empty() { ClusterState::default() } else { state.clone() };
-    plan.imagine(&mut after);
-    let mut findings = PlanFindings::default();
-    for earlier in plan.changes.iter().filter_map(PlannedChange::earlier_key) {
-        created.retain(|key| *key != earlier);
-        after.objects.remove(&earlier);
-    }
-    let users = references::users(&created, &after);
-    for key in created {
-        // Most objects concern no other one. To search the whole state for each would take minutes for thousands.
-        let is_alone =
-            !users.contains_key(&key) && kinds::companion(&key).is_none() && ownership::owner(&key).is_none();
-        let alone = after.get(&key).filter(|_| is_alone).map(|object| [(key.clone(), object.clone())].into());
-        let alone = alone.map(|objects| ClusterState { revision: after.revision, objects });
-        match removal(&key, alone.as_ref().unwrap_or(&after), context) {
-            Ok(write) => {
-                plan.add_removal(&key, state, write);
-                after.objects.remove(&key);
-            }
-            Err(refusal) => findings.add(refused(&key, refusal)),
-        }
-    }
-    if findings.has_error() {
-        return Err(findings);
+    for (key, write) in removals(&plan, created, state, context)? {
+        plan.add_removal(&key, state, write);
     }
     plan.planned_write.expect = joined(std::mem::take(&mut plan.planned_write.expect));
     plan.notes.extend(remainder::of(&plan, past, state).iter().map(remainder::warning));
@@ -101,6 +80,40 @@ fn complete(
     plan.summary = Summary::of(plan.changes.iter());
     plan.digest = plan.digest();
     Ok(plan)
+}
+
+/// The writes that delete the `created` objects after the other changes of the plan.
+fn removals(
+    plan: &Plan,
+    mut created: Vec<Key>,
+    state: &ClusterState,
+    context: &Context<'_>,
+) -> Result<Vec<(Key, Write)>, PlanFindings> {
+    let (mut writes, mut findings) = (Vec::new(), PlanFindings::default());
+    if created.is_empty() {
+        return Ok(writes);
+    }
+    let mut after = Overlay::before_removals(state, &plan.planned_write.changes);
+    for earlier in plan.changes.iter().filter_map(PlannedChange::earlier_key) {
+        created.retain(|key| *key != earlier);
+        after.remove(&earlier);
+    }
+    let users = references::users(&created, after.state());
+    for key in created {
+        // Most objects concern no other one. To search the whole state for each would take minutes for thousands.
+        let is_alone =
+            !users.contains_key(&key) && kinds::companion(&key).is_none() && ownership::owner(&key).is_none();
+        let alone = after.state().get(&key).filter(|_| is_alone).map(|object| [(key.clone(), object.clone())].into());
+        let alone = alone.map(|objects| ClusterState { revision: state.revision, objects });
+        match removal(&key, alone.as_ref().unwrap_or(after.state()), context) {
+            Ok(write) => {
+                after.remove(&key);
+                writes.push((key, write));
+            }
+            Err(refusal) => findings.add(refused(&key, refusal)),
+        }
+    }
+    if findings.has_error() { Err(findings) } else { Ok(writes) }
 }
 
 /// One precondition for each object.
@@ -160,17 +173,6 @@ impl Plan {
                 let is_declared = state.get(&put.key).is_some_and(|now| now.applied.is_some());
                 put.applied = previous.applied.clone().or_else(|| is_declared.then(Spec::default));
                 put.management = Some(Management { waves: None, ..previous.management.clone() });
-            }
-        }
-    }
-
-    /// Applies the changes so far to a copy of the state, as far as references need it.
-    fn imagine(&self, state: &mut ClusterState) {
-        for change in &self.planned_write.changes {
-            if let Change::Put(put) = change
-                && let Some(object) = state.objects.get_mut(&put.key)
-            {
-                object.spec = put.spec.clone();
             }
         }
     }

@@ -10,6 +10,7 @@ use super::canary::instance_waves;
 use crate::change::{FieldChange, Impact, PlannedChange, WAVE, unchanged};
 use crate::context::{HostedBy, PlanInput};
 use crate::maintenance::held;
+use crate::overlay::Overlay;
 use crate::rules::{effective, start_order};
 use seedbed_kinds::Problem;
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RESTART};
@@ -226,7 +227,7 @@ fn to_restart<'a>(
     if running.is_empty() {
         return Vec::new();
     }
-    let after = effective::after(&all, input.state);
+    let after = Overlay::before_removals(input.state, all).into_state();
     let restarted = running.into_iter().filter_map(|instance| {
         let stays_up = after
             .get(&instance.key)

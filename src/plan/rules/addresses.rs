@@ -7,6 +7,7 @@ use serde::Deserialize as _;
 
 use super::effective::{self, is_instance};
 use crate::change::PlannedChange;
+use crate::overlay::Overlay;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{Instance, InstanceSpec, expanded};
 use seedbed_kinds::network::Network;
@@ -116,10 +117,11 @@ pub fn shared_by_profiles(changes: &[(PlannedChange, Change)], state: &ClusterSt
         return Vec::new();
     }
     let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
-    let (after, mut holders, mut warnings) = (effective::after(&all, state), BTreeMap::new(), BTreeMap::new());
+    let after = Overlay::before_removals(state, all.iter().copied()).into_state();
+    let (mut holders, mut warnings) = (BTreeMap::new(), BTreeMap::new());
     for instance in effective::reached(&all, state).iter().filter_map(|key| after.get(key)) {
         let (key, Ok(spec)) = (&instance.key, instance.spec.read::<InstanceSpec>()) else { continue };
-        let member = puts.get(key).map_or(instance.placements.keys().next(), |put| put.placements.keys().next());
+        let member = instance.assigned().next().map(|(member, _)| member);
         let devices = expanded(key, &spec, &after).devices;
         let inherited = devices.iter().filter(|(name, _)| !spec.devices.contains_key(*name));
         for (network, address) in inherited.filter_map(|(_, device)| claim(device, HWADDR)) {

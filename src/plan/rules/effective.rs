@@ -5,11 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::references::{self, add_references};
+use crate::overlay::Overlay;
 use seedbed_kinds::instance::{Expanded, Instance, InstanceSpec, ROOT_ELSEWHERE, expanded, obstacles};
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    Change, ClusterState, Code, Config, Expect, Finding, Key, MemberName, Object, PartialState, Phase, Put, ReadSet,
-    Spec,
+    Change, ClusterState, Code, Expect, Finding, Key, Object, PartialState, Phase, Put, ReadSet, Spec,
 };
 
 /// The fields that make up an effective instance. A start or a snapshot changes none of them.
@@ -99,10 +99,10 @@ pub fn violations(changes: &[&Change], state: &ClusterState) -> Vec<Violation> {
     if reached.is_empty() {
         return Vec::new();
     }
-    let after = after(changes, state);
+    let after = Overlay::before_removals(state, changes.iter().copied());
     let mut found: BTreeMap<String, Vec<Key>> = BTreeMap::new();
     for key in reached {
-        for obstacle in new_obstacles(&key, state, &after) {
+        for obstacle in new_obstacles(&key, state, after.state()) {
             found.entry(obstacle).or_default().push(key.clone());
         }
     }
@@ -156,25 +156,6 @@ pub fn reached(changes: &[&Change], state: &ClusterState) -> BTreeSet<Key> {
     }
     reached.retain(|key| state.get(key).is_none_or(|stored| stored.phase != Phase::Deleting));
     reached
-}
-
-/// The state with the specs that the changes store, and with moved objects on their new members.
-pub fn after(changes: &[&Change], state: &ClusterState) -> ClusterState {
-    let mut after = state.clone();
-    for put in puts(changes) {
-        let object = after.objects.entry(put.key.clone()).or_insert_with(|| Object::blank(put.key.clone()));
-        object.spec = put.spec.clone();
-        assume_moved(object, &put.placements);
-    }
-    after
-}
-
-/// Puts an object that is on one member on the member of `placements`.
-pub fn assume_moved(object: &mut Object, placements: &BTreeMap<MemberName, Config>) {
-    let own = object.assigned().next().map(|(_, placement)| placement.clone());
-    if let Some((member, own)) = placements.keys().next().zip(own).filter(|_| is_instance(&object.key)) {
-        object.placements = [(member.clone(), own)].into();
-    }
 }
 
 fn changed<'a>(changes: &[&'a Change], state: &ClusterState) -> impl Iterator<Item = &'a Put> {

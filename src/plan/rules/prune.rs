@@ -12,6 +12,7 @@ use crate::context::{HostedBy, PlanInput};
 use crate::diff::implied::features;
 use crate::diff::{fields, locations};
 use crate::impact::liveness::offline;
+use crate::overlay::Overlay;
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::certificate::is_declared_only_for_lxd;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
@@ -73,9 +74,12 @@ pub fn prune(
             Some(why) => notes.push(note(format!("{key} is no longer declared, but stays: {why}"))),
         }
     }
-    let mut after = after(input, changes);
-    after.objects.extend(leaving.iter().map(|it| (it.key.clone(), (*it).clone())));
-    notes.extend(keep_used(&mut pruned, &after, input.hosts));
+    if !pruned.is_empty() {
+        // A reference that the plan removes no longer counts as a use.
+        let mut after = Overlay::before_removals(input.state, changes.iter().map(|(_, change)| change));
+        leaving.iter().for_each(|it| after.insert((*it).clone()));
+        notes.extend(keep_used(&mut pruned, after.state(), input.hosts));
+    }
     if pruned.len() > deletes_max {
         return Err(vec![too_many(source, &pruned, deletes_max, input.hosts)]);
     }
@@ -188,21 +192,6 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     let silent = offline(&placed, input.context.here, input.context.liveness);
     let names: Vec<&str> = silent.iter().map(|silent| silent.member.as_str()).collect();
     (!names.is_empty()).then(|| format!("{} does not answer", names.join(", ")))
-}
-
-// The state after the other changes: a reference that the plan removes no longer counts as a use.
-fn after(input: &PlanInput<'_>, changes: &[(PlannedChange, Change)]) -> ClusterState {
-    let mut state = input.state.clone();
-    for (_, change) in changes {
-        let Change::Put(put) = change else { continue };
-        if let Some(object) = state.objects.get_mut(&put.key) {
-            object.spec = put.spec.clone();
-        } else {
-            let object = Object { spec: put.spec.clone(), ..Object::blank(put.key.clone()) };
-            state.objects.insert(put.key.clone(), object);
-        }
-    }
-    state
 }
 
 // An object with a remaining user stays, and so do the objects that it uses in turn.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::successor::Succession;
 use crate::change::PlannedChange;
 use crate::diff::fields;
+use crate::overlay::Overlay;
 use crate::rules::effective::is_instance;
 use crate::rules::ownership::is_left_alone;
 use crate::rules::start_order;
@@ -53,8 +54,8 @@ fn left_behind(stored: &Object, spec: &Spec) -> Finding {
 
 impl LaterInstance<'_> {
     /// Gives the instance the new names. `assumed` has it under its key after the plan.
-    pub fn follow(&self, assumed: &mut ClusterState) {
-        if let Some((instance, after)) = assumed.objects.get_mut(&self.key).zip(self.spec.0.get(AFTER)) {
+    pub fn follow(&self, assumed: &mut Overlay<'_>) {
+        if let Some((instance, after)) = assumed.get_mut(&self.key).zip(self.spec.0.get(AFTER)) {
             instance.spec.0.insert(AFTER.to_owned(), after.clone());
         }
     }

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::change::{FieldChange, PlannedChange};
 use super::context::{HostedBy, PlanInput};
 use super::diff::fields;
-use super::rules::effective;
+use super::overlay::Overlay;
 use super::rules::ownership::with_management;
 use followers::LaterInstance;
 use seedbed_kinds::directives::RENAMED_FROM;
@@ -67,27 +67,24 @@ impl<'a> Successions<'a> {
 
     /// The state to compare the declarations with.
     pub fn assumed(&self, wanted: &BTreeMap<Key, Declared>) -> Cow<'a, ClusterState> {
-        let mut assumed = Cow::Borrowed(self.state);
+        let mut assumed = Overlay::of(self.state);
         for (old, _) in &self.moving {
-            assumed.to_mut().objects.remove(&old.key);
+            assumed.remove(&old.key);
         }
         for (old, copy) in &self.cancelled {
-            let objects = &mut assumed.to_mut().objects;
-            objects.remove(&copy.key);
-            objects.entry(old.key.clone()).and_modify(|old| drop(old.spec.0.remove(FOLLOW_UP)));
+            assumed.remove(&copy.key);
+            assumed.get_mut(&old.key).into_iter().for_each(|old| drop(old.spec.0.remove(FOLLOW_UP)));
         }
         for it in &self.all {
-            users::follow(it, self.state, assumed.to_mut(), wanted);
-            snapshots::follow(it, self.state, assumed.to_mut());
+            users::follow(it, self.state, &mut assumed, wanted);
+            snapshots::follow(it, self.state, &mut assumed);
         }
         // Afterwards, because a user may get another name as well.
         for it in &self.all {
-            let objects = &mut assumed.to_mut().objects;
-            let old = objects.remove(&it.old.key);
-            objects.extend(old.map(|old| (it.new.clone(), it.successor(old))));
+            assumed.remove(&it.old.key).into_iter().for_each(|old| assumed.insert(it.successor(old)));
         }
-        self.followers.iter().for_each(|it| it.follow(assumed.to_mut()));
-        assumed
+        self.followers.iter().for_each(|it| it.follow(&mut assumed));
+        assumed.into_state()
     }
 
     /// The earlier volumes that stay in their pools until their copies are complete. LXD and Incus finish a move within the apply.
@@ -126,8 +123,9 @@ impl<'a> Successions<'a> {
             completed.at_once.insert(it.new.clone());
         }
         // A member takes a disk out of a running instance before it touches the volume. LXD and Incus get the volume first.
-        let after = (self.hosts == HostedBy::Seedbed && !self.all.is_empty())
-            .then(|| effective::after(&changes.iter().map(|(_, change)| change).collect::<Vec<_>>(), assumed));
+        let after = (self.hosts == HostedBy::Seedbed && !self.all.is_empty()).then(|| {
+            Overlay::before_removals(assumed, changes.iter().map(|(_, change)| change)).into_state().into_owned()
+        });
         for it in &self.all {
             for user in users::affected(it, self.state) {
                 let key = self.all.iter().find(|it| it.old.key == user.key).map_or(&user.key, |it| &it.new);

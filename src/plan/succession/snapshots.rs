@@ -5,13 +5,14 @@ use serde_json::Value;
 use super::successor::Succession;
 use super::users::rename_in;
 use crate::change::{FieldChange, PlannedChange};
+use crate::overlay::Overlay;
 use crate::rules::references::snapshots_naming;
 use seedbed_model::{Change, ClusterState, Spec};
 
 /// Gives the snapshots that name the earlier object the new name.
-pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut ClusterState) {
+pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut Overlay<'_>) {
     for (instance, names) in snapshots_naming(&it.old.key, state) {
-        let Some(all) = assumed.objects.get_mut(&instance.key).and_then(|it| it.spec.0.get_mut("snapshots")) else {
+        let Some(all) = assumed.get_mut(&instance.key).and_then(|it| it.spec.0.get_mut("snapshots")) else {
             continue;
         };
         for name in names {

@@ -9,8 +9,9 @@ use crate::change::PlannedChange;
 use crate::context::Mode;
 use crate::diff::implied::stored_features;
 use crate::diff::merge::merge_stored;
+use crate::overlay::Overlay;
 use crate::rules::ownership::is_left_alone;
-use crate::rules::{effective, references};
+use crate::rules::references;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{Instance, expanded, power};
 use seedbed_kinds::profile::{Profile, is_heritable};
@@ -42,9 +43,9 @@ pub fn keeps(it: &Succession<'_>, user: &Key, after: &ClusterState) -> bool {
 }
 
 /// Gives the users that no manifest declares the new name, and so the undeclared devices of the others.
-pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut ClusterState, wanted: &BTreeMap<Key, Declared>) {
+pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut Overlay<'_>, wanted: &BTreeMap<Key, Declared>) {
     for key in &direct(&it.old.key, state) {
-        let Some(user) = assumed.objects.get_mut(key) else { continue };
+        let Some(user) = assumed.get_mut(key) else { continue };
         let declarations: Vec<&Spec> = user.applied.iter().chain(wanted.get(key).map(|it| &it.spec)).collect();
         let mut renamed = rename_in(key, user.spec.clone(), it, state);
         if declarations.is_empty() {
@@ -96,25 +97,24 @@ pub fn take_along(
             continue;
         };
         let spec = merge_stored(&Instance, user, &declared.spec, Mode::Declarative);
-        if [&it.old.key, &new_here].iter().any(|volume| has_volume(user, &spec, volume, &after)) {
+        if [&it.old.key, &new_here].iter().any(|volume| has_volume(user, &spec, volume, after.state())) {
             declared.members.insert(to.clone(), Config::default());
         }
     }
 }
 
 /// The state with the profiles as they are declared, also under new names.
-fn with_declared_profiles(
+fn with_declared_profiles<'a>(
     all: &[Succession<'_>],
-    state: &ClusterState,
+    state: &'a ClusterState,
     wanted: &BTreeMap<Key, Declared>,
-) -> ClusterState {
-    let mut after = state.clone();
+) -> Overlay<'a> {
+    let mut after = Overlay::of(state);
     for (key, declared) in wanted.iter().filter(|(key, _)| is_heritable(key)) {
         let stored = state.get(key).or_else(|| all.iter().find(|it| it.new == *key).map(|it| it.old));
         if !is_left_alone(declared, state.get(key)) {
             let merged = stored.map(|stored| merge_stored(&Profile, stored, &declared.spec, Mode::Declarative));
-            let spec = merged.unwrap_or_else(|| declared.spec.clone());
-            after.objects.insert(key.clone(), Object { spec, ..Object::blank(key.clone()) });
+            after.set_spec(key, merged.unwrap_or_else(|| declared.spec.clone()));
         }
     }
     after
@@ -130,7 +130,7 @@ pub fn left_behind(
     if all.is_empty() {
         return Vec::new();
     }
-    let after = effective::after(&changes.iter().map(|(_, change)| change).collect::<Vec<_>>(), assumed);
+    let after = Overlay::before_removals(assumed, changes.iter().map(|(_, change)| change)).into_state();
     let goes = |user: &Object| {
         removed.contains(&user.key)
             || changes.iter().any(|(_, it)| matches!(it, Change::Delete { key } if *key == user.key))

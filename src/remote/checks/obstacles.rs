@@ -14,7 +14,7 @@ use seedbed_kinds::project::Project;
 use seedbed_model::{
     Change, ClusterState, Code, CollectMap as _, Config, Finding, Key, MemberName, Object, ProjectName, read_bool,
 };
-use seedbed_plan::{Action, Plan, PlannedChange, effective};
+use seedbed_plan::{Action, Overlay, Plan, PlannedChange, effective};
 
 /// The key with which a server refuses to start an instance.
 const START_PROTECTION: &str = "security.protection.start";
@@ -31,12 +31,12 @@ pub fn of_instances(plan: &Plan, writes: &BTreeMap<Key, Change>, state: &Cluster
     if reached.is_empty() || !plan.barred.is_empty() {
         return findings;
     }
-    let mut after = effective::after(&all, state);
+    let mut after = Overlay::before_removals(state, all);
     for change in plan.changes.iter().filter(|it| effective::is_instance(&it.key)) {
         let gone = change.earlier_key().or_else(|| (change.action == Action::Delete).then(|| change.key.clone()));
-        gone.iter().for_each(|key| drop(after.objects.remove(key)));
+        gone.iter().for_each(|key| drop(after.remove(key)));
     }
-    let holders = OnceCell::new();
+    let (after, holders) = (after.into_state(), OnceCell::new());
     for key in &reached {
         let own = planned.get(key).copied();
         let (stored, instance) =
@@ -44,9 +44,9 @@ pub fn of_instances(plan: &Plan, writes: &BTreeMap<Key, Change>, state: &Cluster
         let keeps_pool = |stored: &&Object| own.is_none_or(|own| MoveTarget::of(own, stored).pool.is_none());
         let found = stored.filter(keeps_pool).and_then(|stored| other_root((stored, state), (instance, &after)));
         let found = found.or_else(|| protected_start(own?, (stored, instance?), &after)).or_else(|| {
-            let held = stored.map(|stored| addresses(stored, state, writes)).unwrap_or_default();
-            let mut new = addresses(instance?, &after, writes).into_iter().filter(|address| !held.contains(address));
-            new.find_map(|address| clash(key, &address, holders.get_or_init(|| address_holders(&after, writes))))
+            let held = stored.map(|stored| addresses(stored, state)).unwrap_or_default();
+            let mut new = addresses(instance?, &after).into_iter().filter(|address| !held.contains(address));
+            new.find_map(|address| clash(key, &address, holders.get_or_init(|| address_holders(&after))))
         });
         let cause = || {
             own.or_else(|| plan.changes.iter().find(|it| it.used_by.contains(key) && effective::is_inherited(&it.key)))
@@ -94,11 +94,7 @@ struct StaticAddress {
     address: String,
 }
 
-fn addresses(instance: &Object, state: &ClusterState, writes: &BTreeMap<Key, Change>) -> Vec<StaticAddress> {
-    let placed = match writes.get(&instance.key) {
-        Some(Change::Put(put)) => put.placements.keys().next(),
-        _ => None,
-    };
+fn addresses(instance: &Object, state: &ClusterState) -> Vec<StaticAddress> {
     let features = |project: &ProjectName| Some(state.get(&Project::key(project.as_str()))?.spec.config());
     let of_device = |device: &Config, key: &str| {
         let network = Key::in_project(Network::KIND, &instance.key.project, device.value("network")?);
@@ -111,7 +107,7 @@ fn addresses(instance: &Object, state: &ClusterState, writes: &BTreeMap<Key, Cha
             _ => text.parse::<IpAddr>().ok()?.to_string(),
         };
         Some(StaticAddress {
-            member: instance.placements.keys().next().or(placed).cloned(),
+            member: instance.assigned().next().map(|(member, _)| member.clone()),
             network,
             vlan: device.value("vlan").map(str::to_owned),
             address,
@@ -125,12 +121,10 @@ fn addresses(instance: &Object, state: &ClusterState, writes: &BTreeMap<Key, Cha
         .collect()
 }
 
-fn address_holders(state: &ClusterState, writes: &BTreeMap<Key, Change>) -> BTreeMap<StaticAddress, Vec<Key>> {
+fn address_holders(state: &ClusterState) -> BTreeMap<StaticAddress, Vec<Key>> {
     let mut holders: BTreeMap<StaticAddress, Vec<Key>> = BTreeMap::new();
     for instance in state.of_kind(Instance::KIND) {
-        addresses(instance, state, writes)
-            .into_iter()
-            .for_each(|it| holders.entry(it).or_default().push(instance.key.clone()));
+        addresses(instance, state).into_iter().for_each(|it| holders.entry(it).or_default().push(instance.key.clone()));
     }
     holders
 }

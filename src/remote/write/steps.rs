@@ -22,7 +22,7 @@ use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{Instance, PowerState, power};
 use seedbed_kinds::secrets::is_of_file;
 use seedbed_model::{Change, ClusterState, CollectMap as _, Config, Key, Object, Phase, Put};
-use seedbed_plan::{Action, Plan, PlannedChange, effective};
+use seedbed_plan::{Action, Overlay, Plan, PlannedChange, effective};
 
 /// The key with the address at which a server listens.
 pub const HTTPS_ADDRESS: &str = "core.https_address";
@@ -94,7 +94,7 @@ type StepParts = Vec<(WriteStage, Vec<ApiCall>)>;
 
 pub fn of<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteStep<'a>> {
     let mut changes = crate::planning::writes(plan);
-    let after = effective::after(&changes.values().collect::<Vec<_>>(), state);
+    let after = Overlay::before_removals(state, changes.values()).into_state().into_owned();
     let devices: BTreeMap<&Key, DeviceChange> =
         plan.changes.iter().filter_map(|it| Some((&it.key, device_change(it, state, &after)?))).collect_map();
     let taken: BTreeSet<_> = devices.values().flat_map(DeviceChange::taken).collect();

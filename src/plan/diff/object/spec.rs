@@ -2,7 +2,7 @@
 
 use super::ObjectDiff;
 use crate::context::{HostedBy, Mode};
-use crate::diff::choices::{ProjectedObjects, with_paths, with_requested_choices};
+use crate::diff::choices::{with_paths, with_requested_choices};
 use crate::diff::failed_attempt;
 use crate::diff::merge::{keep_chosen, merge, merge_stored, undeclared_secrets, with_absent};
 use crate::diff::projected::Projected;
@@ -11,7 +11,11 @@ use seedbed_model::{Object, Phase, Spec};
 
 impl ObjectDiff<'_> {
     /// The desired spec, with the paths of the values that the system has chosen.
-    pub(super) fn spec(&self, draft: &mut Projected, rng: &mut dyn Rng) -> Result<(Spec, Vec<String>), Vec<Problem>> {
+    pub(super) fn spec(
+        &self,
+        draft: &mut Projected<'_>,
+        rng: &mut dyn Rng,
+    ) -> Result<(Spec, Vec<String>), Vec<Problem>> {
         let Some(stored) = self.basis() else {
             let merged = directives::without(self.key, merge(&Spec::default(), None, &self.declared.spec, self.mode));
             let merged = self.kind.normalise(&merged, None).map_err(|problem| vec![problem])?;
@@ -51,12 +55,11 @@ impl ObjectDiff<'_> {
         self.stored.filter(|stored| !failed_attempt::is_replaced(stored, self.declared, self.input))
     }
 
-    fn completed(&self, merged: &Spec, draft: &mut Projected, rng: &mut dyn Rng) -> Spec {
+    fn completed(&self, merged: &Spec, draft: &mut Projected<'_>, rng: &mut dyn Rng) -> Spec {
         let mut chosen = merged.clone();
         let held = self.basis().map(|object| &object.spec);
         let applied = self.basis().and_then(|object| object.applied.as_ref());
-        let mut around = ProjectedObjects { draft, input: self.input };
-        self.kind.complete(&mut chosen, &mut Completion { key: self.key, held, applied, around: &mut around, rng });
+        self.kind.complete(&mut chosen, &mut Completion { key: self.key, held, applied, around: draft, rng });
         chosen
     }
 
