@@ -1,9 +1,9 @@
 //! Computes a plan: every declared object is compared with the stored one, and all changes become one log entry.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::change::{Action, Impact, PlannedChange};
-use super::context::{Context, HostedBy, PlanInput};
+use super::context::{Context, HostedBy, PlanInput, WantedObjects};
 use super::diff::implied::{expand, explicit};
 use super::diff::object::change;
 use super::diff::outcome::DiffOutcome;
@@ -44,18 +44,18 @@ pub fn plan(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, Vec<Finding>> {
-    let (plan, findings) = compute((desired, &[]), state, (context, HostedBy::Seedbed), rng);
+    let (plan, findings) = compute(PlanGoal::of(desired, HostedBy::Seedbed), state, context, rng);
     if findings.has_error() { Err(findings.all) } else { Ok(plan) }
 }
 
 /// The same plan for display: errors are shown among the changes. A plan with errors commits nothing.
 pub fn preview(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
-    for_display(compute((desired, &[]), state, (context, HostedBy::Seedbed), rng))
+    for_display(compute(PlanGoal::of(desired, HostedBy::Seedbed), state, context, rng))
 }
 
 /// The same for LXD or Incus: what only Seedbed cannot host is no error.
 pub fn preview_for_lxd(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
-    for_display(compute((desired, &[]), state, (context, HostedBy::Lxd), rng))
+    for_display(compute(PlanGoal::of(desired, HostedBy::Lxd), state, context, rng))
 }
 
 /// The plan with its errors among the changes.
@@ -64,30 +64,35 @@ pub(crate) fn for_display((plan, findings): (Plan, PlanFindings)) -> Plan {
     if barred.is_empty() { plan } else { Plan { barred, planned_write: PlannedWrite::default(), ..plan } }
 }
 
-/// The plan and all findings. A plan with errors among its findings is only for display. The caller adds the deletions of
-/// the `removed` objects, so those may still use the earlier name of a renamed one.
-pub(crate) fn compute(
-    sets: (&Desired, &[Key]),
-    state: &ClusterState,
-    target: (&Context<'_>, HostedBy),
-    rng: &mut dyn Rng,
-) -> (Plan, PlanFindings) {
-    compute_without_checks(sets, state, target, &BTreeSet::new(), rng)
+/// What a plan is to reach, and on which kind of target.
+pub(crate) struct PlanGoal<'a> {
+    pub desired: &'a Desired,
+    pub hosts: HostedBy,
+    /// The objects whose deletions the caller adds. They may still use the earlier name of a renamed one.
+    pub removed: &'a [Key],
+    /// See [`PlanInput::unchecked`].
+    pub unchecked: BTreeSet<Key>,
 }
 
-/// The same on an incomplete state: see [`PlanInput::unchecked`].
-pub(crate) fn compute_without_checks(
-    (desired, removed): (&Desired, &[Key]),
+impl<'a> PlanGoal<'a> {
+    /// The goal of an ordinary apply.
+    pub fn of(desired: &'a Desired, hosts: HostedBy) -> Self {
+        Self { desired, hosts, removed: &[], unchecked: BTreeSet::new() }
+    }
+}
+
+/// The plan and all findings. A plan with errors among its findings is only for display.
+pub(crate) fn compute(
+    PlanGoal { desired, hosts, removed, unchecked }: PlanGoal<'_>,
     state: &ClusterState,
-    (context, hosts): (&Context<'_>, HostedBy),
-    unchecked: &BTreeSet<Key>,
+    context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> (Plan, PlanFindings) {
     let (mut wanted, mut findings) = (expand(desired, state, context.mode, hosts), PlanFindings::default());
     let successions = Successions::find(&input(desired, &wanted, state, context, hosts), state, &mut findings.all);
     successions.take_users_along(&mut wanted);
     let assumed = successions.assumed(&wanted);
-    let input = PlanInput { unchecked: unchecked.clone(), ..input(desired, &wanted, &assumed, context, hosts) };
+    let input = PlanInput { unchecked, ..input(desired, &wanted, &assumed, context, hosts) };
     findings.all.extend(references::check(&wanted, &assumed, context.mode));
     findings.all.extend(unknown_source(&input));
     findings.all.extend(ownership::hold_notes(&input));
@@ -169,7 +174,7 @@ fn violations(
 
 fn input<'a>(
     desired: &Desired,
-    wanted: &'a BTreeMap<Key, Declared>,
+    wanted: &'a WantedObjects<'a>,
     state: &'a ClusterState,
     context: &'a Context<'a>,
     hosts: HostedBy,

@@ -1,5 +1,6 @@
 //! The input of a plan, as values.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::report::OfflineMember;
@@ -38,7 +39,7 @@ pub enum Mode {
 /// The input for the comparison of one object.
 pub(super) struct PlanInput<'a> {
     pub state: &'a ClusterState,
-    pub wanted: &'a BTreeMap<Key, Declared>,
+    pub wanted: &'a WantedObjects<'a>,
     /// The objects that are declared themselves, not implied by another one.
     pub explicit: BTreeSet<Key>,
     pub context: &'a Context<'a>,
@@ -72,3 +73,6 @@ impl HostedBy {
                 || seedbed_kinds::tables::capability::is_about_seedbed(code))
     }
 }
+
+/// The declared and the implied objects under their effective keys. Most are borrowed from the manifest as they are.
+pub type WantedObjects<'a> = BTreeMap<Key, Cow<'a, Declared>>;

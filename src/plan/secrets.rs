@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::change::{FieldChange, PlannedChange};
-use super::context::{HostedBy, PlanInput};
+use super::context::{HostedBy, PlanInput, WantedObjects};
 use super::diff::merge::undeclared_secrets;
 use super::headline::some_of;
 use super::masked_text::MASK;
@@ -68,7 +68,7 @@ pub fn kept(input: &PlanInput<'_>) -> Vec<Finding> {
 }
 
 /// A warning for each key that is listed as secret, and has neither a declared nor a stored value.
-pub fn without_value(wanted: &BTreeMap<Key, Declared>, state: &ClusterState) -> Vec<Finding> {
+pub fn without_value(wanted: &WantedObjects<'_>, state: &ClusterState) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (key, declared) in
         wanted.iter().filter(|(key, it)| directives::has(key, SECRETS) && marked(&it.spec).next().is_some())
@@ -85,7 +85,7 @@ pub fn without_value(wanted: &BTreeMap<Key, Declared>, state: &ClusterState) -> 
 }
 
 /// Masks the marked values where findings, or the reasons of refused changes, quote them.
-pub fn scrub(findings: &mut [Finding], refused: &mut [(usize, PlannedChange)], wanted: &BTreeMap<Key, Declared>) {
+pub fn scrub(findings: &mut [Finding], refused: &mut [(usize, PlannedChange)], wanted: &WantedObjects<'_>) {
     let of_findings = findings
         .iter_mut()
         .flat_map(|Finding { message, note, help, .. }| help.iter_mut().chain(note).chain([message]));

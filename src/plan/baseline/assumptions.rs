@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::context::{HostedBy, Mode};
+use crate::context::{HostedBy, Mode, WantedObjects};
 use crate::diff::implied::{expand, features};
 use crate::rules::effective::is_instance;
 use crate::rules::references::needs;
@@ -20,8 +20,6 @@ use seedbed_model::{
 
 /// The one member of a cluster whose manifests name none.
 pub const ANY_MEMBER: &str = "MEMBER";
-
-type Declarations = BTreeMap<Key, Declared>;
 
 /// What is taken to exist. Its content is unknown.
 pub struct Assumptions {
@@ -54,7 +52,12 @@ impl Assumptions {
     }
 
     /// The objects that cannot be checked against others, because they depend on one that is unknown, or `partly_known`.
-    pub fn unchecked(&self, wanted: &Declarations, state: &ClusterState, partly_known: BTreeSet<Key>) -> BTreeSet<Key> {
+    pub fn unchecked(
+        &self,
+        wanted: &WantedObjects<'_>,
+        state: &ClusterState,
+        partly_known: BTreeSet<Key>,
+    ) -> BTreeSet<Key> {
         let mut unknown = partly_known;
         unknown.extend(self.existing.iter().chain(&self.newly_named).filter(|key| !is_member(key)).cloned());
         // An instance of the base that could not start has got something by hand, such as the root disk of its profile.
@@ -75,12 +78,13 @@ impl Assumptions {
         };
         let mut unchecked = BTreeSet::new();
         loop {
-            let depends = |(key, declared): &(&Key, &Declared)| {
-                !unchecked.contains(*key)
+            let depends = |key: &Key, declared: &Declared| {
+                !unchecked.contains(key)
                     && (depends_on_member(key, declared)
                         || named(key, &declared.spec, wanted, state).any(|(it, _)| unknown.contains(&it)))
             };
-            let found: Vec<Key> = wanted.iter().filter(depends).map(|(key, _)| key.clone()).collect();
+            let found: Vec<Key> =
+                wanted.iter().filter(|(key, it)| depends(key, it)).map(|(key, _)| key.clone()).collect();
             if found.is_empty() {
                 return unchecked;
             }
@@ -132,7 +136,7 @@ fn new_cluster(base: &Desired, desired: &Desired) -> ClusterState {
 }
 
 /// The objects that a spec refers to, each with whether it has to exist.
-fn named(key: &Key, spec: &Spec, set: &Declarations, state: &ClusterState) -> impl Iterator<Item = (Key, bool)> {
+fn named(key: &Key, spec: &Spec, set: &WantedObjects<'_>, state: &ClusterState) -> impl Iterator<Item = (Key, bool)> {
     needs(key, spec).into_iter().map(|need| {
         let key = effective_key(&need.key, |project| features(project, set, state, Mode::Declarative));
         (key, need.strength == Strength::Required)
@@ -140,7 +144,7 @@ fn named(key: &Key, spec: &Spec, set: &Declarations, state: &ClusterState) -> im
 }
 
 /// What a set names and is not `known`, each with whether it has to exist.
-fn undeclared(set: &Declarations, known: &BTreeSet<Key>, state: &ClusterState) -> BTreeMap<Key, bool> {
+fn undeclared(set: &WantedObjects<'_>, known: &BTreeSet<Key>, state: &ClusterState) -> BTreeMap<Key, bool> {
     let mut found = BTreeMap::new();
     for (key, declared) in set {
         let is_unknown = |name: &&str| order::meant(key, name, &|it| known.contains(it)).is_empty();

@@ -6,14 +6,15 @@ use data_encoding::HEXLOWER;
 use sha2::{Digest as _, Sha256};
 
 use crate::change::{Action, FieldChange};
+use crate::context::WantedObjects;
 use crate::report::Plan;
 use crate::rules::effective::is_instance;
 use seedbed_kinds as kinds;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{LAST_POWER, PowerState, is_fingerprint};
 use seedbed_model::{
-    Assignment, Change, ClusterState, Code, CollectMap as _, Condition, Config, Declared, Generation, Key, Object,
-    Phase, Placement, PlacementPhase, Revision, Timestamp,
+    Assignment, Change, ClusterState, Code, CollectMap as _, Condition, Config, Generation, Key, Object, Phase,
+    Placement, PlacementPhase, Revision, Timestamp,
 };
 
 /// What a manifest writes for a subnet that the cluster chooses.
@@ -92,7 +93,7 @@ impl InventedValues {
     }
 
     /// Takes these values out of a plan, and those that the plan itself has chosen.
-    pub fn hide(&self, plan: &mut Plan, wanted: &BTreeMap<Key, Declared>, state: &ClusterState) {
+    pub fn hide(&self, plan: &mut Plan, wanted: &WantedObjects<'_>, state: &ClusterState) {
         // The state has no images, which is no reason to miss one.
         plan.notes.retain(|note| note.code != Code::UnknownReference);
         let is_pinned = |key: &Key| wanted.get(key).is_some_and(|declared| !declared.members.is_empty());

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
-use crate::compute::{compute_without_checks, for_display};
+use crate::compute::{PlanGoal, compute, for_display};
 use crate::context::{Context, HostedBy, Mode};
 use crate::diff::fields;
 use crate::diff::implied::{expand, explicit};
@@ -115,6 +115,7 @@ impl BaseComparison<'_> {
         let liveness = Liveness { at, members };
         let context = Context { here: &here, liveness: &liveness, mode: self.mode, sync_policy: Some(policy) };
         let rng = &mut SeededRng::new(state.revision.0);
-        for_display(compute_without_checks((self.desired, &[]), state, (&context, self.hosts()), unchecked, rng))
+        let goal = PlanGoal { unchecked: unchecked.clone(), ..PlanGoal::of(self.desired, self.hosts()) };
+        for_display(compute(goal, state, &context, rng))
     }
 }

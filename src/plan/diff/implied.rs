@@ -1,13 +1,14 @@
 //! Implied objects and effective projects: the default profile that a project brings along, and the project that an
 //! object is really stored in.
 
+use std::borrow::{Borrow, Cow};
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
 use super::locations;
 use super::merge::{merge_stored, with_absent};
-use crate::context::{HostedBy, Mode};
+use crate::context::{HostedBy, Mode, WantedObjects};
 use crate::rules::ownership;
 use seedbed_kinds::project::{FEATURES_BY_DEFAULT, Project, with_default_features};
 use seedbed_kinds::{self as kinds, Resource as _, effective_key};
@@ -17,33 +18,33 @@ use seedbed_model::{
 };
 
 /// All desired objects, declared and implied, under their effective keys.
-pub fn expand(desired: &Desired, state: &ClusterState, mode: Mode, hosts: HostedBy) -> BTreeMap<Key, Declared> {
+pub fn expand<'a>(desired: &'a Desired, state: &ClusterState, mode: Mode, hosts: HostedBy) -> WantedObjects<'a> {
     let features = |project: &ProjectName| features(project, &desired.objects, state, mode);
-    let mut wanted = BTreeMap::new();
+    let mut wanted = WantedObjects::new();
     for (key, declared) in &desired.objects {
         // Two projects without profiles of their own may both declare the same profile of the default project. Equal
         // declarations are no conflict; different ones were reported when the files were read.
         for effective in locations::keys(effective_key(key, features), declared, (desired, hosts), state) {
             let mut declared = locations::declaration(&effective, declared, state);
             if kinds::of(key).is_some_and(|kind| kind.project(key).is_some()) {
-                declared.spec = with_empty_features_off(&declared.spec, state.get(key));
+                declared.to_mut().spec = with_empty_features_off(&declared.spec, state.get(key));
             }
             if let Some(earlier) = wanted.remove(&effective) {
-                declared = merged_declarations(earlier, declared);
+                declared = Cow::Owned(merged_declarations(earlier.into_owned(), declared.into_owned()));
             }
             wanted.insert(effective, declared);
         }
     }
     // An ignored object that does not exist counts as undeclared, so that no other object may refer to it.
-    wanted.retain(|key, declared: &mut Declared| {
-        declared.policy.apply != Some(ApplyMode::Ignore) || state.get(key).is_some()
-    });
+    wanted.retain(|key, declared| declared.policy.apply != Some(ApplyMode::Ignore) || state.get(key).is_some());
     for (key, implied) in companions(&wanted, state, mode) {
         match wanted.get_mut(&key) {
-            Some(explicit) => add_devices(&mut explicit.spec, &implied.spec),
+            Some(explicit) => add_devices(&mut explicit.to_mut().spec, &implied.spec),
             None => {
                 let spec = implied.declaration(state.get(&key));
-                wanted.extend(spec.map(|spec| (key, Declared { spec, at: implied.at, ..Declared::default() })));
+                wanted.extend(
+                    spec.map(|spec| (key, Cow::Owned(Declared { spec, at: implied.at, ..Declared::default() }))),
+                );
             }
         }
     }
@@ -63,13 +64,13 @@ pub fn explicit(desired: &Desired, state: &ClusterState, mode: Mode, hosts: Host
 /// The configuration of a project after the plan; `None` when it neither exists nor is declared.
 pub fn features(
     project: &ProjectName,
-    wanted: &BTreeMap<Key, Declared>,
+    wanted: &BTreeMap<Key, impl Borrow<Declared>>,
     state: &ClusterState,
     mode: Mode,
 ) -> Option<Config> {
     let key = Project::key(project.as_str());
     let stored = state.get(&key);
-    let declared = wanted.get(&key).filter(|declared| !ownership::is_left_alone(declared, stored));
+    let declared = wanted.get(&key).map(Borrow::borrow).filter(|declared| !ownership::is_left_alone(declared, stored));
     match (stored, declared) {
         (Some(stored), Some(declared)) => {
             let mode = ownership::mode(declared, mode);
@@ -115,7 +116,7 @@ pub fn implied(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeMap<
 fn companion(
     key: &Key,
     declared: &Spec,
-    wanted: &BTreeMap<Key, Declared>,
+    wanted: &BTreeMap<Key, impl Borrow<Declared>>,
     state: &ClusterState,
     mode: Mode,
 ) -> Option<(Key, Spec)> {
@@ -149,9 +150,9 @@ struct Implied {
     at: Place,
 }
 
-fn companions(wanted: &BTreeMap<Key, Declared>, state: &ClusterState, mode: Mode) -> Vec<(Key, Implied)> {
+fn companions(wanted: &WantedObjects<'_>, state: &ClusterState, mode: Mode) -> Vec<(Key, Implied)> {
     let declared = wanted.iter().filter(|(key, declared)| !ownership::is_left_alone(declared, state.get(key)));
-    let one = |(key, declared): (&Key, &Declared)| {
+    let one = |(key, declared): (&Key, &Cow<'_, Declared>)| {
         let of = |spec: &Spec| companion(key, spec, wanted, state, mode);
         let (companion, spec) = of(&declared.spec)?;
         let before = state.get(key).and_then(|stored| of(stored.applied.as_ref()?)).map(|(_, spec)| devices(&spec));

@@ -1,5 +1,6 @@
 //! Locations: one declaration of what belongs to single members, such as a volume, stands for one object on each of them.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::takeovers;
@@ -48,10 +49,12 @@ pub fn keys(key: Key, declared: &Declared, (desired, hosts): (&Desired, HostedBy
 }
 
 /// What a declaration says of one of its [`keys`].
-pub fn declaration(key: &Key, declared: &Declared, state: &ClusterState) -> Declared {
+pub fn declaration<'a>(key: &Key, declared: &'a Declared, state: &ClusterState) -> Cow<'a, Declared> {
     match &key.location {
-        Some(member) => Declared { members: [(member.clone(), declared.own(member))].into(), ..declared.clone() },
-        None => takeovers::declaration(key, declared.clone(), state),
+        Some(member) => {
+            Cow::Owned(Declared { members: [(member.clone(), declared.own(member))].into(), ..declared.clone() })
+        }
+        None => takeovers::declaration(key, declared, state),
     }
 }
 

@@ -1,5 +1,7 @@
 //! Declarations that leave an object where a failover has put it, and forwards that are where their instance is.
 
+use std::borrow::Cow;
+
 use crate::context::PlanInput;
 use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::replication::{Takeover, followed_instance};
@@ -18,12 +20,12 @@ pub fn location(key: &Key, declared: &Declared, desired: &Desired, state: &Clust
 }
 
 /// The declaration of an instance, with the member that has taken it over in place of the one that it names.
-pub fn declaration(key: &Key, mut declared: Declared, state: &ClusterState) -> Declared {
-    if let Some(stored) = state.get(key).filter(|stored| Takeover::of(stored).is_some()) {
-        let place = |(named, own)| (instead_of(stored, &named).unwrap_or(named), own);
-        declared.members = std::mem::take(&mut declared.members).into_iter().map(place).collect_map();
-    }
-    declared
+pub fn declaration<'a>(key: &Key, declared: &'a Declared, state: &ClusterState) -> Cow<'a, Declared> {
+    let Some(stored) = state.get(key).filter(|stored| Takeover::of(stored).is_some()) else {
+        return Cow::Borrowed(declared);
+    };
+    let place = |(named, own)| (instead_of(stored, &named).unwrap_or(named), own);
+    Cow::Owned(Declared { members: declared.members.clone().into_iter().map(place).collect_map(), ..declared.clone() })
 }
 
 /// The member that has an object, if it has failed over from the `named` one.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::prior_state::PriorState;
 use super::remainder;
 use crate::change::{Action, MemberRow, PlannedChange};
-use crate::compute::{compute, for_display};
+use crate::compute::{PlanGoal, compute, for_display};
 use crate::context::{Context, HostedBy};
 use crate::diff::subject::{ObjectFinding, PlanFindings};
 use crate::lxd::{self, ApiRequest, Stamp};
@@ -40,7 +40,12 @@ pub(super) fn revert_with_subjects(
     rng: &mut dyn Rng,
 ) -> Result<Plan, PlanFindings> {
     let created = past.created_since(state);
-    let (plan, findings) = compute((&past.desired(state), &created), state, (context, HostedBy::Seedbed), rng);
+    let (plan, findings) = compute(
+        PlanGoal { removed: &created, ..PlanGoal::of(&past.desired(state), HostedBy::Seedbed) },
+        state,
+        context,
+        rng,
+    );
     if findings.has_error() {
         return Err(findings);
     }
@@ -52,7 +57,12 @@ pub(super) fn revert_with_subjects(
 /// [`revert`] for LXD or Incus. Its errors are in [`Plan::barred`].
 pub fn revert_for_lxd(past: &PriorState, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
     let created = past.created_since(state);
-    let plan = for_display(compute((&past.desired(state), &created), state, (context, HostedBy::Lxd), rng));
+    let plan = for_display(compute(
+        PlanGoal { removed: &created, ..PlanGoal::of(&past.desired(state), HostedBy::Lxd) },
+        state,
+        context,
+        rng,
+    ));
     if !plan.barred.is_empty() {
         return plan;
     }

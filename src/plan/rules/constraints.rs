@@ -1,18 +1,13 @@
 //! Changes that depend on other objects.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use crate::context::WantedObjects;
 use seedbed_kinds::{self as kinds, Problem, has_feature};
-use seedbed_model::{ClusterState, Code, Config, Declared, Key, Spec};
+use seedbed_model::{ClusterState, Code, Config, Key, Spec};
 
 /// The reasons why the state of other objects forbids this change.
-pub fn refuse(
-    key: &Key,
-    old: &Spec,
-    new: &Spec,
-    state: &ClusterState,
-    wanted: &BTreeMap<Key, Declared>,
-) -> Vec<Problem> {
+pub fn refuse(key: &Key, old: &Spec, new: &Spec, state: &ClusterState, wanted: &WantedObjects<'_>) -> Vec<Problem> {
     let lost = kinds::lost_companion(key, old, new);
     let lost = lost.filter(|lost| state.get(lost).is_some_and(|object| object.management.protect));
     let protected = |lost: Key| {

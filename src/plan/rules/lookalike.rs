@@ -1,16 +1,15 @@
 //! Refuses a removal and a creation that look like a rename or a move. The new object would be empty, and the data would be
 //! deleted with the old one, or be written by both.
 
-use std::collections::BTreeMap;
-
 use crate::change::{Action, PlannedChange};
+use crate::context::WantedObjects;
 use crate::diff::merge::{APPLIED_HERE, APPLIED_MEMBERS};
 use crate::impact::consequence::has_data;
 use crate::succession::earlier_name;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::directives::{REBUILD, RENAMED_FROM, RESTART, SECRETS};
 use seedbed_kinds::{self as kinds, Kind};
-use seedbed_model::{Change, Code, Declared, Finding, Key, Object, Put, Spec};
+use seedbed_model::{Change, Code, Finding, Key, Object, Put, Spec};
 
 /// Declared fields that say nothing of what an object is.
 const INCIDENTAL: [&str; 7] = ["description", "state", REBUILD, RESTART, SECRETS, APPLIED_HERE, APPLIED_MEMBERS];
@@ -19,7 +18,7 @@ const INCIDENTAL: [&str; 7] = ["description", "state", REBUILD, RESTART, SECRETS
 pub fn check<'a>(
     undeclared: impl Iterator<Item = &'a Object>,
     changes: &[(PlannedChange, Change)],
-    wanted: &BTreeMap<Key, Declared>,
+    wanted: &WantedObjects<'_>,
 ) -> Vec<Finding> {
     let earlier = |key: &Key| wanted.get(key)?.spec.0.get(RENAMED_FROM)?.as_str();
     let finding = |old: &Object| {

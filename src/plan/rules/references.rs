@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::context::Mode;
+use crate::context::{Mode, WantedObjects};
 use crate::diff::implied::{features, stored_features};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table;
@@ -126,17 +126,16 @@ fn project_of(key: &Key) -> Option<Key> {
 }
 
 /// Reports references to objects that do not exist, and unknown kinds.
-pub fn check(wanted: &BTreeMap<Key, Declared>, state: &ClusterState, mode: Mode) -> Vec<Finding> {
-    let is_checked = |(_, declared): &(&Key, &Declared)| declared.policy.apply != Some(ApplyMode::Ignore);
+pub fn check(wanted: &WantedObjects<'_>, state: &ClusterState, mode: Mode) -> Vec<Finding> {
     let effective = |key: &Key| effective_key(key, |project| features(project, wanted, state, mode));
-    let one = |(key, declared): (&Key, &Declared)| check_one(key, declared, (wanted, state), &effective);
-    wanted.iter().filter(is_checked).flat_map(one).collect()
+    let checked = wanted.iter().filter(|(_, declared)| declared.policy.apply != Some(ApplyMode::Ignore));
+    checked.flat_map(|(key, declared)| check_one(key, declared, (wanted, state), &effective)).collect()
 }
 
 fn check_one(
     key: &Key,
     declared: &Declared,
-    (wanted, state): (&BTreeMap<Key, Declared>, &ClusterState),
+    (wanted, state): (&WantedObjects<'_>, &ClusterState),
     effective: &dyn Fn(&Key) -> Key,
 ) -> Vec<Finding> {
     if kinds::of(key).is_none() {
@@ -175,11 +174,11 @@ fn is_implicit(key: &Key) -> bool {
     kinds::project_of(key).is_some() && kinds::is_permanent(key)
 }
 
-fn exists(key: &Key, wanted: &BTreeMap<Key, Declared>, state: &ClusterState) -> bool {
+fn exists(key: &Key, wanted: &WantedObjects<'_>, state: &ClusterState) -> bool {
     wanted.contains_key(key) || state.get(key).is_some_and(|object| object.phase != Phase::Deleting)
 }
 
-fn with_hint(finding: Finding, key: &Key, wanted: &BTreeMap<Key, Declared>, state: &ClusterState) -> Finding {
+fn with_hint(finding: Finding, key: &Key, wanted: &WantedObjects<'_>, state: &ClusterState) -> Finding {
     let is_similar = |other: &&Key| other.kind == key.kind && other.project == key.project;
     let names = wanted.keys().chain(state.objects.keys()).filter(is_similar).map(|other| other.name.as_str());
     match key_table::nearest(&key.name, names) {

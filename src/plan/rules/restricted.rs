@@ -1,14 +1,13 @@
 //! Restricted projects: their restrictions are checked when an object in them changes and when the project itself
 //! changes.
 
-use std::collections::BTreeMap;
-
+use crate::context::WantedObjects;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Problem, Resource as _};
-use seedbed_model::{ClusterState, Code, Config, Declared, Key, ProjectName, Spec};
+use seedbed_model::{ClusterState, Code, Config, Key, ProjectName, Spec};
 
 /// The violated restrictions if the object gets this spec. `wanted` overlays the stored state.
-pub fn restrict(key: &Key, spec: &Spec, state: &ClusterState, wanted: &BTreeMap<Key, Declared>) -> Vec<Problem> {
+pub fn restrict(key: &Key, spec: &Spec, state: &ClusterState, wanted: &WantedObjects<'_>) -> Vec<Problem> {
     let Some(project) = kinds::project_of(key) else {
         return forbidden(&project_of(&key.project, state, wanted), key, spec);
     };
@@ -22,7 +21,7 @@ pub fn restrict(key: &Key, spec: &Spec, state: &ClusterState, wanted: &BTreeMap<
     state.objects.keys().filter(is_in_project).flat_map(of_one).collect()
 }
 
-fn project_of(name: &ProjectName, state: &ClusterState, wanted: &BTreeMap<Key, Declared>) -> Config {
+fn project_of(name: &ProjectName, state: &ClusterState, wanted: &WantedObjects<'_>) -> Config {
     let key = Project::key(name.as_str());
     let stored = state.get(&key).map(|object| object.spec.config()).unwrap_or_default();
     match wanted.get(&key) {

@@ -1,5 +1,7 @@
 //! Finds the stored object whose place a declared one takes.
 
+use std::borrow::Cow;
+
 use super::namesakes::{named, namesakes};
 use super::successor::{Succession, earlier_name};
 use crate::context::PlanInput;
@@ -25,7 +27,7 @@ pub fn successions<'a>(
     findings: &mut Vec<Finding>,
 ) -> Vec<Succession<'a>> {
     let mut found: Vec<Succession<'a>> = Vec::new();
-    let is_applied = |(_, declared): &(&Key, &Declared)| !ownership::is_left_alone(declared, None);
+    let is_applied = |(_, declared): &(&Key, &Cow<'_, Declared>)| !ownership::is_left_alone(declared, None);
     let mut new: Vec<(&Key, &Declared, Vec<&Object>)> = Vec::new();
     for (key, declared) in input.wanted.iter().filter(is_applied) {
         match state.get(key) {
@@ -196,7 +198,7 @@ fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Op
     };
     let old = namesakes.into_iter().find(is_earlier)?;
     let (new, kind) = (&stored.key, kinds::of(&stored.key)?);
-    let takes_its_data = |(key, theirs): &(&Key, &Declared)| {
+    let takes_its_data = |(key, theirs): &(&Key, &Cow<'_, Declared>)| {
         named(key, theirs).is_some() && self::namesakes(key, theirs, input.state).iter().any(|it| it.key == *new)
     };
     let delete =

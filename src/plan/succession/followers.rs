@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use super::successor::Succession;
 use crate::change::PlannedChange;
+use crate::context::WantedObjects;
 use crate::diff::fields;
 use crate::overlay::Overlay;
 use crate::rules::effective::is_instance;
 use crate::rules::ownership::is_left_alone;
 use crate::rules::start_order;
 use seedbed_kinds::instance::service::{AFTER, order};
-use seedbed_model::{Change, ClusterState, Code, CollectMap as _, Declared, Finding, Key, Object, Spec};
+use seedbed_model::{Change, ClusterState, Code, CollectMap as _, Finding, Key, Object, Spec};
 
 /// An instance whose `after` gets new names.
 pub struct LaterInstance<'a> {
@@ -24,7 +25,7 @@ pub struct LaterInstance<'a> {
 /// The instances that follow the renames. Those of other manifests do not, and get a warning.
 pub fn find<'a>(
     all: &[Succession<'a>],
-    (state, wanted): (&'a ClusterState, &BTreeMap<Key, Declared>),
+    (state, wanted): (&'a ClusterState, &WantedObjects<'_>),
     findings: &mut Vec<Finding>,
 ) -> Vec<LaterInstance<'a>> {
     let renames: BTreeMap<&Key, &Key> =

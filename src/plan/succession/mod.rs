@@ -13,17 +13,17 @@ mod successor;
 mod users;
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::change::{FieldChange, PlannedChange};
-use super::context::{HostedBy, PlanInput};
+use super::context::{HostedBy, PlanInput, WantedObjects};
 use super::diff::fields;
 use super::overlay::Overlay;
 use super::rules::ownership::with_management;
 use followers::LaterInstance;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
-use seedbed_model::{Change, ClusterState, Code, Declared, Finding, Key, Management, Object, PlacementPolicy, Put};
+use seedbed_model::{Change, ClusterState, Code, Finding, Key, Management, Object, PlacementPolicy, Put};
 use successor::Succession;
 
 pub use find::read;
@@ -66,7 +66,7 @@ impl<'a> Successions<'a> {
     }
 
     /// The state to compare the declarations with.
-    pub fn assumed(&self, wanted: &BTreeMap<Key, Declared>) -> Cow<'a, ClusterState> {
+    pub fn assumed(&self, wanted: &WantedObjects<'_>) -> Cow<'a, ClusterState> {
         let mut assumed = Overlay::of(self.state);
         for (old, _) in &self.moving {
             assumed.remove(&old.key);
@@ -94,7 +94,7 @@ impl<'a> Successions<'a> {
     }
 
     /// Names the new member of a volume in the declarations of its users that name none.
-    pub fn take_users_along(&self, wanted: &mut BTreeMap<Key, Declared>) {
+    pub fn take_users_along(&self, wanted: &mut WantedObjects<'_>) {
         self.all.iter().for_each(|it| users::take_along(it, &self.all, self.state, wanted));
     }
 

@@ -1,12 +1,10 @@
 //! The users of an object that is renamed or moved.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
 
 use super::successor::Succession;
 use crate::change::PlannedChange;
-use crate::context::Mode;
+use crate::context::{Mode, WantedObjects};
 use crate::diff::implied::stored_features;
 use crate::diff::merge::merge_stored;
 use crate::overlay::Overlay;
@@ -16,7 +14,7 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{Instance, expanded, power};
 use seedbed_kinds::profile::{Profile, is_heritable};
 use seedbed_kinds::{self as kinds, Resource as _, effective_key};
-use seedbed_model::{Change, ClusterState, Code, Config, Declared, Finding, Key, Object, Phase, Spec};
+use seedbed_model::{Change, ClusterState, Code, Config, Finding, Key, Object, Phase, Spec};
 
 const DEVICES: &str = "devices";
 
@@ -43,7 +41,7 @@ pub fn keeps(it: &Succession<'_>, user: &Key, after: &ClusterState) -> bool {
 }
 
 /// Gives the users that no manifest declares the new name, and so the undeclared devices of the others.
-pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut Overlay<'_>, wanted: &BTreeMap<Key, Declared>) {
+pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut Overlay<'_>, wanted: &WantedObjects<'_>) {
     for key in &direct(&it.old.key, state) {
         let Some(user) = assumed.get_mut(key) else { continue };
         let declarations: Vec<&Spec> = user.applied.iter().chain(wanted.get(key).map(|it| &it.spec)).collect();
@@ -80,12 +78,7 @@ pub fn rename_in(user: &Key, spec: Spec, it: &Succession<'_>, state: &ClusterSta
 }
 
 /// Names the new member of a volume for the declared instances that keep it, and that name no member themselves.
-pub fn take_along(
-    it: &Succession<'_>,
-    all: &[Succession<'_>],
-    state: &ClusterState,
-    wanted: &mut BTreeMap<Key, Declared>,
-) {
+pub fn take_along(it: &Succession<'_>, all: &[Succession<'_>], state: &ClusterState, wanted: &mut WantedObjects<'_>) {
     let Some((from, to)) = it.old.key.location.as_ref().zip(it.new.location.as_ref()).filter(|(from, to)| from != to)
     else {
         return;
@@ -98,7 +91,7 @@ pub fn take_along(
         };
         let spec = merge_stored(&Instance, user, &declared.spec, Mode::Declarative);
         if [&it.old.key, &new_here].iter().any(|volume| has_volume(user, &spec, volume, after.state())) {
-            declared.members.insert(to.clone(), Config::default());
+            declared.to_mut().members.insert(to.clone(), Config::default());
         }
     }
 }
@@ -107,7 +100,7 @@ pub fn take_along(
 fn with_declared_profiles<'a>(
     all: &[Succession<'_>],
     state: &'a ClusterState,
-    wanted: &BTreeMap<Key, Declared>,
+    wanted: &WantedObjects<'_>,
 ) -> Overlay<'a> {
     let mut after = Overlay::of(state);
     for (key, declared) in wanted.iter().filter(|(key, _)| is_heritable(key)) {
