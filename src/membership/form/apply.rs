@@ -21,7 +21,7 @@ pub async fn apply(
 ) -> Result<Option<Revision>, ApiError> {
     service::hide_secrets(server, &mut desired).await?;
     let terms = PlanOptions { mode: Mode::Merge, sync_policy: &SyncPolicy::default() };
-    let applied = service::apply(server, &desired, terms, ApplyOptions::by(by)).await?;
+    let applied = service::apply(server, &desired, terms, ApplyOptions::by(by), None).await?;
     server.trust.refresh(&server.replica.store());
     service::settle(&server.replica.store(), &applied.keys, limit(timeout_ms)).await?;
     Ok(applied.revision)

@@ -5,6 +5,7 @@ mod forward;
 #[macro_use]
 mod kind;
 
+pub mod apply;
 pub mod certificate;
 pub mod controller;
 pub mod fake;

@@ -31,17 +31,18 @@ pub struct ApplyOptions<'a> {
     pub confirm: Option<Duration>,
     /// The reason that the caller gives, for the history; may be empty.
     pub reason: &'a str,
+    /// What kind of apply it is, for the history; empty for a manifest.
+    pub why: &'a str,
+    /// Rolls back the apply unless it becomes healthy.
+    pub trial: Option<TrialTerms<'a>>,
 }
 
 impl<'a> ApplyOptions<'a> {
     /// An apply of this caller without conditions.
     pub fn by(by: &'a str) -> Self {
-        Self { by, expect: None, confirm: None, reason: "" }
+        Self { by, expect: None, confirm: None, reason: "", why: "", trial: None }
     }
 }
-
-/// The options of an apply with its trial. [`ApplyOptions`] is released, and so cannot have another field.
-pub(super) type ApplyTerms<'a> = (ApplyOptions<'a>, Option<TrialTerms<'a>>);
 
 /// What an apply has committed.
 #[derive(Clone, Debug, Default)]
@@ -56,54 +57,35 @@ pub struct ApplyOutcome {
     pub confirm_until: Option<Timestamp>,
 }
 
-/// Plans and commits a desired state. The ports that it declares for this member are opened first.
+/// Plans and commits a desired state. The ports that it declares for this member are opened first. The first
+/// attempt uses the plan that was `shown`.
 pub async fn apply(
     server: &ServerCore,
     desired: &Desired,
     plan: PlanOptions<'_>,
     options: ApplyOptions<'_>,
-) -> Result<ApplyOutcome, ApiError> {
-    apply_on_trial(server, desired, plan, (options, None), None).await
-}
-
-/// The same. With a trial, the apply is rolled back unless it becomes healthy.
-pub(super) async fn apply_on_trial(
-    server: &ServerCore,
-    desired: &Desired,
-    plan: PlanOptions<'_>,
-    (options, trial): ApplyTerms<'_>,
     shown: Option<PlanOnState>,
 ) -> Result<ApplyOutcome, ApiError> {
     let declared = desired.objects.get(&Key::server()).map(|declared| declared.of(&server.replica.node().name));
     let ports = MovedPorts::open_declared(server, declared.as_ref()).await?;
     let plan = || make::planned(&server.replica, desired, plan, options.expect);
-    let outcome = commit_on_trial(server, &shown::first(shown, &plan), "", (options, trial)).await;
+    let outcome = commit_plan(server, &shown::first(shown, &plan), options).await;
     MovedPorts::finish(ports, outcome).await
 }
 
-/// Commits the plan that `plan` makes on the stored state. `why` goes into the history.
+/// Commits the plan that `plan` makes on the stored state.
 ///
 /// # Errors
 /// 412 when the plan is not the expected one, and those of the plan.
 pub async fn commit_plan(
     server: &ServerCore,
     plan: Planner<'_>,
-    why: &str,
     options: ApplyOptions<'_>,
 ) -> Result<ApplyOutcome, ApiError> {
-    commit_on_trial(server, plan, why, (options, None)).await
-}
-
-pub(super) async fn commit_on_trial(
-    server: &ServerCore,
-    plan: Planner<'_>,
-    why: &str,
-    (options, trial): ApplyTerms<'_>,
-) -> Result<ApplyOutcome, ApiError> {
-    let (mut outcome, parts) = commit_entry(server, plan, why, (options, trial)).await?;
+    let (mut outcome, parts) = commit_entry(server, plan, options).await?;
     for (done, part) in parts.iter().enumerate() {
         let plan = || part.ready(|key| server.replica.store().get(key).map_err(store_failed));
-        let committed = commit_entry(server, &plan, why, (ApplyOptions { expect: None, ..options }, None)).await;
+        let committed = commit_entry(server, &plan, ApplyOptions { expect: None, trial: None, ..options }).await;
         let (ApplyOutcome { revision, keys, .. }, _) =
             committed.map_err(|error| large::unfinished(error, done, parts.len()))?;
         outcome.revision = revision;
@@ -116,12 +98,11 @@ pub(super) async fn commit_on_trial(
 async fn commit_entry(
     server: &ServerCore,
     plan: Planner<'_>,
-    why: &str,
-    (options, trial): ApplyTerms<'_>,
+    options: ApplyOptions<'_>,
 ) -> Result<(ApplyOutcome, Vec<PlanPart>), ApiError> {
     // Callers that need current data have caught up before they chose what to apply.
     let (begun, mut decision) =
-        (Instant::now(), PlanCommit { server, plan, why, options, trial, planned: None, parts: Vec::new() });
+        (Instant::now(), PlanCommit { server, plan, options, planned: None, parts: Vec::new() });
     let committed = commit(server, Consistency::Local, &mut decision).await;
     // Sources apply again and again without a change. That is worth no trace.
     let written = committed.as_ref().map(|(revision, outcome)| revision.map(|it| (it, outcome.keys.as_slice())));
@@ -135,9 +116,7 @@ async fn commit_entry(
 struct PlanCommit<'a> {
     server: &'a ServerCore,
     plan: Planner<'a>,
-    why: &'a str,
     options: ApplyOptions<'a>,
-    trial: Option<TrialTerms<'a>>,
     /// When the last plan was ready.
     planned: Option<Instant>,
     /// The parts of a plan that was too large to commit.
@@ -160,18 +139,23 @@ impl Decide for PlanCommit<'_> {
         if plan.is_empty() {
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
-        let (mut write, confirm_until) = plan_envelope(self.server, &plan, &state, self.why, self.options).await?;
-        if let Some(terms) = self.trial.filter(|_| !plan.leaves_nothing_to_revert(&state)) {
-            trial::add(&self.server.replica, (&plan, &mut write), terms, self.options.reason)?;
+        let (mut write, confirm_until) = plan_envelope(self.server, &plan, &state, self.options).await?;
+        if let Some(terms) = self.options.trial.filter(|_| !plan.leaves_nothing_to_revert(&state)) {
+            trial::add(&self.server.replica, &plan, &mut write, terms, self.options.reason)?;
         }
         let parts = blocking::block_in_place(|| {
-            large::split(&plan, &state, plan.completed_bytes(&write), confirm_until.is_some() || self.trial.is_some())
+            large::split(
+                &plan,
+                &state,
+                plan.completed_bytes(&write),
+                confirm_until.is_some() || self.options.trial.is_some(),
+            )
         });
         if let Some(parts) = parts.map_err(|finding| make::barred(vec![*finding]))? {
             self.parts = parts;
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
-        let warnings = self.trial.map(|_| plan.rollback_warnings()).unwrap_or_default();
+        let warnings = self.options.trial.map(|_| plan.rollback_warnings()).unwrap_or_default();
         plan.move_changes_into(&mut write);
         let (keys, notes) =
             (plan.changes.into_iter().map(|change| change.key).collect(), [plan.notes, warnings].concat());
@@ -189,10 +173,10 @@ pub(super) async fn plan_envelope(
     server: &ServerCore,
     plan: &Plan,
     state: &ClusterState,
-    why: &str,
     options: ApplyOptions<'_>,
 ) -> Result<(Write, Option<Timestamp>), ApiError> {
-    let occasion = Occasion { why, reason: history::checked_reason(options.reason).map_err(ApiError::bad_request)? };
+    let reason = history::checked_reason(options.reason).map_err(ApiError::bad_request)?;
+    let occasion = Occasion { why: options.why, reason };
     confirm::check_free(&server.replica)?;
     if let Some(change) =
         plan.changes.iter().find(|it| options.confirm.is_some() && (it.is_rebuild() || it.earlier_key().is_some()))

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::apply::{ApplyOutcome, ApplyTerms, commit_on_trial};
+use super::apply::{ApplyOptions, ApplyOutcome, commit_plan};
 use super::make::rng_of;
 use super::shown::{self, PlanOnState};
 use crate::error::store_failed;
@@ -48,11 +48,11 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
 pub(super) async fn apply(
     server: &ServerCore,
     revision: Revision,
-    terms @ (options, _): ApplyTerms<'_>,
+    options: ApplyOptions<'_>,
     shown: Option<PlanOnState>,
 ) -> Result<ApplyOutcome, ApiError> {
     let (why, plan) = (format!("back to revision {revision}"), || planned(&server.replica, revision, options.expect));
-    commit_on_trial(server, &shown::first(shown, &plan), &why, terms).await
+    commit_plan(server, &shown::first(shown, &plan), ApplyOptions { why: &why, ..options }).await
 }
 
 pub fn records(replica: &Replica) -> Result<Vec<Object>, ApiError> {

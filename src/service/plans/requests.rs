@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::apply::{self, ApplyOptions, ApplyOutcome};
 use super::large;
 use super::make::{self, PlanOptions};
-use super::shown::{InputDigest, PlanOnState};
+use super::shown::{InputDigest, PlanArguments, PlanOnState};
 use super::trial::TrialTerms;
 use super::{adoption, confirm, history, moves, sizes};
 use crate::blocking;
@@ -36,7 +36,7 @@ pub async fn planned(server: &ServerCore, request: PlanRequest, shows_secrets: b
 /// Those of [`planned`].
 pub async fn shown(server: &ServerCore, request: PlanRequest, shows_secrets: bool) -> Result<Plan, ApiError> {
     let PlanRequest { desired, merge, selection, sync_policy, back_to, whole: _ } = &request;
-    let fields = (desired, *merge, selection, sync_policy, *back_to);
+    let fields = PlanArguments { desired, merge: *merge, selection, sync_policy, back_to: *back_to };
     let input = blocking::plan(|| InputDigest::of(fields, &server.replica.liveness())).await;
     let (mut plan, (mut bare, state)) = previewed(server, request, shows_secrets, Sight::Whole).await?;
     if let Some(input) = input.filter(|_| plan.barred.is_empty()) {
@@ -168,18 +168,19 @@ pub async fn apply(
     // Only the round of a source has this origin.
     let source = request_origin::now().map(|origin| origin.source).unwrap_or_default();
     let (confirm, trial) = (confirm::limit(confirm_ms)?, rollback.map(|time| TrialTerms { source: &source, time }));
-    let options = ApplyOptions { by, expect: expect.as_deref(), confirm, reason: &reason };
+    let options = ApplyOptions { expect: expect.as_deref(), confirm, trial, reason: &reason, ..ApplyOptions::by(by) };
     let replica = &server.replica;
     let desired = match yaml {
         Some(text) => blocking::plan(|| loaded(&text)).await?,
         None => desired,
     };
     catch_up(replica).await?;
-    let input = || InputDigest::of((&desired, merge, &selection, &sync_policy, back_to), &replica.liveness());
+    let fields = PlanArguments { desired: &desired, merge, selection: &selection, sync_policy: &sync_policy, back_to };
+    let input = || InputDigest::of(fields, &replica.liveness());
     let shown =
         options.expect.and_then(|digest| blocking::block_in_place(|| server.shown_plan.take(digest, replica, input)));
     let outcome = if let Some(revision) = back_to {
-        history::apply(server, revision, (options, trial), shown).await?
+        history::apply(server, revision, options, shown).await?
     } else {
         let sync_policy = of_selection(sync_policy, &selection);
         let selected =
@@ -187,7 +188,7 @@ pub async fn apply(
         let mut desired = selected.desired;
         make::hide_secrets(server, &mut desired).await?;
         let plan = PlanOptions { mode: mode(merge), sync_policy: &sync_policy };
-        apply::apply_on_trial(server, &desired, plan, (options, trial), shown).await?
+        apply::apply(server, &desired, plan, options, shown).await?
     };
     if let Some(limit) = wait {
         let mut keys = outcome.keys.clone();

@@ -27,7 +27,7 @@ pub async fn revert(server: &ServerCore, request: &DriftResolution, by: &str) ->
         }
         Ok((plan, state))
     };
-    commit_plan(server, &safe, "drift put back", ApplyOptions::by(by)).await.map(drop)
+    commit_plan(server, &safe, ApplyOptions { why: "drift put back", ..ApplyOptions::by(by) }).await.map(drop)
 }
 
 /// Makes the stored values of an object its declared ones, until a manifest declares it again.

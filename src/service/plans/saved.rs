@@ -99,7 +99,7 @@ async fn submit_once(
     let extent = ReadSet { keys, ..ReadSet::default() };
     let state = server.replica.store().part(&|_| extent.clone()).map_err(store_failed)?;
     let why = format!("saved plan {}", record.key.name);
-    let (mut write, confirm_until) = plan_envelope(server, plan, &state, &why, options).await?;
+    let (mut write, confirm_until) = plan_envelope(server, plan, &state, ApplyOptions { why: &why, ..options }).await?;
     plan.copy_changes_into(&mut write);
     let used = Some(Used { at: write.at, by: options.by.to_owned() });
     let spent = SavedPlan { work: None, used, ..saved };
@@ -132,7 +132,7 @@ fn check_usable(replica: &Replica, record: &Object, saved: &SavedPlan) -> Result
     }
     let unreadable =
         || ApiError::failed(format!("the saved plan {name} cannot be read: a newer version may have made it"));
-    let shown: Plan = decode::value(saved.plan).map_err(|_| unreadable())?;
+    let shown: Plan = decode::value(&saved.plan).map_err(|_| unreadable())?;
     let SavedWork { mut expect, changes } = saved.work.clone().ok_or_else(unreadable)?;
     add_missing_uids(replica, record, &mut expect)?;
     let plan = shown.with_write_parts(expect, changes);

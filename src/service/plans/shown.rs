@@ -28,16 +28,23 @@ pub type PlanOnState = (Plan, ClusterState);
 /// Makes a plan on the stored state, and returns it with the part of the state that it has read.
 pub type Planner<'a> = &'a (dyn Fn() -> Result<PlanOnState, ApiError> + Send + Sync);
 
+/// The fields that requests for plans and applies share.
+#[derive(Clone, Copy, serde::Serialize)]
+pub(super) struct PlanArguments<'a> {
+    pub desired: &'a Desired,
+    pub merge: bool,
+    pub selection: &'a Selection,
+    pub sync_policy: &'a SyncPolicy,
+    pub back_to: Option<Revision>,
+}
+
 /// The digest of what a plan depends on beside the state. Unlike the digest of the plan, it covers secrets.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct InputDigest([u8; 32]);
 
 impl InputDigest {
-    /// The digest of the fields that requests for plans and applies share. `None` if they cannot be encoded.
-    pub fn of(
-        request: (&Desired, bool, &Selection, &SyncPolicy, Option<Revision>),
-        liveness: &Liveness,
-    ) -> Option<Self> {
+    /// `None` if the request cannot be encoded.
+    pub(super) fn of(request: PlanArguments<'_>, liveness: &Liveness) -> Option<Self> {
         let reachable: Vec<&MemberName> = liveness.members.keys().filter(|it| liveness.is_reachable(it)).collect();
         Some(Self(Sha256::digest(serde_json::to_vec(&(request, reachable)).ok()?).into()))
     }

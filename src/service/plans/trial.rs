@@ -46,7 +46,8 @@ pub fn last(replica: &Replica, source: &str) -> Result<Option<(Object, Trial)>, 
 /// 400 below level 2; 423 while the trial of another user's apply is open.
 pub fn add(
     replica: &Replica,
-    (plan, write): (&Plan, &mut Write),
+    plan: &Plan,
+    write: &mut Write,
     terms: TrialTerms<'_>,
     reason: &str,
 ) -> Result<(), ApiError> {

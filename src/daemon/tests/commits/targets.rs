@@ -63,8 +63,7 @@ async fn an_apply_that_fails_between_its_parts_is_partly_done() {
     let by_hand = ApplyRequest { desired: profile("p29", 1), ..ApplyRequest::default() };
     machine.client.commit(&by_hand).await.expect("the last profile");
 
-    let failed =
-        commit_plan(server, &|| Ok(planned.clone()), "", ApplyOptions::by("test")).await.expect_err("a conflict");
+    let failed = commit_plan(server, &|| Ok(planned.clone()), ApplyOptions::by("test")).await.expect_err("a conflict");
     let error = TargetError::from(failed);
     assert!(error.message.starts_with("1 of 2 parts are known to be committed"), "{error}");
     assert_eq!((error.kind, error.verdict()), (TargetErrorKind::PartlyDone(Outage::Failed), Verdict::Later));
