@@ -54,7 +54,7 @@ async fn objects_reply(server: &ServerCore, caller: &Caller, query: &RequestQuer
         Some(after) => listing::after(server, &keys, Revision(after), limit).await?,
         None => listing::of_keys(server, &keys, None)?,
     };
-    blocking::block_in_place(|| ApiResponse::of(&Sight::of(&server.replica, caller)?.listing(&server.replica, reply)?))
+    blocking::bulk(|| ApiResponse::of(&Sight::of(&server.replica, caller)?.listing(&server.replica, reply)?))
 }
 
 /// `GET /1.0/seedbed/problems`.

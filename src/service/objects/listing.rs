@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::inherited::lacks_inherited;
-use crate::blocking::block_in_place;
+use crate::blocking::bulk;
 use crate::error::store_failed;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, ObjectsReply};
@@ -149,7 +149,7 @@ fn hide_in_copies(spec: &mut Spec) {
 
 /// [`since`] for a list of keys, without blocking other tasks.
 pub fn of_keys(server: &ServerCore, keys: &[Key], after: Option<Revision>) -> Result<ObjectsReply, ApiError> {
-    block_in_place(|| since(server, &keys.iter().cloned().collect(), after))
+    bulk(|| since(server, &keys.iter().cloned().collect(), after))
 }
 
 /// Waits at most for `limit` until there is a revision after `after`, and returns the changes since that one.

@@ -143,7 +143,7 @@ impl Decide for PlanCommit<'_> {
         if let Some(terms) = self.options.trial.filter(|_| !plan.leaves_nothing_to_revert(&state)) {
             trial::add(&self.server.replica, &plan, &mut write, terms, self.options.reason)?;
         }
-        let parts = blocking::block_in_place(|| {
+        let parts = blocking::bulk(|| {
             large::split(
                 &plan,
                 &state,
@@ -193,7 +193,7 @@ pub(super) async fn plan_envelope(
         return Ok((plan.envelope(stamp, Vec::new()), None));
     }
     let records = server.replica.store().list(history::ApplyRecord::KIND).map_err(store_failed)?;
-    let history = blocking::block_in_place(|| plan.remembered(&stamp, occasion, state, &records));
+    let history = blocking::bulk(|| plan.remembered(&stamp, occasion, state, &records));
     let mut write = plan.envelope(stamp, history);
     let confirm_until = confirm::add(plan, &mut write, options.confirm, (state, &records))?;
     Ok((write, confirm_until))

@@ -90,7 +90,11 @@ impl Remote {
         if size > self.bytes_max { Err(self.error(too_large())) } else { Ok(()) }
     }
 
-    async fn document<D: DeserializeOwned, T>(&self, path: &str, read: impl FnOnce(D) -> T) -> Result<T, ApiError> {
+    async fn document<D: DeserializeOwned, T: Send>(
+        &self,
+        path: &str,
+        read: impl FnOnce(D) -> T + Send,
+    ) -> Result<T, ApiError> {
         let parse = |text: Vec<u8>| async move {
             // The cause would quote the document, which may be one that only this member can reach.
             let parsed = blocking::plan(|| simplestreams::parse(&text).map(read)).await;
