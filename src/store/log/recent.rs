@@ -61,9 +61,9 @@ impl Recent {
         self.evict();
     }
 
-    /// Drops the oldest entries; never one that is not on disk yet.
+    /// Drops the oldest entries; never one that is not on disk yet, nor the newest, which may still have to be applied.
     fn evict(&mut self) {
-        while self.bytes > BYTES_MAX && self.first < self.flushed_until {
+        while self.bytes > BYTES_MAX && self.first < self.flushed_until && self.entries.len() > 1 {
             self.pop_front();
         }
     }

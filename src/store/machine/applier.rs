@@ -301,8 +301,8 @@ impl Batch<'_> {
 
 /// The command of an entry: already parsed on the leader, parsed here on other members.
 fn command(proposal: &Proposal, speaks: Level) -> Result<Arc<Command>, String> {
-    match &proposal.command {
-        Some(command) => Ok(command.clone()),
+    match proposal.command() {
+        Some(command) => Ok(command),
         None => codec::read_command(&proposal.bytes, speaks).map(Arc::new),
     }
 }

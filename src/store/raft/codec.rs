@@ -6,7 +6,6 @@
 //! them. No member proposes a command of level 0: that is a [`ConvertedCommand`].
 
 use std::io;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use openraft::entry::EntryPayload;
@@ -32,7 +31,7 @@ pub fn propose(command: Command, level: Level) -> Result<Proposal, StoreError> {
     if bytes.len() > COMMAND_BYTES_MAX {
         return Err(StoreError::TooLarge { bytes: bytes.len(), bytes_max: COMMAND_BYTES_MAX });
     }
-    Ok(Proposal { bytes: bytes.into(), command: Some(Arc::new(command)) })
+    Ok(Proposal::parsed(bytes.into(), command))
 }
 
 /// Reads a command of a level up to `newest`. A later level is an error: a member that skipped the command would have a
@@ -74,8 +73,8 @@ pub fn read_converted(bytes: &[u8]) -> Result<Option<ConvertedCommand>, String> 
 /// Checks that a command from another member can be read: the log must not get commands that members cannot read.
 /// `common` is the level that all of them speak.
 pub fn propose_bytes(bytes: Bytes, common: Level) -> Result<Proposal, String> {
-    let command = Arc::new(read_command(&bytes, common)?);
-    Ok(Proposal { bytes, command: Some(command) })
+    let command = read_command(&bytes, common)?;
+    Ok(Proposal::parsed(bytes, command))
 }
 
 /// The kinds of entries.
@@ -106,7 +105,7 @@ pub fn read_entry(bytes: &Bytes) -> io::Result<RaftEntry> {
     let body = bytes.slice(ENTRY_HEAD_BYTES..);
     let payload = match bytes[1] {
         BLANK => EntryPayload::Blank,
-        COMMAND => EntryPayload::Normal(Proposal { bytes: body, command: None }),
+        COMMAND => EntryPayload::Normal(Proposal::unparsed(body)),
         MEMBERSHIP => EntryPayload::Membership(serde_json::from_slice(&body)?),
         _ => return Err(unreadable("a log entry carries something that this seedbed does not know: upgrade it")),
     };

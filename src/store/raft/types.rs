@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use openraft::type_config::alias;
@@ -34,14 +34,38 @@ pub type RaftSnapshot = alias::SnapshotOf<Config, PathBuf>;
 #[serde(from = "Vec<u8>", into = "Vec<u8>")]
 pub struct Proposal {
     pub bytes: Bytes,
-    /// The parsed command, if it was known when the bytes were made. This saves the leader from parsing it again.
-    pub command: Option<Arc<Command>>,
+    /// The parsed command, if it was known when the bytes were made.
+    owned: Option<Arc<Command>>,
+    /// The same for as long as its proposer waits. This saves the leader from parsing it again.
+    shared: Weak<Command>,
 }
 
 impl Proposal {
+    /// A command and its encoding.
+    pub fn parsed(bytes: Bytes, command: Command) -> Self {
+        let command = Arc::new(command);
+        Self { bytes, shared: Arc::downgrade(&command), owned: Some(command) }
+    }
+
+    /// A command as text.
+    pub fn unparsed(bytes: Bytes) -> Self {
+        Self { bytes, owned: None, shared: Weak::new() }
+    }
+
+    /// A copy for the log. It does not keep the parsed command alive, which is about twenty times as large as its text.
+    #[must_use]
+    pub fn for_log(&self) -> Self {
+        Self { owned: None, ..self.clone() }
+    }
+
+    /// The parsed command, if it is still at hand.
+    pub fn command(&self) -> Option<Arc<Command>> {
+        self.shared.upgrade()
+    }
+
     /// The command, if it is known to be a report.
     pub fn report(&self) -> Option<&Report> {
-        match self.command.as_deref()? {
+        match self.owned.as_deref()? {
             Command::Report(report) => Some(report),
             Command::Write(_) => None,
         }
@@ -50,7 +74,7 @@ impl Proposal {
 
 impl From<Vec<u8>> for Proposal {
     fn from(bytes: Vec<u8>) -> Self {
-        Self { bytes: bytes.into(), command: None }
+        Self::unparsed(bytes.into())
     }
 }
 
