@@ -16,8 +16,10 @@ use seedbed_model::{ClusterState, Expect, Key, Liveness, Object, Revision};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::commit::read_kinds;
 use seedbed_service::store_failed;
-use seedbed_store::TopicSubscription;
+use seedbed_store::{TopicSubscription, block_in_place};
 use wanted::InstanceFiles;
+
+use seedbed_kinds::profile::is_heritable;
 
 /// The pause between two rounds, in which a burst of changes ends.
 const SETTLE: Duration = Duration::from_millis(300);
@@ -38,8 +40,20 @@ impl RecordLoop {
     }
 
     fn is_in_use(&mut self) -> Result<bool, ApiError> {
-        let (changed, is_all) =
-            read_kinds(&self.service.server.replica.store(), &ALL_KINDS, self.seen).map_err(store_failed)?;
+        let store = self.service.server.replica.store();
+        // An apply may change thousands of profiles. Their text shows that they need not be parsed.
+        let is_plain = |key: &Key| {
+            let lacks_keys = |text: String| !text.contains(MEMBERS) && !text.contains(TARGET_INSTANCE);
+            is_heritable(key)
+                && !self.users.contains(key)
+                && store.spec_text(key).is_ok_and(|it| it.is_some_and(lacks_keys))
+        };
+        let is_wanted = |key: &Key| ALL_KINDS.contains(&key.kind.as_str()) && !is_plain(key);
+        let since = self.seen.map(|seen| block_in_place(|| store.changes_among(seen, &is_wanted)));
+        let (changed, is_all) = match since.transpose().map_err(store_failed)?.flatten() {
+            Some(changed) => (changed, false),
+            None => read_kinds(&store, &ALL_KINDS, None).map_err(store_failed)?,
+        };
         self.seen = Some(changed.revision);
         self.users.retain(|key| !is_all && !changed.objects.contains_key(key));
         let uses = |object: &Object| {
