@@ -5,6 +5,7 @@ use super::tried::TriedSet;
 use seedbed_api::ApiError;
 use seedbed_kinds::source::access::HOOK_SECRET;
 use seedbed_kinds::source::commits::CommitSummary;
+use seedbed_kinds::source::manual_apply::ManualApply;
 use seedbed_kinds::source::{SourceKind, SourceSpec, SourceStatus};
 use seedbed_model::{MemberName, Object, ProjectName, Timestamp};
 use seedbed_service::access::caller::Caller;
@@ -64,7 +65,10 @@ pub async fn set_status_and_commit(
             Some(object) => (records::typed(object)?, records::unchanged(object)),
             None => (SourceStatus::default(), records::absent(&key)),
         };
-        stored = edit(before.clone());
+        let edited = edit(before.clone());
+        let manual = object.as_ref().and_then(|object| ManualApply::stored(&object.spec));
+        let manual = manual.filter(|_| edited.last_success == before.last_success);
+        stored = manual.iter().fold(edited, |status, manual| manual.qualify(name, status));
         let earlier = object.as_ref().map(|object| CommitSummary::stored(&object.spec)).unwrap_or_default();
         let commits = CommitSummary::kept(earlier.clone(), read, &stored.commit);
         let tried_before = object.as_ref().and_then(|object| TriedSet::stored(&object.spec));
@@ -74,6 +78,7 @@ pub async fn set_status_and_commit(
         }
         let mut spec = records::spec_of(&stored)?;
         CommitSummary::store(&commits, &mut spec);
+        manual.into_iter().for_each(|it| it.store(&mut spec));
         tried.into_iter().for_each(|it| it.store(&mut spec));
         Ok((vec![expect], vec![records::record(key.clone(), spec)]))
     })

@@ -3,6 +3,7 @@
 pub mod access;
 pub mod address;
 pub mod commits;
+pub mod manual_apply;
 mod status;
 mod trust;
 mod window;

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use crate::change::{Action, PlannedChange};
 use crate::lxd::Stamp;
 use crate::report::Plan;
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects, outdated};
+use seedbed_kinds::source::SourceKind;
 use seedbed_model::{Change, ClusterState, Key, Object, PlacementPolicy, Put, Spec, Stage, Write, json_len};
 
 /// The action that the history has for the earlier key of an object that was renamed or moved.
@@ -39,6 +41,19 @@ impl Plan {
     /// Whether the plan only lets members try again, so that there is nothing to roll back.
     #[doc(hidden)]
     pub fn leaves_nothing_to_revert(&self, state: &ClusterState) -> bool {
+        self.only_retries() && self.keeps_declarations(state)
+    }
+
+    /// The source in whose name the plan was made, if the plan changes what that source has declared.
+    #[doc(hidden)]
+    pub fn redeclared_source(&self, state: &ClusterState) -> Option<&str> {
+        // A saved plan has only this trace of its source.
+        let source =
+            self.planned_write.expect.iter().find(|it| it.refers && it.key == SourceKind::key(&it.key.name))?;
+        (!self.keeps_declarations(state)).then_some(&source.key.name)
+    }
+
+    fn keeps_declarations(&self, state: &ClusterState) -> bool {
         let keeps_declaration = |change: &Change| match change {
             Change::Put(put) => {
                 let is_declared_so = |it: &Object| put.applied.is_none() || put.applied == it.applied;
@@ -46,7 +61,7 @@ impl Plan {
             }
             _ => false,
         };
-        self.only_retries() && self.planned_write.changes.iter().all(keeps_declaration)
+        self.planned_write.changes.iter().all(keeps_declaration)
     }
 
     /// The log entry that applies the whole plan and records it in the history: see [`Plan::write`].

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use super::make::{self, PlanOptions};
 use super::shown::{self, PlanOnState, Planner};
 use super::trial::{self, TrialTerms};
-use super::{adoption, confirm, large, moves};
+use super::{adoption, confirm, large, manual_apply, moves};
 use crate::blocking;
 use crate::cluster::listen::MovedPorts;
 use crate::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
@@ -196,5 +196,6 @@ pub(super) async fn plan_envelope(
     let history = blocking::bulk(|| plan.remembered(&stamp, occasion, state, &records));
     let mut write = plan.envelope(stamp, history);
     let confirm_until = confirm::add(plan, &mut write, options.confirm, (state, &records))?;
+    manual_apply::add(&server.replica, plan, state, &mut write)?;
     Ok((write, confirm_until))
 }

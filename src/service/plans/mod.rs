@@ -9,6 +9,7 @@ pub mod hand_over;
 pub mod history;
 mod large;
 pub mod make;
+mod manual_apply;
 pub mod moves;
 pub mod requests;
 pub mod resolve_drift;

@@ -151,3 +151,32 @@ fn a_source_says_that_it_forms_no_cluster() {
         lab.sh(0, "seedbed source show site", &["does not apply the `cluster:` section"]);
     });
 }
+
+#[test]
+fn a_source_does_not_call_its_set_in_force_after_a_person_has_applied_another_in_its_name() {
+    with_simulated(|lab| {
+        lab.sh(0, "mkdir site", &[]);
+        lab.write("site/a.yaml", "profiles: [{name: web, config: {user.size: '${SIZE}'}}]");
+        lab.sh(
+            0,
+            &format!("seedbed source add site --path site --var SIZE=small --heal off --interval 1s; {SYNC}"),
+            &[],
+        );
+        let repair = "seedbed profile set web user.size=drift; seedbed apply site --source site";
+        lab.sh(0, &format!("{repair}; seedbed source list"), &["Ready"]);
+        for apply in [
+            "seedbed apply site --source site --var SIZE=large",
+            "seedbed plan site --source site --var SIZE=large --out a.plan || seedbed apply a.plan",
+        ] {
+            lab.sh(0, apply, &[]);
+            lab.sh(4, "seedbed status", &["`apply --source`", "seedbed source sync site"]);
+            // The end of another failure restores the status from before the apply.
+            lab.sh(0, "mv site away", &[]);
+            lab.until("seedbed source show site | grep 'is not there'");
+            lab.sh(0, "mv away site", &[]);
+            lab.until("seedbed source show site | grep 'apply --source'");
+            lab.sh(0, "seedbed profile get web user.size", &["large"]);
+            lab.sh(0, &format!("{SYNC}; seedbed status; seedbed profile get web user.size"), &["small"]);
+        }
+    });
+}

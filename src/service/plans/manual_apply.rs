@@ -1,0 +1,25 @@
+//! Records a [`ManualApply`] in the same entry as its changes.
+
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::peers::request_origin;
+use crate::replica::Replica;
+use seedbed_api::ApiError;
+use seedbed_kinds::source::SourceStatus;
+use seedbed_kinds::source::manual_apply::ManualApply;
+use seedbed_model::{ClusterState, Write};
+use seedbed_plan::Plan;
+
+/// Changes the status of the source whose declarations a person replaces with this plan.
+pub fn add(replica: &Replica, plan: &Plan, state: &ClusterState, write: &mut Write) -> Result<(), ApiError> {
+    let is_round = request_origin::now().is_some_and(|origin| !origin.source.is_empty());
+    let Some(name) = plan.redeclared_source(state).filter(|_| !is_round) else { return Ok(()) };
+    let Some(mut record) = replica.store().get(&SourceStatus::key(name)).map_err(store_failed)? else { return Ok(()) };
+    let apply = ManualApply { by: write.by.clone(), at: write.at };
+    let status = apply.qualify(name, records::typed(&record)?);
+    record.spec.0.extend(records::spec_of(&status)?.0);
+    apply.store(&mut record.spec);
+    write.expect.push(records::unchanged(&record));
+    write.changes.push(records::record(record.key, record.spec));
+    Ok(())
+}
