@@ -3,14 +3,14 @@
 use super::listen::{CLUSTER_ADDRESS, HTTPS_ADDRESS, MovedPorts, check_listen_address, listen_keys};
 use crate::access::caller::Caller;
 use crate::access::key_derivation::Requester;
-use crate::commit::{Consistency, Decide, Decision, commit, entry};
+use crate::commit::{Consistency, Decide, Decision, ciphertext_check, commit, entry};
 use crate::error::store_failed;
 use crate::objects::records;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds as kinds;
 use seedbed_manifest::SecretReference;
-use seedbed_model::{CollectMap as _, Config, Finding, Key, MemberName, Object, Secret};
+use seedbed_model::{CollectMap as _, Config, Finding, Key, MemberName, Object, Secret, ciphertext};
 
 /// A change of a member's whole configuration, as a function of the present one.
 pub type ConfigEdit<'a> = &'a (dyn Fn(&Config) -> Result<Config, ApiError> + Send + Sync);
@@ -127,6 +127,10 @@ pub async fn hide_password(server: &ServerCore, shared: &mut Config, stored: &Ob
     if SecretReference::parse(given.reveal()).is_some() {
         let text = "is a reference that was not resolved: the client must send the secret itself";
         return Err(ApiError::bad_request(format!("{key} {text}")));
+    }
+    // The entry has only the hash.
+    if ciphertext::is_in(given.reveal()) {
+        return Err(ciphertext_check::refusal(&stored.key, key));
     }
     let kept = stored.spec.config().value(key).map(str::to_owned);
     if kept.as_deref() == Some(given.reveal()) {

@@ -38,6 +38,7 @@ pub fn entry(replica: &Replica, by: &str, (expect, changes): Changes) -> Write {
 /// When the cluster takes no writes, when a project forbids the entry, and when it would break an instance.
 pub async fn submit(server: &ServerCore, mut write: Write) -> Result<Submitted, ApiError> {
     super::level_check::admit(&server.replica, &write)?;
+    super::ciphertext_check::admit(&server.replica.store(), &write)?;
     refer_to_members(&server.replica, &mut write)?;
     super::instance_check::admit(&server.replica.store(), &mut write)?;
     let _turn = server.admission.admit(&server.replica.store(), &mut write).await?;

@@ -6,6 +6,7 @@
 //! [`settle`] waits until members have done their part. What only hosts can decide is checked before an entry is
 //! submitted ([`host_check`], [`removal_check`]).
 
+pub(crate) mod ciphertext_check;
 mod decide;
 mod entry;
 pub mod host_check;

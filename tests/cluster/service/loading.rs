@@ -180,3 +180,19 @@ fn a_source_does_not_call_its_set_in_force_after_a_person_has_applied_another_in
         }
     });
 }
+
+#[test]
+fn the_api_takes_no_ciphertext_as_a_secret_of_the_cluster() {
+    with_simulated(|lab| {
+        let text = "ENC[AES256_GCM,data:c2VjcmV0,iv:YQ==,tag:YQ==,type:str]";
+        let source = format!(r#"{{"name": "site", "path": "/nowhere", "config": {{"hook.secret": "{text}"}}}}"#);
+        for command in [
+            format!("seedbed config set core.trust_password '{text}'"),
+            format!("seedbed config set loki.auth.password '{text}'"),
+            format!("lxc query -X POST /1.0/sources -d '{source}'"),
+        ] {
+            assert!(!lab.sh(1, &command, &["encrypted with SOPS"]).contains("c2VjcmV0"));
+        }
+        lab.sh(0, &format!("seedbed profile set default 'environment.PASSWORD={text}'"), &[]);
+    });
+}
