@@ -142,7 +142,8 @@ impl Reader {
         {
             known = Some(tree.digest);
         }
-        let mut follower = Follower::new(sets.roots, WatchTiming { poll, ..WatchTiming::default() }, known);
+        let timing = WatchTiming { poll, ..WatchTiming::default() };
+        let mut follower = Follower::new(sets.roots, timing, known).reading_only_edits(!sets.prunes);
         let mut tick = interval(poll.min(HEAL_INTERVAL));
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use super::hints::Hints;
-use super::scan::ScanFailure;
+use super::kept_tree::KeptTree;
+use super::scan::{Failed, Scan, ScanFailure};
 use super::tracker::{Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
-use super::tree::{Digest, GitLock, Scanned, Tree, TreeRead, UNSETTLED_MAX, scan};
+use super::tree::{Digest, GitLock, Scanned, Tree, TreeRead, UNSETTLED_MAX, listed, scan};
 
 /// How often a tree is read in a row because new directories keep appearing. The next round covers the rest.
 const READS_MAX: usize = 3;
@@ -47,12 +48,9 @@ impl Roots {
     }
 
     pub(crate) async fn read(&self, lock: GitLock) -> Option<Scanned> {
-        timeout(READ_TIMEOUT, self.begin(lock)).await.map_or_else(|_| Some(too_slow()), Result::ok)
-    }
-
-    fn begin(&self, lock: GitLock) -> JoinHandle<Scanned> {
         let Self { paths, top } = self.clone();
-        tokio::task::spawn_blocking(move || scan(&paths, top.as_deref(), lock))
+        let read = spawn_blocking(move || scan(&paths, top.as_deref(), lock));
+        timeout(READ_TIMEOUT, read).await.map_or_else(|_| Some(too_slow()), Result::ok)
     }
 }
 
@@ -75,7 +73,16 @@ pub struct Follower {
     has_new_directory: bool,
     timing: WatchTiming,
     /// The read in progress and its deadline, which outlives a cancelled wait. A read that hangs is never started twice.
-    pending_read: Option<(JoinHandle<Scanned>, Instant)>,
+    pending_read: Option<(JoinHandle<ReadExtent>, Instant)>,
+    /// See [`Self::reading_only_edits`].
+    reads_only_edits: bool,
+    kept: Option<KeptTree>,
+}
+
+/// How much a read has covered.
+enum ReadExtent {
+    Whole(Result<(Scan, Tree), Failed>),
+    Edits(KeptTree),
 }
 
 impl Follower {
@@ -84,6 +91,8 @@ impl Follower {
         Self {
             roots,
             pending_read: None,
+            reads_only_edits: false,
+            kept: None,
             hints: Hints::new(),
             tracker: Tracker::new(timing, known),
             start: Instant::now(),
@@ -95,6 +104,16 @@ impl Follower {
             timing,
         }
         .begun()
+    }
+
+    /// Reads only the reported files after an edit, and all of them at the interval and on request.
+    ///
+    /// A write without a notification is then missing from the set for a while. So a caller that prunes must not enable this:
+    /// an object that has moved into such a file would be deleted.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reading_only_edits(self, reads_only_edits: bool) -> Self {
+        Self { reads_only_edits, ..self }
     }
 
     fn begun(mut self) -> Self {
@@ -115,7 +134,7 @@ impl Follower {
 
     /// Requests a round now, even if nothing changed.
     pub fn request_round(&mut self) {
-        self.reported = None;
+        (self.reported, self.kept) = (None, None);
         self.step(TrackerEvent::Requested);
     }
 
@@ -215,11 +234,31 @@ impl Follower {
     }
 
     async fn read(&mut self) -> Option<Scanned> {
-        let begin = || (self.roots.begin(GitLock::Respected), Instant::now() + READ_TIMEOUT);
-        let (read, deadline) = self.pending_read.get_or_insert_with(begin);
-        let Ok(done) = timeout_at(*deadline, read).await else { return Some(too_slow()) };
-        self.pending_read = None;
-        done.ok()
+        loop {
+            if self.pending_read.is_none() {
+                self.pending_read = Some((self.begin_read(), Instant::now() + READ_TIMEOUT));
+            }
+            let (read, deadline) = self.pending_read.as_mut()?;
+            let Ok(done) = timeout_at(*deadline, read).await else { return Some(too_slow()) };
+            self.pending_read = None;
+            let kept = match done.ok()? {
+                ReadExtent::Whole(Ok((scan, tree))) if self.reads_only_edits => KeptTree::new(scan, tree),
+                ReadExtent::Whole(read) => return Some(read.map(|(scan, tree)| (scan.watch(), tree))),
+                ReadExtent::Edits(kept) if self.hints.is_quiet() => kept,
+                // Other files have changed meanwhile.
+                ReadExtent::Edits(_) => continue,
+            };
+            return Some(self.kept.insert(kept).scanned());
+        }
+    }
+
+    fn begin_read(&mut self) -> JoinHandle<ReadExtent> {
+        let edits = self.kept.take().filter(|kept| kept.age() < self.timing.poll).zip(self.hints.take_reported());
+        let Roots { paths, top } = self.roots.clone();
+        spawn_blocking(move || match edits.and_then(|(kept, reported)| kept.edited(&reported)) {
+            Some(kept) => ReadExtent::Edits(kept),
+            None => ReadExtent::Whole(listed(&paths, top.as_deref(), GitLock::Respected)),
+        })
     }
 
     fn is_new(&mut self, why: &str) -> bool {

@@ -1,6 +1,7 @@
 //! Notifications of the kernel (inotify), as hints that files may have changed. The next poll finds what they missed.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
@@ -9,9 +10,13 @@ use std::time::SystemTime;
 
 use notify::event::{AccessKind, AccessMode};
 use notify::{EventKind, RecommendedWatcher, RecursiveMode, Watcher as _};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use seedbed_model::CollectMap as _;
+
+/// With more changed paths, the whole tree is read.
+const REPORTED_MAX: usize = 1000;
 
 /// The watches of one tree.
 pub struct Hints {
@@ -19,25 +24,45 @@ pub struct Hints {
     /// The watched directories, each with the identity that tells it from a later one at the same path.
     watched: BTreeMap<PathBuf, Identity>,
     wake: Arc<Notify>,
+    /// The paths that have changed since they were last taken; `None` if there may be others.
+    reported: Arc<Mutex<Option<BTreeSet<OsString>>>>,
 }
 
 impl Hints {
     /// Starts without watches. If the system gives no notifications, the directories are only polled.
     pub fn new() -> Self {
         let wake = Arc::new(Notify::new());
-        let sender = Arc::clone(&wake);
-        let watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| {
-            if event.is_ok_and(|event| !is_harmless(&event)) {
+        let reported = Arc::new(Mutex::new(None::<BTreeSet<OsString>>));
+        let (sender, noted) = (Arc::clone(&wake), Arc::clone(&reported));
+        let watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| match event {
+            Ok(event) if is_harmless(&event) => {}
+            Ok(event) => {
+                let mut noted = noted.lock();
+                noted.take_if(|paths| event.need_rescan() || event.paths.is_empty() || paths.len() >= REPORTED_MAX);
+                if let Some(paths) = noted.as_mut() {
+                    paths.extend(event.paths.into_iter().map(PathBuf::into_os_string));
+                }
                 sender.notify_one();
             }
+            Err(_) => *noted.lock() = None,
         });
         let watcher = watcher.inspect_err(|error| tracing::warn!(%error, "no notifications: directories are polled"));
-        Self { watcher: watcher.ok(), watched: BTreeMap::new(), wake }
+        Self { watcher: watcher.ok(), watched: BTreeMap::new(), wake, reported }
     }
 
     /// Waits for a hint; one from before this call counts.
     pub async fn next(&self) {
         self.wake.notified().await;
+    }
+
+    /// The paths that have changed since the last call; `None` if there are none, or there may be others.
+    pub fn take_reported(&self) -> Option<BTreeSet<OsString>> {
+        self.reported.lock().replace(BTreeSet::new()).filter(|paths| !paths.is_empty())
+    }
+
+    /// Whether nothing was reported since then.
+    pub fn is_quiet(&self) -> bool {
+        self.reported.lock().as_ref().is_some_and(BTreeSet::is_empty)
     }
 
     /// Whether any directory is watched.
@@ -61,6 +86,8 @@ impl Hints {
             if self.watched.contains_key(&dir) {
                 continue;
             }
+            // What happens in a directory without a watch is not reported.
+            *self.reported.lock() = None;
             match watcher.watch(&dir, RecursiveMode::NonRecursive) {
                 Ok(()) => {
                     self.watched.insert(dir, mark);

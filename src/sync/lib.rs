@@ -11,6 +11,7 @@ mod follower;
 pub mod git;
 mod hints;
 mod ignored;
+mod kept_tree;
 mod loader;
 mod program;
 mod references;

@@ -396,3 +396,50 @@ fn a_file_without_end_is_not_read_to_its_end() {
     let ReadOutcome::Nothing(why) = scan(&[fixture.path("site")], None).outcome else { panic!("it was read") };
     assert_eq!(why, "the manifests are larger than 64 MiB together");
 }
+
+#[tokio::test]
+async fn an_edit_reads_only_its_file_and_every_other_change_reads_all() {
+    let fixture = Fixture::new();
+    fixture.write("site/a.yaml", "1");
+    fixture.write("outside/b", "1");
+    // A write through this link raises no notification in the watched directory.
+    fs::hard_link(fixture.path("outside/b"), fixture.path("site/b.yaml")).expect("a link");
+    let (mut edits, mut whole) = (fixture.follow("site").reading_only_edits(true), fixture.follow("site"));
+    assert_eq!([loaded(&mut edits).await, loaded(&mut whole).await], ["a.yaml=1 b.yaml=1"; 2]);
+    fixture.write("site/a.yaml", "longer");
+    let [FollowerEvent::Load(one), FollowerEvent::Load(other)] = [next(&mut edits).await, next(&mut whole).await]
+    else {
+        panic!("no set");
+    };
+    assert_eq!((one.digest, one.roots), (other.digest, other.roots));
+    [&mut edits, &mut whole].into_iter().for_each(|it| it.took(Verdict::Good));
+
+    fixture.write("outside/b", "2");
+    fixture.write("site/a.yaml", "2");
+    assert_eq!(loaded(&mut whole).await, "a.yaml=2 b.yaml=2");
+    assert_eq!(loaded(&mut edits).await, "a.yaml=2 b.yaml=1");
+    edits.request_round();
+    assert_eq!(loaded(&mut edits).await, "a.yaml=2 b.yaml=2");
+    fixture.write("outside/b", "3");
+    fixture.write("site/c.yaml", "3");
+    assert_eq!(loaded(&mut edits).await, "a.yaml=2 b.yaml=3 c.yaml=3");
+    fs::remove_file(fixture.path("site/a.yaml")).expect("removed");
+    assert_eq!(loaded(&mut edits).await, "b.yaml=3 c.yaml=3");
+}
+
+#[tokio::test]
+async fn constant_edits_do_not_postpone_the_read_of_all_files() {
+    let fixture = Fixture::new();
+    fixture.write("site/a.yaml", "0");
+    fixture.write("outside/b", "old");
+    fs::hard_link(fixture.path("outside/b"), fixture.path("site/b.yaml")).expect("a link");
+    let timing = WatchTiming { poll: Duration::from_secs(1), ..by_hints() };
+    let mut follower = Follower::new(roots(&[fixture.path("site")]), timing, None).reading_only_edits(true);
+    let mut edits = 0;
+    while loaded(&mut follower).await.ends_with("b.yaml=old") {
+        edits += 1;
+        assert!(timing.quiet * edits < 3 * timing.poll, "the unreported write was not found");
+        fixture.write("outside/b", "new");
+        fixture.write("site/a.yaml", &edits.to_string());
+    }
+}

@@ -18,7 +18,7 @@ use seedbed_manifest::{open_regular, open_regular_below, read_at_most};
 use seedbed_model::{Finding, is_sha256_hex};
 
 /// Limit for all files of a set together.
-const BYTES_MAX: u64 = 64 << 20;
+pub(crate) const BYTES_MAX: u64 = 64 << 20;
 /// Limit for a `.git` file, which is one line with the name of a directory.
 const GIT_FILE_BYTES_MAX: u64 = 4096;
 
@@ -179,9 +179,13 @@ impl TreeRead {
 /// Reads all manifests below these roots (directories or files) as one snapshot. A file outside of `top` is never read,
 /// not even through links. Without `top`, the limit is each root that is a directory. Blocks.
 pub fn scan(roots: &[PathBuf], top: Option<&Path>, lock: GitLock) -> Scanned {
+    listed(roots, top, lock).map(|(scan, tree)| (scan.watch(), tree))
+}
+
+/// The same with the list of the files.
+pub(crate) fn listed(roots: &[PathBuf], top: Option<&Path>, lock: GitLock) -> Result<(Scan, Tree), Failed> {
     let before = Scan::of(roots, top)?;
-    let watch = before.watch();
-    let fail = |unread| (watch.clone(), unread);
+    let fail = |unread| (before.watch(), unread);
     if lock == GitLock::Respected
         && let Some(file) = before.roots.iter().find_map(|root| git_at_work(&root.way.real))
     {
@@ -200,7 +204,7 @@ pub fn scan(roots: &[PathBuf], top: Option<&Path>, lock: GitLock) -> Scanned {
     let tree = read(roots, &before).map_err(fail)?;
     // The second list shows what changed during the read. Later changes raise a notification.
     match Scan::of(roots, top) {
-        Ok(after) if after == before => Ok((watch, tree)),
+        Ok(after) if after == before => Ok((after, tree)),
         Ok(_) | Err(_) => Err(fail(ScanFailure::Moving("files changed while they were read".to_owned()))),
     }
 }
@@ -208,30 +212,38 @@ pub fn scan(roots: &[PathBuf], top: Option<&Path>, lock: GitLock) -> Scanned {
 fn read(roots: &[PathBuf], scan: &Scan) -> Result<Tree, ScanFailure> {
     let bytes: u64 = scan.roots.iter().flat_map(|root| root.files.values()).map(|mark| mark.size).sum();
     let mut left = BYTES_MAX.checked_sub(bytes).map(|_| BYTES_MAX).ok_or_else(too_large)?;
-    let mut hash = Sha256::new();
-    let mut tree = Tree { digest: Digest(String::new()), roots: Vec::new() };
+    let mut all = Vec::new();
     for (path, root) in roots.iter().zip(&scan.roots) {
         let mut sources = Vec::with_capacity(root.files.len());
-        hash.update([0]);
         for (below, mark) in &root.files {
             let shown = if below.as_os_str().is_empty() { path.clone() } else { path.join(below) };
-            let content = content(root, mark, &shown, left)?;
+            let content = content(&root.bound, mark, &shown, left)?;
             left -= u64::try_from(content.len()).unwrap_or(left);
+            sources.push(RawSource { path: shown.to_string_lossy().into_owned(), bytes: content });
+        }
+        sources.extend(unread_marks(path, root));
+        all.push(sources);
+    }
+    Ok(Tree { digest: digest(scan, &all), roots: all })
+}
+
+/// The digest of the listed files, whose contents are in the same order.
+pub(crate) fn digest(scan: &Scan, contents: &[Vec<RawSource>]) -> Digest {
+    let mut hash = Sha256::new();
+    for (root, sources) in scan.roots.iter().zip(contents) {
+        hash.update([0]);
+        for (below, source) in root.files.keys().zip(sources) {
             // Each part is preceded by its length, so that two sets cannot give the same input.
-            for part in [below.as_os_str().as_encoded_bytes(), &content] {
+            for part in [below.as_os_str().as_encoded_bytes(), &source.bytes] {
                 hash.update(u64::try_from(part.len()).unwrap_or(u64::MAX).to_be_bytes());
                 hash.update(part);
             }
-            sources.push(RawSource { path: shown.to_string_lossy().into_owned(), bytes: content });
         }
         for below in root.unread.keys() {
             hash.update([&[1], below.as_os_str().as_encoded_bytes(), &[0]].concat());
         }
-        sources.extend(unread_marks(path, root));
-        tree.roots.push(sources);
     }
-    tree.digest = Digest::finish(hash);
-    Ok(tree)
+    Digest::finish(hash)
 }
 
 fn unread_marks(path: &Path, root: &Root) -> impl Iterator<Item = RawSource> {
@@ -242,8 +254,8 @@ fn unread_marks(path: &Path, root: &Root) -> impl Iterator<Item = RawSource> {
 }
 
 // The file may have grown since its size was read.
-fn content(root: &Root, mark: &FileStamp, shown: &Path, left: u64) -> Result<Vec<u8>, ScanFailure> {
-    let read = open_regular_below(&root.bound, &mark.real).and_then(|file| read_at_most(file, left));
+pub(crate) fn content(bound: &Path, mark: &FileStamp, shown: &Path, left: u64) -> Result<Vec<u8>, ScanFailure> {
+    let read = open_regular_below(bound, &mark.real).and_then(|file| read_at_most(file, left));
     match read {
         Ok(Some(content)) => Ok(content),
         Ok(None) => Err(too_large()),
@@ -271,7 +283,7 @@ fn locked_by(file: &Path) -> ScanFailure {
 }
 
 /// The lock file of git in the repository around `real`, if git is changing files: a checkout is many writes.
-fn git_at_work(real: &Path) -> Option<PathBuf> {
+pub(crate) fn git_at_work(real: &Path) -> Option<PathBuf> {
     let top = real.ancestors().map(|dir| dir.join(".git")).find(|git| git.exists())?;
     // In a linked worktree `.git` is a file that names its directory.
     let git = match top.is_dir() {
