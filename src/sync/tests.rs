@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::scan::is_temporary;
 use super::tree::{GitLock, TreeRead};
-use super::{Follower, FollowerEvent, ReadOutcome, Recipe, Roots, Tree, Verdict, WatchTiming, load};
+use super::{Follower, FollowerEvent, ReadOutcome, Recipe, Roots, SetLoader, Tree, Unfit, Verdict, WatchTiming, load};
 
 /// Time limit for a result that must come.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -442,4 +442,30 @@ async fn constant_edits_do_not_postpone_the_read_of_all_files() {
         fixture.write("outside/b", "new");
         fixture.write("site/a.yaml", &edits.to_string());
     }
+}
+
+#[test]
+fn a_file_system_that_hangs_ends_each_read_with_the_limit() {
+    let fixture = Fixture::new();
+    fixture.write("site/a.yaml", "profiles: [{name: web}]");
+    let ReadOutcome::Whole(tree) = scan(&[fixture.path("site")], None).outcome else { panic!("no tree") };
+    let loader = SetLoader::of_source(&Default::default(), &fixture.path("site"));
+    let mut builder = tokio::runtime::Builder::new_current_thread();
+    let runtime = builder.enable_time().start_paused(true).max_blocking_threads(1).build().expect("a runtime");
+    // The only thread for file operations does not return.
+    let (_release, held) = std::sync::mpsc::channel::<()>();
+    runtime.spawn_blocking(move || held.recv());
+    runtime.spawn(async {
+        loop {
+            tokio::time::advance(Duration::from_secs(1)).await;
+        }
+    });
+    runtime.block_on(async {
+        let why = loader.read(GitLock::Respected).await.expect_err("a limit").to_string();
+        assert_eq!(why, "its file system did not answer within 60 s");
+        assert!(matches!(fixture.follow("site").next().await, FollowerEvent::Nothing(same) if same == why));
+        let parse = async |tree, recipe| Ok::<_, ()>(load(tree, &recipe).into());
+        let set = loader.load(tree, parse, &mut Default::default()).await;
+        assert!(matches!(set, Err(Unfit::Incomplete(why)) if why.ends_with("were not read within 60 s")));
+    });
 }

@@ -57,6 +57,10 @@ fn serve_https(lab: &Lab) -> String {
 }
 
 fn answer(mut stream: TcpStream, config: Arc<ServerConfig>, root: &Path) -> io::Result<()> {
+    while root.join("pause").exists() {
+        std::fs::write(root.join("paused"), "")?;
+        std::thread::sleep(Duration::from_millis(50));
+    }
     let mut first = [0];
     if stream.peek(&mut first)? == 1 && first == *b"C" {
         head(&mut stream)?;
@@ -183,5 +187,24 @@ fn a_push_hook_that_proves_the_secret_starts_a_sync() {
         for shown in [&["source", "show", "site"][..], &["export", "--with-sources"], &["audit", "list"]] {
             assert!(!node.run_ok(shown).contains(secret), "{shown:?}");
         }
+    });
+}
+
+#[test]
+fn drift_is_repaired_while_the_git_server_keeps_a_fetch_waiting() {
+    with_server(|lab| {
+        let (node, ca, token) = (&lab.nodes[0], serve_https(lab), format!("file:{}", lab.write("token", TOKEN)));
+        let url = "https://10.93.0.1/repo/.git";
+        node.run_ok(&["source", "add", "site", "--git", url, "--git-ca", &ca, "--token", &token, "--interval", "5s"]);
+        wait_cpus(lab, "1");
+        let pause = lab.write("pause", "");
+        wait_for("the next fetch", TIMEOUT, || lab.dir.path().join("paused").exists());
+        commit(lab, 2);
+        node.run_ok(&["profile", "set", "web", "limits.cpu=9"]);
+        wait_cpus(lab, "1");
+        assert!(node.log().contains("waiting for the git server"));
+        assert_eq!(status(node, "site")["reason"], "Applied", "the repair has waited for the fetch to fail");
+        std::fs::remove_file(pause).expect("removed");
+        wait_cpus(lab, "2");
     });
 }

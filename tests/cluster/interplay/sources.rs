@@ -123,3 +123,19 @@ profiles: [{name: default, project: shop, devices: {eth0: {type: nic, network: b
         lab.sh(1, "seedbed network show br7", &["not found"]);
     });
 }
+
+#[test]
+fn a_volume_is_not_pruned_while_the_files_of_a_source_beside_it_cannot_be_listed() {
+    with_simulated(|lab| {
+        for name in ["a", "b"] {
+            let file = format!("mkdir -p site/{name}; echo 'profiles: [{{name: {name}}}]' >site/{name}/p.yaml");
+            lab.sh(0, &format!("{file}; seedbed source add {name} --path site --layer {name} --prune"), &[]);
+        }
+        let volume = "echo 'storage_volumes: [{name: v, pool: data, delete: allow}]' >site/a/v.yaml";
+        lab.sh(0, &format!("{volume}; seedbed source sync a; seedbed storage volume snapshot data v marker"), &[]);
+        let moved = "touch outside; ln -s $PWD/outside site/b/x.yaml; mv site/a/v.yaml site/b";
+        lab.sh(1, &format!("{moved}; seedbed source sync a"), &["the source `b`, whose manifests cannot be read"]);
+        let sync = "rm site/b/x.yaml; seedbed source sync a; seedbed source sync b";
+        lab.sh(0, &format!("{sync}; seedbed storage volume list data"), &["v/marker"]);
+    });
+}

@@ -331,3 +331,28 @@ impl Complaints {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn ciphertext_is_neither_the_password_of_a_new_repository_nor_a_credential() {
+        let dir = tempfile::tempdir().unwrap();
+        let [file, location, cache] = ["secret", "repository", "cache"].map(|name| dir.path().join(name));
+        std::fs::write(&file, "KEY=ENC[AES256_GCM,data:c2VjcmV0,iv:YQ==,tag:YQ==,type:str]\n").unwrap();
+        let mut repository = BackupRepository {
+            target: "offsite".to_owned(),
+            location: location.display().to_string(),
+            password_file: file.clone(),
+            environment_file: None,
+            options: Default::default(),
+        };
+        let as_password = Restic::new(&repository, cache.clone()).unwrap().create().await.unwrap_err();
+        repository.environment_file = Some(file);
+        for error in [as_password, Restic::new(&repository, cache).err().unwrap()].map(|it| format!("{it:?}")) {
+            assert!(error.contains("encrypted with SOPS") && !error.contains("c2VjcmV0"), "{error}");
+        }
+        assert!(!location.exists());
+    }
+}
