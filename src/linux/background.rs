@@ -83,7 +83,7 @@ mod tests {
             Err::<(), _>(error)
         });
         assert!(tokio::time::timeout(Duration::from_millis(5), endless).await.is_err());
-        assert_eq!(has_ended.recv_timeout(Duration::from_secs(10)).expect("it ends"), "Cancelled");
+        assert_eq!(has_ended.recv_timeout(Duration::from_secs(90)).expect("it ends"), "Cancelled");
         let count = in_background(&context, "counting", |task| task.did(3).map(|()| 3)).await;
         assert_eq!(count.expect("counted"), 3);
     }

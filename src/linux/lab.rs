@@ -16,7 +16,7 @@ use seedbed_host::{
     HostError, IdRange, ImagePart, Limits, PoolStep, StepContext, VolumeId, VolumeKind, VolumeSource, VolumeStep,
 };
 use seedbed_model::{Config, Revision};
-use seedbed_test_support::skip;
+use seedbed_test_support::{lab, skip};
 
 /// The first program of the tests' containers: it ends when it is asked to, unless it is stubborn, and waits for nobody.
 const INIT: &str = "#!/bin/sh
@@ -178,18 +178,17 @@ impl Drop for Lab {
 }
 
 /// A network of a test's own, entered as `ip netns exec` does it: with a `/sys` that shows it. Only the thread of the test is there.
-pub struct Namespace(String);
+pub struct Namespace {
+    _removed_on_drop: lab::Namespace,
+}
 
 impl Namespace {
     /// Enters a new one. Nothing of it is left when it is dropped.
     pub fn enter() -> Self {
         use rustix::mount::{MountFlags, MountPropagationFlags, UnmountFlags, mount, mount_change, unmount};
         use rustix::thread::{LinkNameSpaceType, UnshareFlags, move_into_link_name_space, unshare_unsafe};
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let this = Self(format!("sbct-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed)));
-        let made = std::process::Command::new("ip").args(["netns", "add", &this.0]).status();
-        assert!(made.expect("ip runs").success());
-        let file = std::fs::File::open(Path::new("/run/netns").join(&this.0)).expect("it has a file");
+        let namespace = lab::Namespace::create();
+        let file = std::fs::File::open(namespace.path()).expect("it has a file");
         let network = Some(LinkNameSpaceType::Network);
         move_into_link_name_space(std::os::fd::AsFd::as_fd(&file), network).expect("root may enter it");
         #[expect(unsafe_code, reason = "a thread is prepared")]
@@ -199,13 +198,7 @@ impl Namespace {
         mount_change("/", MountPropagationFlags::DOWNSTREAM | MountPropagationFlags::REC).expect("nobody else sees it");
         unmount("/sys", UnmountFlags::DETACH).expect("unmounted");
         mount("sysfs", "/sys", "sysfs", MountFlags::empty(), None).expect("a new /sys");
-        this
-    }
-}
-
-impl Drop for Namespace {
-    fn drop(&mut self) {
-        let _gone = std::process::Command::new("ip").args(["netns", "del", &self.0]).output();
+        Self { _removed_on_drop: namespace }
     }
 }
 

@@ -350,8 +350,16 @@ mod tests {
         let unread = read("exec sleep 1000", Duration::from_millis(500)).await.expect_err("late");
         assert!(unread.is_passing() && begun.elapsed() < LONG, "{unread}");
         let (dir, process) = process("exec sleep 1000", LONG);
-        let waited = timeout(Duration::from_secs(1), process.load(Vec::new(), &Recipe::default(), None)).await;
-        assert!(waited.is_err(), "{waited:?}");
+        let started = async {
+            while !fs::read_to_string(dir.path().join("pid")).is_ok_and(|it| it.ends_with('\n')) {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+        };
+        let recipe = Recipe::default();
+        tokio::select! {
+            ended = process.load(Vec::new(), &recipe, None) => panic!("{ended:?}"),
+            () = started => {}
+        }
         let pid = fs::read_to_string(dir.path().join("pid")).expect("it has begun").trim().to_owned();
         let is_gone = || {
             let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();

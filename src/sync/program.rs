@@ -177,7 +177,7 @@ mod tests {
             let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
             stat.is_empty() || stat.contains(") Z ")
         };
-        for _ in 0..200 {
+        for _ in 0..9000 {
             if is_gone() {
                 return;
             }

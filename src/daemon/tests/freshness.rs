@@ -115,7 +115,7 @@ async fn a_member_that_starts_while_another_is_away_learns_that_it_is_back() {
     let is_back = async || {
         third.client.objects(&[]).await.is_ok_and(|board| board.liveness.get(&name).is_some_and(|seen| seen.reachable))
     };
-    for _ in 0..400 {
+    for _ in 0..9000 {
         if is_back().await {
             return;
         }

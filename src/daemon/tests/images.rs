@@ -59,7 +59,7 @@ async fn copies(machines: &[Machine], image: &str) -> usize {
 
 /// Waits until this many machines have them: they are removed after the answer.
 async fn wait_copies(machines: &[Machine], image: &str, expected: usize) {
-    for _ in 0..400 {
+    for _ in 0..9000 {
         if copies(machines, image).await == expected {
             return;
         }

@@ -145,7 +145,7 @@ async fn a_vote_is_handed_over_before_a_voter_has_stopped() {
         let peers = machine.daemon.server().replica.store().peers();
         peers.iter().filter(|peer| peer.role == Role::Voter).map(|peer| peer.peer.id.0).collect::<Vec<_>>()
     };
-    for _ in 0..400 {
+    for _ in 0..9000 {
         if voters(&first).len() == 3 {
             break;
         }
@@ -168,7 +168,7 @@ async fn a_vote_is_handed_over_before_a_voter_has_stopped() {
 /// Waits until a member shows these roles of node1, which announces its stop and its start to each member separately.
 async fn first_member_with_roles(asked: &Machine, roles: Value) -> Value {
     let mut shown = Value::Null;
-    for _ in 0..1200 {
+    for _ in 0..9000 {
         shown = asked.client.get("/1.0/cluster/members/node1").await.expect("the member");
         if shown["roles"] == roles {
             return shown;

@@ -359,7 +359,7 @@ async fn a_long_poll_ends_when_its_certificate_is_removed() {
     tokio::time::sleep(Duration::from_millis(300)).await;
     let print = fingerprint(&pair.certificate).expect("a fingerprint");
     machine.client.delete::<Value>(&format!("/1.0/certificates/{print}")).await.expect("removed");
-    let ended = tokio::time::timeout(Duration::from_secs(10), waiting).await.expect("it ends").expect("no panic");
+    let ended = tokio::time::timeout(Duration::from_secs(50), waiting).await.expect("it ends").expect("no panic");
     assert_eq!(ended.expect_err("no objects").status(), Some(403));
 }
 

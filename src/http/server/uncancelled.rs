@@ -37,7 +37,7 @@ mod tests {
 
     use super::*;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_change_is_made_although_its_caller_has_hung_up() {
         for (method, ends) in [(Method::POST, true), (Method::GET, false)] {
             let (sender, mut ended) = mpsc::unbounded_channel();

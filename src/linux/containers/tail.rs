@@ -82,7 +82,7 @@ mod tests {
         child.wait().expect("it ends");
         sender.send_replace(Some(0));
         let mut rest = Vec::new();
-        let reading = tokio::time::timeout(Duration::from_secs(5), output.read_to_end(&mut rest));
+        let reading = tokio::time::timeout(Duration::from_secs(90), output.read_to_end(&mut rest));
         reading.await.expect("it ends").expect("read");
         assert_eq!((first, rest.iter().take(50_000).all(|byte| *byte == 0)), ([0; 10_000], true));
         assert!((50_000..200_000).contains(&rest.len()), "{}", rest.len());

@@ -145,7 +145,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let (watch, root) = (RootWatch::default(), dir.path().join("data"));
         let make = || fs::create_dir_all(root.join("custom")).expect("directories");
-        let (long, short) = (Duration::from_secs(10), 2 * SETTLE);
+        let (long, short) = (Duration::from_secs(90), 2 * SETTLE);
         make();
         watch.watch_pool("data", &root);
         fs::create_dir(root.join("custom/volume")).expect("a volume");

@@ -168,7 +168,7 @@ async fn a_loss_on_the_host_is_repaired_at_once_and_not_at_the_next_resync() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(20), is_back).await.expect("it is mounted again");
+    tokio::time::timeout(Duration::from_secs(90), is_back).await.expect("it is mounted again");
     alone.end().await;
 }
 

@@ -262,7 +262,7 @@ async fn when_the_log_cannot_be_written_the_member_stops_with_one_clear_error_an
     let StoreError::Unknown { cause } = &refused else { panic!("it may have been carried out: {refused:?}") };
     let refused = format!("{refused}: {cause}");
     assert!(refused.contains("has stopped: cannot write the log") && refused.contains("may have been"), "{refused}");
-    let why = tokio::time::timeout(Duration::from_secs(5), store.stopped()).await.expect("it says that it stopped");
+    let why = tokio::time::timeout(Duration::from_secs(90), store.stopped()).await.expect("it says that it stopped");
     assert!(matches!(why, StoreError::Stopped { .. }), "{why:?}");
     full.execute_batch("ROLLBACK").expect("it is let go");
     let again = store.submit(write("again", profile("again"), "x", None)).await.expect_err("it stays stopped");

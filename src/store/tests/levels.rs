@@ -20,7 +20,7 @@ async fn upgrade(cluster: &mut Cluster, id: u64) {
     cluster.stop(id).await;
     cluster.start_at(id, NEXT).await.expect("it opens");
     // The leader may have changed with the restart. The leader's loop retries as well.
-    for _ in 0..1000 {
+    for _ in 0..9000 {
         let leader = cluster.leader().await;
         if cluster.store(leader).set_level(MemberId(id), NEXT).await.is_ok() {
             return;

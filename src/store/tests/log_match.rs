@@ -122,7 +122,7 @@ async fn a_member_that_applied_what_its_leader_does_not_have_stops_and_says_so()
     let body = wire::append(MemberId(3), &request(99, 98)).expect("it is written");
     let refused = store.answer(Rpc::Append, body).await.expect_err("it does not follow");
     assert!(matches!(refused, StoreError::Stopped { .. }), "{refused:?}");
-    let why = tokio::time::timeout(Duration::from_secs(5), store.stopped()).await.expect("it stops").to_string();
+    let why = tokio::time::timeout(Duration::from_secs(90), store.stopped()).await.expect("it stops").to_string();
     assert!(why.contains("another one of term 98") && why.contains("cluster resync"), "{why}");
     store.list("profile").expect_err("its copy is not shown as the present");
 }

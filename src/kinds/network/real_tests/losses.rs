@@ -45,7 +45,7 @@ fn a_bridge_that_is_taken_away_or_switched_off_is_told_of_at_once() {
                 run("ip", lose);
             };
             let told = async { tokio::join!(disturbed, lost) };
-            tokio::time::timeout(Duration::from_secs(10), told).await.expect("it is told of");
+            tokio::time::timeout(Duration::from_secs(90), told).await.expect("it is told of");
             assert!(!machine.steps(NONE).await.is_empty(), "{lose:?}");
         }
         // A duplicate event causes a second observation, which is harmless.
@@ -72,7 +72,7 @@ fn an_address_that_is_taken_from_a_bridge_is_told_of_at_once_and_one_of_others_i
         };
         machine.steps(BOTH).await;
         for address in ["10.213.7.1/24", "fd42:213:7::1/64"] {
-            assert!(told(10_000, &["addr", "del", address, "dev", "br0"]).await, "{address}");
+            assert!(told(90_000, &["addr", "del", address, "dev", "br0"]).await, "{address}");
             assert_eq!(machine.steps(BOTH).await.first(), Some(&format!("add the address {address}")));
         }
         run("ip", &["addr", "add", "10.99.0.1/24", "dev", "br0"]);

@@ -10,7 +10,6 @@ use std::future::Future;
 use std::os::fd::AsFd;
 use std::path::Path;
 use std::process::{Command, Output};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
@@ -22,37 +21,14 @@ use crate::registry::{ActOutcome, AnyActuator, Intent, Local, Work};
 use seedbed_host::{BridgeFacts, BridgeMedium, Host, Lasting, Link, Reach, StepContext};
 use seedbed_linux as linux;
 use seedbed_model::{Config, Key, Revision, Spec};
-
-static COUNT: AtomicU32 = AtomicU32::new(0);
+use seedbed_test_support::lab::Namespace;
 
 const NAT: &[(&str, &str)] = &[("ipv4.address", "10.213.7.1/24"), ("ipv4.nat", "true"), ("ipv6.address", "none")];
 const NONE: &[(&str, &str)] = &[("ipv4.address", "none"), ("ipv6.address", "none")];
 
-/// A network namespace that is removed with its contents, even when a test fails.
-struct Namespace(String);
-
-impl Namespace {
-    fn new() -> Self {
-        let count = COUNT.fetch_add(1, Ordering::SeqCst);
-        let this = Self(format!("sbnet-{}-{count}", std::process::id()));
-        run("ip", &["netns", "add", &this.0]);
-        this
-    }
-
-    fn enter(&self) {
-        let file = fs::File::open(Path::new("/run/netns").join(&self.0)).expect("the namespace has a file");
-        move_into_link_name_space(file.as_fd(), Some(LinkNameSpaceType::Network)).expect("root may enter it");
-    }
-}
-
-impl Drop for Namespace {
-    fn drop(&mut self) {
-        let pids = attempt("ip", &["netns", "pids", &self.0]);
-        for pid in String::from_utf8_lossy(&pids.stdout).split_whitespace() {
-            attempt("kill", &["-9", pid]);
-        }
-        attempt("ip", &["netns", "del", &self.0]);
-    }
+fn enter(namespace: &Namespace) {
+    let file = fs::File::open(namespace.path()).expect("the namespace has a file");
+    move_into_link_name_space(file.as_fd(), Some(LinkNameSpaceType::Network)).expect("root may enter it");
 }
 
 fn attempt(program: &str, args: &[&str]) -> Output {
@@ -166,10 +142,10 @@ fn on_a_machine<F: Future<Output = ()>>(test: fn(Machine) -> F) {
         seedbed_test_support::skip(lack);
         return;
     }
-    let namespace = Namespace::new();
+    let namespace = Namespace::create();
     let thread = std::thread::scope(|scope| {
         let body = || {
-            namespace.enter();
+            enter(&namespace);
             let state = TempDir::new().expect("a directory");
             let host = linux::host(state.path());
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");

@@ -107,13 +107,13 @@ fn clients_get_addresses_and_leases_are_listed() {
         let pairs =
             [NAT, &[("bridge.external_interfaces", "eth1"), ("ipv4.dhcp.ranges", "10.213.7.40-10.213.7.40")]].concat();
         machine.steps(&pairs).await;
-        let far = Namespace::new();
-        run("ip", &["link", "set", "far1", "netns", &far.0]);
-        run("ip", &["-n", &far.0, "link", "set", "far1", "up"]);
-        run("ip", &["-n", &far.0, "route", "add", "255.255.255.255", "dev", "far1"]);
+        let far = Namespace::create();
+        run("ip", &["link", "set", "far1", "netns", far.name()]);
+        run("ip", &["-n", far.name(), "link", "set", "far1", "up"]);
+        run("ip", &["-n", far.name(), "route", "add", "255.255.255.255", "dev", "far1"]);
         let offered = std::thread::scope(|scope| {
             let desired = || {
-                far.enter();
+                enter(&far);
                 discover([0x00, 0x16, 0x3e, 1, 2, 3], "guest")
             };
             scope.spawn(desired).join().expect("the client ends")
@@ -135,10 +135,10 @@ fn a_container_gets_the_address_and_the_name_that_are_kept_for_it() {
         run("ip", &["link", "set", "lo", "up"]);
         run("ip", &["link", "add", "eth1", "type", "veth", "peer", "name", "far1"]);
         machine.steps(&[NAT, &[("bridge.external_interfaces", "eth1")]].concat()).await;
-        let far = Namespace::new();
-        run("ip", &["link", "set", "far1", "netns", &far.0]);
-        run("ip", &["-n", &far.0, "link", "set", "far1", "up"]);
-        run("ip", &["-n", &far.0, "route", "add", "255.255.255.255", "dev", "far1"]);
+        let far = Namespace::create();
+        run("ip", &["link", "set", "far1", "netns", far.name()]);
+        run("ip", &["-n", far.name(), "link", "set", "far1", "up"]);
+        run("ip", &["-n", far.name(), "route", "add", "255.255.255.255", "dev", "far1"]);
         let hwaddr = [0x00, 0x16, 0x3e, 1, 2, 3];
         let kept = Reservation {
             bridge: "br0".to_owned(),
@@ -151,7 +151,7 @@ fn a_container_gets_the_address_and_the_name_that_are_kept_for_it() {
         network.reserve("web1", std::slice::from_ref(&kept)).await.expect("reserved");
         let offered = std::thread::scope(|scope| {
             let desired = || {
-                far.enter();
+                enter(&far);
                 discover(hwaddr, "guest")
             };
             scope.spawn(desired).join().expect("the client ends")

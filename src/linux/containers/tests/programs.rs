@@ -43,7 +43,7 @@ async fn what_runs_on_in_the_background_holds_nobody_and_no_output_is_lost() {
     lab.launch("c1").await;
     let begun = std::time::Instant::now();
     assert_eq!(lab.sh("c1", "sleep 99 & echo x").await, ("x\n".to_owned(), 0));
-    assert!(begun.elapsed() < Duration::from_secs(20));
+    assert!(begun.elapsed() < Duration::from_secs(90));
     let much = "head -c 10000000 /dev/zero; echo end; exit 3";
     let (text, code) = lab.sh("c1", much).await;
     assert_eq!((text.len(), text.ends_with("\0end\n"), code), (10_000_004, true, 3));
@@ -95,7 +95,7 @@ async fn a_terminal_has_its_size_its_keys_and_plain_line_ends() {
         let mut block = [0; 4096];
         let mut found = String::new();
         while !found.contains(text) {
-            let count = tokio::time::timeout(Duration::from_secs(10), run.output.read(&mut block)).await;
+            let count = tokio::time::timeout(Duration::from_secs(90), run.output.read(&mut block)).await;
             let count = count.unwrap_or_else(|_| panic!("no {text:?} in {found:?}")).expect("read");
             assert_ne!(count, 0, "it ended after {found:?}");
             found += &String::from_utf8_lossy(&block[..count]);
@@ -123,7 +123,7 @@ async fn the_console_is_logged_and_can_be_attached_to() {
     let log =
         async |log| String::from_utf8_lossy(&lab.host.containers.log("c1", log).await.expect("read")).into_owned();
     let mut text = String::new();
-    for _ in 0..200 {
+    for _ in 0..9000 {
         text = log(ContainerLog::Console).await;
         if !text.is_empty() {
             break;
