@@ -41,7 +41,7 @@ DENY_VERSION := 0.20.2
 # Ubuntu has these packages too, unlike some of those for the tests.
 demo: PACKAGES := gcc libc6-dev iproute2 dnsmasq-base nftables lxc busybox-static $(if $(FAILOVER),btrfs-progs)
 demo: packages cargo
-	cargo build --profile demo
+	cargo build --profile demo --package seedbed
 	./target/demo/seedbed sandbox examples/three-members.yaml \
 	    $$(examples/busybox-image.sh target/busybox.tar.gz && echo --image target/busybox.tar.gz $(if $(FAILOVER),--failover))
 
@@ -239,7 +239,7 @@ clients: test-program client-tools $(if $(filter ansible pylxd,$(ONLY)),,lxd inc
 
 clients-quick: test-program client-tools
 	failed=0; for client in ansible pylxd; do \
-	    timeout --foreground 600 $(CLIENT_TESTS) --pattern test_$$client.py || failed=1; \
+	    timeout --foreground --signal KILL 600 $(CLIENT_TESTS) --pattern test_$$client.py || failed=1; \
 	done; exit $$failed
 
 client-tools: packages
