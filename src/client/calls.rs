@@ -98,6 +98,14 @@ impl Client {
         self.post(paths::PLAN, request).await
     }
 
+    /// The same with a query, for a plan that may be large.
+    #[doc(hidden)]
+    pub async fn plan_with<P: DeserializeOwned>(&self, query: &str, request: PlanRequest) -> Result<P, ClientError> {
+        let body = json(&request)?;
+        drop(request);
+        self.send(Method::POST, &format!("{}{query}", paths::PLAN), body).await?.large_metadata()
+    }
+
     /// Applies a manifest as one log entry. With `expect` only if the plan still has this digest.
     pub async fn apply(&self, request: &ApplyRequest) -> Result<ApplyReply, ClientError> {
         self.post(paths::APPLY, request).await

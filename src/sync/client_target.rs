@@ -21,7 +21,7 @@ impl Target for Client {
 
     fn plan(&self, request: PlanRequest, secrets: SecretsInPlan) -> TargetFuture<'_, Plan> {
         let query = if secrets == SecretsInPlan::Shown { "?secrets=1" } else { "" };
-        Box::pin(async move { Ok(self.post(&format!("{}{query}", paths::PLAN), &request).await?) })
+        Box::pin(self.plan_with(query, request).err_into())
     }
 
     fn drift<'a>(&'a self, request: &'a DriftRequest) -> TargetFuture<'a, DriftReport> {
