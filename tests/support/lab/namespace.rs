@@ -77,7 +77,9 @@ impl Drop for Namespace {
     fn drop(&mut self) {
         // Daemons leave helpers such as dnsmasq behind.
         let pids = Command::new("ip").args(["netns", "pids", &self.0]).output().map(|out| out.stdout);
-        for pid in String::from_utf8_lossy(&pids.unwrap_or_default()).split_whitespace() {
+        // A test may have entered the namespace itself.
+        let own = std::process::id().to_string();
+        for pid in String::from_utf8_lossy(&pids.unwrap_or_default()).split_whitespace().filter(|pid| *pid != own) {
             let _ = Command::new("kill").args(["-9", pid]).output();
         }
         let _ = Command::new("ip").args(["netns", "del", &self.0]).status();
