@@ -6,7 +6,7 @@ use seedbed_api::ApiError;
 use seedbed_kinds::source::access::HOOK_SECRET;
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::manual_apply::ManualApply;
-use seedbed_kinds::source::{SourceKind, SourceSpec, SourceStatus};
+use seedbed_kinds::source::{SourceKind, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{MemberName, Object, ProjectName, Timestamp};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::{Changes, commit_changes};
@@ -67,7 +67,8 @@ pub async fn set_status_and_commit(
         };
         let edited = edit(before.clone());
         let manual = object.as_ref().and_then(|object| ManualApply::stored(&object.spec));
-        let manual = manual.filter(|_| edited.last_success == before.last_success);
+        let is_synced = edited.state == SourceState::Ready && edited.handled > before.handled;
+        let manual = manual.filter(|_| edited.last_success == before.last_success && !is_synced);
         stored = manual.iter().fold(edited, |status, manual| manual.qualify(name, status));
         let earlier = object.as_ref().map(|object| CommitSummary::stored(&object.spec)).unwrap_or_default();
         let commits = CommitSummary::kept(earlier.clone(), read, &stored.commit);

@@ -33,6 +33,7 @@ impl ManualApply {
 
     /// The status of the source `name`, without the claim that its set is in force.
     pub fn qualify(&self, name: &str, status: SourceStatus) -> SourceStatus {
+        let status = SourceStatus { digest: String::new(), commit: String::new(), ..status };
         if status.state != SourceState::Ready {
             return status;
         }

@@ -16,8 +16,11 @@ pub fn add(replica: &Replica, plan: &Plan, state: &ClusterState, write: &mut Wri
     let Some(name) = plan.redeclared_source(state).filter(|_| !is_round) else { return Ok(()) };
     let Some(mut record) = replica.store().get(&SourceStatus::key(name)).map_err(store_failed)? else { return Ok(()) };
     let apply = ManualApply { by: write.by.clone(), at: write.at };
-    let status = apply.qualify(name, records::typed(&record)?);
-    record.spec.0.extend(records::spec_of(&status)?.0);
+    let before: SourceStatus = records::typed(&record)?;
+    // Empty fields are not written, so the earlier ones go first.
+    let earlier = records::spec_of(&before)?;
+    record.spec.0.retain(|field, _| !earlier.0.contains_key(field));
+    record.spec.0.extend(records::spec_of(&apply.qualify(name, before))?.0);
     apply.store(&mut record.spec);
     write.expect.push(records::unchanged(&record));
     write.changes.push(records::record(record.key, record.spec));

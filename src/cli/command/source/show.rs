@@ -88,6 +88,7 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
             .push(format!("  rolls changes out in waves of {waves}; stops after more than {}", plural(max, "failure")));
     }
     match status.last_success {
+        Some(_) if status.digest.is_empty() => lines.push("  in force: what `apply --source` has applied".to_owned()),
         Some(at) => {
             lines.push(format!("  in force: {} at revision {}, {}", in_force(&status), status.applied, rfc3339(at)))
         }
