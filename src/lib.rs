@@ -79,6 +79,7 @@
 //! - **A plan is a value; carrying it out makes no choices.** `seedbed plan` shows exactly what an apply commits, as one
 //!   entry. Addresses and members are chosen while planning. The entry is refused when an object that it changes or
 //!   relies on has another generation than in the plan, or when somebody has begun to use an object that it removes.
+//! - **One state after a plan.** Rules judge the result of changes on `plan/overlay.rs`, which tests compare with the store.
 //! - **One way to commit.** `service/commit` decides on the current state, submits, decides again when another entry came
 //!   first, and waits for the members. Applies, single objects, joins and sources all use it. The loops submit by
 //!   themselves, and try again in their next round. So do the first records of a server and of a cluster, which have no rival,

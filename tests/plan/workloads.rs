@@ -303,3 +303,18 @@ fn an_instance_keeps_its_root_when_its_image_leaves_the_declaration() {
     assert_eq!(keys(&applied(&mut world, &SyncPolicy::default(), &text("")), Action::Adopt), ["instance/a"]);
     assert_eq!(world.object("instance/a").spec.text("image"), image);
 }
+
+#[test]
+fn a_new_instance_keeps_only_the_volume_on_its_own_member_from_being_pruned() {
+    for (member, deleted) in [("node1", vec![]), ("node2", vec!["storage-volume/data/custom/a@node1"])] {
+        let mut world = World::with_members(2);
+        world.put(&Key::new("source", "site"), PlacementPolicy::Record, json!({"path": "/srv", "config": {}}));
+        let sync_policy = SyncPolicy { source: Some("site".to_owned()), prune: Some(10), ..SyncPolicy::default() };
+        let on =
+            |members| format!("{POOL}storage_volumes: [{{name: a, pool: data, delete: allow, members: {members}}}]");
+        applied(&mut world, &sync_policy, &on("{node1: {}, node2: {}}"));
+        let devices = "{root: {type: disk, path: /, pool: data}, a: {type: disk, path: /a, pool: data, source: a}}";
+        let user = format!("\ninstances: [{{name: db, image: box, members: {{{member}: {{}}}}, devices: {devices}}}]");
+        assert_eq!(keys(&applied(&mut world, &sync_policy, &(on("{node2: {}}") + &user)), Action::Delete), deleted);
+    }
+}
