@@ -274,7 +274,7 @@ bench-members: packages release
 bench-probes: packages release
 	tests/bench/probes
 
-# Build times beside release a5b9871b: more than an hour. ONLY is one of edit, small, release and test.
+# Build times beside release 6b3c8e9a: several hours. ONLY is one of edit, small, demo, release, test and ci.
 .PHONY: bench-build
 bench-build: packages toolchain
 	tests/bench/build.py $(ONLY)

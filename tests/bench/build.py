@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""build.py [edit|small|release|test]...: build times of the newest commit beside those of release a5b9871b.
+"""build.py [edit|small|demo|release|test|ci]...: build times of the newest commit beside those of release 6b3c8e9a.
 
 Each side is built in a clone of its own with an empty target directory, one build at a time. Run it on an idle machine.
 """
@@ -13,17 +13,12 @@ from collections.abc import Callable
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-RIVAL = "a5b9871b"
-# For each crate: a file of it in the release, and the same file now.
-EDITED = {
-    "cli": ("src/cli/editor.rs", "src/cli/editor.rs"),
-    "ui": ("src/ui/links.rs", "src/ui/links.rs"),
-    "linux": ("src/host/linux/clock.rs", "src/linux/clock.rs"),
-}
+RIVAL = "6b3c8e9a"
+EDITED = {"cli": "src/cli/editor.rs", "ui": "src/ui/links.rs", "linux": "src/linux/clock.rs"}
 
 
 def run(clone: Path, command: str) -> tuple[float, float]:
-    """The seconds that a command takes, and the GiB of its largest process."""
+    """The seconds that a command takes, on the clock and on the processors."""
     begun = time.monotonic()
     with tempfile.TemporaryFile() as log:
         process = subprocess.Popen(command.split(), cwd=clone, stdout=log, stderr=log)
@@ -31,12 +26,12 @@ def run(clone: Path, command: str) -> tuple[float, float]:
         if status != 0:
             log.seek(0)
             sys.exit(f"{log.read().decode()[-4000:]}\n`{command}` has failed in {clone}")
-    return time.monotonic() - begun, usage.ru_maxrss / 2**20
+    return time.monotonic() - begun, usage.ru_utime + usage.ru_stime
 
 
 def compare(what: str, before: tuple[float, float], now: tuple[float, float]) -> None:
-    sides = " | ".join(f"{seconds:.0f} s, {memory:.1f} GiB" for seconds, memory in (before, now))
-    print(f"| {what} | {sides} | {now[0] / before[0]:.2f} |", flush=True)
+    sides = " | ".join(f"{seconds:.0f} s, {cpu:.0f} s of CPU" for seconds, cpu in (before, now))
+    print(f"| {what} | {sides} | {now[0] / before[0]:.2f}, {now[1] / before[1]:.2f} |", flush=True)
 
 
 def after_edit(clone: Path, file: str, command: str) -> tuple[float, float]:
@@ -46,29 +41,23 @@ def after_edit(clone: Path, file: str, command: str) -> tuple[float, float]:
 
 
 def edit(old: Path, new: Path) -> None:
-    whole = "cargo test --locked --no-run --lib"
-    run(old, whole)
-    for crate, (old_file, new_file) in EDITED.items():
-        alone = f"{whole} --package seedbed-{crate}"
-        run(new, alone)
-        before, now = after_edit(old, old_file, whole), after_edit(new, new_file, alone)
+    for crate, file in EDITED.items():
+        command = f"cargo test --locked --no-run --lib --package seedbed-{crate}"
+        run(old, command)
+        run(new, command)
+        before, now = after_edit(old, file, command), after_edit(new, file, command)
         compare(f"unit tests after an edit in `{crate}`", before, now)
 
 
-def small(old: Path, new: Path) -> None:
-    demo = "cargo build --locked --profile demo"
-    compare(
-        "`seedbed-lite` beside the program of `make demo`", run(old, demo), run(new, f"{demo} --package seedbed-lite")
-    )
+def fresh(command: str) -> Callable[[Path, Path], None]:
+    return lambda old, new: compare(f"`{command}` in a fresh clone", run(old, command), run(new, command))
 
 
 def release(old: Path, new: Path) -> None:
     command = "cargo build --locked --release --bin seedbed"
     compare("a clean release build", run(old, command), run(new, command))
-
-
-def test(old: Path, new: Path) -> None:
-    compare("`make test` from a clean clone", run(old, "make test"), run(new, "make test"))
+    before, now = ((clone / "target/release/seedbed").stat().st_size / 1e6 for clone in (old, new))
+    print(f"| its size | {before:.1f} MB | {now:.1f} MB | {now / before:.2f} |", flush=True)
 
 
 def clone_of(commit: str, work: Path) -> Path:
@@ -80,7 +69,14 @@ def clone_of(commit: str, work: Path) -> Path:
 
 
 def main() -> None:
-    parts: dict[str, Callable[[Path, Path], None]] = {"edit": edit, "small": small, "release": release, "test": test}
+    parts: dict[str, Callable[[Path, Path], None]] = {
+        "edit": edit,
+        "small": fresh("cargo build --locked --profile demo --package seedbed-lite"),
+        "demo": fresh("make demo"),
+        "release": release,
+        "test": fresh("make test"),
+        "ci": fresh(".ci/run"),
+    }
     if not set(sys.argv[1:]) <= set(parts):
         sys.exit(__doc__)
     print(f"| | {RIVAL} | now | ratio |\n|---|---|---|---|", flush=True)
