@@ -3,34 +3,9 @@
 //! [`World::try_commit`] checks that for every write of this suite, the drawn ones included.
 
 use seedbed::kinds::Rng as _;
-use seedbed::model::{
-    Change, ClusterState, Command, Config, Key, Management, Object, Phase, PlacementPolicy, Put, Spec, Stage,
-    Timestamp, Write,
-};
-use seedbed_plan::Overlay;
+use seedbed::model::{Change, Command, Config, Key, Management, PlacementPolicy, Put, Spec, Stage, Timestamp, Write};
 
 use crate::world::{Lcg, World, name};
-
-/// The fields that the overlay predicts.
-fn predicted(object: &Object) -> impl PartialEq + std::fmt::Debug {
-    let Object { spec, applied, references, placement_policy, placements, management, .. } = object;
-    let members: Vec<_> = placements.iter().map(|(member, it)| (member, it.assignment, &it.config)).collect();
-    (spec, applied, references, placement_policy, members, Management { waves: None, ..management.clone() })
-}
-
-pub fn assert_predicts(before: &ClusterState, changes: &[Change], stored: &ClusterState) {
-    if changes.iter().any(|it| matches!(it, Change::ForgetMember { .. } | Change::RenameMember { .. })) {
-        return;
-    }
-    let (lazy, merged) = (Overlay::after(before, changes), Overlay::after(before, changes).into_state());
-    let is_history =
-        |it: &Key| changes.iter().any(|change| matches!(change, Change::Remember { key, .. } if key == it));
-    for key in stored.objects.keys().chain(merged.objects.keys()).filter(|key| !is_history(key)) {
-        let [ours, real] = [&merged, stored].map(|state| state.get(key).filter(|it| it.phase != Phase::Deleting));
-        assert_eq!(ours.map(predicted), real.map(predicted), "{key} after {changes:?}");
-        assert_eq!(lazy.spec(key), merged.get(key).map(|it| &it.spec), "{key} after {changes:?}");
-    }
-}
 
 fn drawn(rng: &mut Lcg) -> Change {
     let policies = [PlacementPolicy::Record, PlacementPolicy::Everywhere, PlacementPolicy::One];

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use seedbed::kinds::{self, Rng};
 use seedbed::manifest::{self, Options, Source};
 use seedbed::model::{
-    Change, ClusterState, Command, Condition, Config, Declared, Desired, Finding, Key, LastSeen, Liveness, MemberName,
-    PlacementPhase, PlacementPolicy, PlacementReport, Put, Reply, Report, Revision, Spec, Stage, SyncPolicy, Timestamp,
-    Write,
+    Change, ClusterState, Command, Condition, Config, Declared, Desired, Finding, Key, LastSeen, Liveness, Management,
+    MemberName, Object, Phase, PlacementPhase, PlacementPolicy, PlacementReport, Put, Reply, Report, Revision, Spec,
+    Stage, SyncPolicy, Timestamp, Write,
 };
 use seedbed::plan::lxd::{self, ApiRequest, Stamp};
 use seedbed::plan::{Context, Mode, Plan, plan, read_set};
 use seedbed::store::MemoryState;
+use seedbed_plan::Overlay;
 use serde_json::json;
 
 /// A repeatable sequence of numbers.
@@ -105,7 +106,7 @@ impl World {
         if let Command::Write(write) = command
             && reply == (Reply::Applied { revision: Revision(self.revision) })
         {
-            crate::overlay::assert_predicts(&before, &write.changes, self.state());
+            assert_predicts(&before, &write.changes, self.state());
         }
         for object in self.state().objects.values().filter(|object| kinds::find(object.key.kind.as_str()).is_some()) {
             let named = kinds::references(&object.key, &object.spec);
@@ -258,4 +259,26 @@ fn is_leaving(object: &seedbed::model::Object, member: &MemberName) -> bool {
     let is_withdrawn =
         |placement: &seedbed::model::Placement| placement.assignment == seedbed::model::Assignment::Withdrawn;
     object.phase == seedbed::model::Phase::Deleting || object.placements.get(member).is_some_and(is_withdrawn)
+}
+
+/// The fields that the overlay predicts.
+fn predicted(object: &Object) -> impl PartialEq + std::fmt::Debug {
+    let Object { spec, applied, references, placement_policy, placements, management, .. } = object;
+    let members: Vec<_> = placements.iter().map(|(member, it)| (member, it.assignment, &it.config)).collect();
+    (spec, applied, references, placement_policy, members, Management { waves: None, ..management.clone() })
+}
+
+/// Compares the overlay of the planner with what the store has made of the same changes.
+fn assert_predicts(before: &ClusterState, changes: &[Change], stored: &ClusterState) {
+    if changes.iter().any(|it| matches!(it, Change::ForgetMember { .. } | Change::RenameMember { .. })) {
+        return;
+    }
+    let (lazy, merged) = (Overlay::after(before, changes), Overlay::after(before, changes).into_state());
+    let is_history =
+        |it: &Key| changes.iter().any(|change| matches!(change, Change::Remember { key, .. } if key == it));
+    for key in stored.objects.keys().chain(merged.objects.keys()).filter(|key| !is_history(key)) {
+        let [ours, real] = [&merged, stored].map(|state| state.get(key).filter(|it| it.phase != Phase::Deleting));
+        assert_eq!(ours.map(predicted), real.map(predicted), "{key} after {changes:?}");
+        assert_eq!(lazy.spec(key), merged.get(key).map(|it| &it.spec), "{key} after {changes:?}");
+    }
 }
