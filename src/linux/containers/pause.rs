@@ -37,9 +37,7 @@ impl VolumeUsers for RunningContainers {
     }
 
     fn pause<'a>(&'a self, container: &'a str) -> HostFuture<'a, Option<Box<dyn Paused>>> {
-        Box::pin(async move {
-            Ok(Pause::begin(&self.state, container, &self.runner).await?.map(|pause| Box::new(pause) as _))
-        })
+        Box::pin(Pause::begin(&self.state, container, &self.runner))
     }
 
     fn resume_abandoned<'a>(&'a self, container: &'a str) -> HostFuture<'a, ()> {
@@ -97,13 +95,14 @@ async fn thaw(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
 }
 
 impl Pause {
-    /// Freezes a container; `None` when it is stopped or frozen already.
-    async fn begin(state: &Path, name: &str, runner: &Arc<dyn Runner>) -> Result<Option<Self>, HostError> {
+    /// See [`VolumeUsers::pause`].
+    async fn begin(state: &Path, name: &str, runner: &Arc<dyn Runner>) -> Result<Option<Box<dyn Paused>>, HostError> {
         let folder = Folder::of(state, name)?;
-        if is_frozen(&folder) != Some(false) {
+        let Some(is_frozen) = is_frozen(&folder) else { return Ok(None) };
+        if is_frozen {
             // The guard would thaw it in the middle of the copy.
-            folder.running().map_or(Ok(()), |_| leases::must_hold(&folder, &format!("copy the files of `{name}`")))?;
-            return Ok(None);
+            leases::must_hold(&folder, &format!("copy the files of `{name}`"))?;
+            return Ok((!is_paused(&folder)).then(|| Box::new(ForeignFreeze(folder)) as _));
         }
         let doing = format!("freeze the container `{name}` to copy its files");
         power::until_started(&folder, &doing).await?;
@@ -114,7 +113,7 @@ impl Pause {
             freeze_ahead(running).await;
         }
         power::freeze(runner.as_ref(), &folder, true, &doing).await?;
-        Ok(Some(pause))
+        Ok(Some(Box::new(pause)))
     }
 
     async fn finish(mut self) -> Result<(), HostError> {
@@ -122,11 +121,22 @@ impl Pause {
         let was_frozen = is_frozen(&folder) == Some(true);
         let thawed = thaw(self.runner.as_ref(), &folder).await;
         self.folder = None;
-        if was_frozen {
-            return thawed;
-        }
-        let doing = format!("copy the files of the container `{}`", folder.name);
-        Err(HostError::transient(doing, ReasonCode::SourceRuns, "it was stopped or restarted meanwhile"))
+        if was_frozen { thawed } else { Err(disturbed(&folder, "it was stopped or restarted meanwhile")) }
+    }
+}
+
+fn disturbed(folder: &Folder, cause: &str) -> HostError {
+    HostError::transient(format!("copy the files of the container `{}`", folder.name), ReasonCode::SourceRuns, cause)
+}
+
+/// A container that a user or the guard has frozen. They may thaw it during the copy: the guard does so just after a lease is
+/// renewed, which is also when the standby asks for its next round.
+struct ForeignFreeze(Folder);
+
+impl Paused for ForeignFreeze {
+    fn end(self: Box<Self>) -> HostFuture<'static, ()> {
+        let has_held = is_frozen(&self.0) == Some(true);
+        Box::pin(async move { if has_held { Ok(()) } else { Err(disturbed(&self.0, "it was thawed meanwhile")) } })
     }
 }
 

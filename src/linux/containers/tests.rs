@@ -148,6 +148,21 @@ async fn a_pause_that_meets_a_start_lets_the_start_end() {
 }
 
 #[tokio::test]
+async fn the_copy_of_a_frozen_container_fails_if_somebody_thaws_it_meanwhile() {
+    use crate::volumes::VolumeUsers as _;
+    let Some(lab) = Lab::with_engine() else { return };
+    let desired = lab.launch("c1").await;
+    let users = pause::RunningContainers { state: lab.state(), runner: Arc::new(crate::Tools) };
+    let begin = async || users.pause("c1").await.expect("no error").expect("it is watched");
+    lab.act(&desired, ContainerStep::Freeze).await;
+    begin().await.end().await.expect("it has stayed frozen");
+    assert_eq!(observed(&lab, &desired).await.power, Power::Frozen);
+    let copy = begin().await;
+    lab.act(&desired, ContainerStep::Unfreeze).await;
+    assert!(copy.end().await.expect_err("it has run").to_string().contains("thawed meanwhile"));
+}
+
+#[tokio::test]
 async fn the_power_state_alone_agrees_with_the_full_state() {
     let Some(lab) = Lab::with_engine() else { return };
     let (desired, containers) = (lab.launch("c1").await, &lab.host.containers);
