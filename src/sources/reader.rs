@@ -16,8 +16,9 @@ use super::outcome::{is_about_set, limited};
 use super::round::Round;
 use super::source_set::SourceSet;
 use super::tried::TriedSet;
-use crate::requests::{set_status_and_commit, source_status};
+use crate::requests::{RoundFacts, set_status_and_commit, source_status};
 use seedbed_kinds::source::commits::CommitSummary;
+use seedbed_kinds::source::manual_apply::ManualApply;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Finding, Generation, Heal, Object};
 use seedbed_service::ServerCore;
@@ -53,6 +54,8 @@ pub struct Reader {
     last_commit: Option<CommitSummary>,
     /// Why the last repair from the set in force has failed. The same error is logged once.
     repair_error: Option<String>,
+    /// See [`RoundFacts::manual_before`].
+    manual_before: Option<ManualApply>,
 }
 
 impl Reader {
@@ -84,6 +87,7 @@ impl Reader {
             ambiguity: None,
             last_commit: None,
             repair_error: None,
+            manual_before: None,
         }
     }
 
@@ -180,6 +184,8 @@ impl Reader {
 
     async fn evaluate(&mut self, tree: Tree, commit: &str, top: &Path) -> Verdict {
         let requests = *self.requests.borrow();
+        let record = self.server.replica.store().get(&SourceStatus::key(&self.name)).ok().flatten();
+        self.manual_before = record.and_then(|it| ManualApply::stored(&it.spec));
         let begun = *self.server.replica.store().applied().borrow();
         self.check_outside();
         let requested = if requests > self.status.handled { RoundCause::Requested } else { RoundCause::Routine };
@@ -327,14 +333,13 @@ impl Reader {
         let by = format!("source:{}", self.name);
         // A client may request a round meanwhile: that field belongs to the clients.
         let edit = |now: SourceStatus| SourceStatus { requested: now.requested, ..status.clone() };
-        while let Err(error) = set_status_and_commit(
-            &self.server,
-            (&self.name, &by),
-            (self.last_commit.as_ref(), self.outside.tried.as_ref()),
-            edit,
-        )
-        .await
-        {
+        let manual_before = self.manual_before.take();
+        let round = RoundFacts {
+            read: self.last_commit.as_ref(),
+            tried: self.outside.tried.as_ref(),
+            manual_before: manual_before.as_ref(),
+        };
+        while let Err(error) = set_status_and_commit(&self.server, (&self.name, &by), round, edit).await {
             tracing::debug!(source = %self.name, error = %error.message, "the status is not written yet");
             sleep(RETRY).await;
         }

@@ -47,14 +47,33 @@ pub async fn set_source_status(
     by: &str,
     edit: impl Fn(SourceStatus) -> SourceStatus + Send + Sync,
 ) -> Result<SourceStatus, ApiError> {
-    set_status_and_commit(server, (name, by), (None, None), edit).await
+    set_status_and_commit(server, (name, by), RoundFacts::default(), edit).await
 }
 
-/// The same, with the summary of the commit that was read last, and the set of the last trial.
+/// What the reader of a source stores beside its status.
+#[derive(Clone, Copy, Default)]
+pub struct RoundFacts<'a> {
+    /// The commit that was read last.
+    pub read: Option<&'a CommitSummary>,
+    /// The set of the last trial.
+    pub tried: Option<&'a TriedSet>,
+    /// The manual apply that was stored when the last round began. A round cannot have replaced a later one.
+    pub manual_before: Option<&'a ManualApply>,
+}
+
+impl RoundFacts<'_> {
+    /// Whether the round that has led from `before` to `after` has replaced the declarations of a manual apply.
+    fn supersedes(&self, manual: &ManualApply, before: &SourceStatus, after: &SourceStatus) -> bool {
+        let is_synced = after.state == SourceState::Ready && after.handled > before.handled;
+        self.manual_before == Some(manual) && (after.last_success != before.last_success || is_synced)
+    }
+}
+
+/// [`set_source_status`] for the reader of the source.
 pub async fn set_status_and_commit(
     server: &ServerCore,
     (name, by): (&str, &str),
-    (read, tried): (Option<&CommitSummary>, Option<&TriedSet>),
+    round: RoundFacts<'_>,
     edit: impl Fn(SourceStatus) -> SourceStatus + Send + Sync,
 ) -> Result<SourceStatus, ApiError> {
     let key = SourceStatus::key(name);
@@ -67,13 +86,12 @@ pub async fn set_status_and_commit(
         };
         let edited = edit(before.clone());
         let manual = object.as_ref().and_then(|object| ManualApply::stored(&object.spec));
-        let is_synced = edited.state == SourceState::Ready && edited.handled > before.handled;
-        let manual = manual.filter(|_| edited.last_success == before.last_success && !is_synced);
+        let manual = manual.filter(|manual| !round.supersedes(manual, &before, &edited));
         stored = manual.iter().fold(edited, |status, manual| manual.qualify(name, status));
         let earlier = object.as_ref().map(|object| CommitSummary::stored(&object.spec)).unwrap_or_default();
-        let commits = CommitSummary::kept(earlier.clone(), read, &stored.commit);
+        let commits = CommitSummary::kept(earlier.clone(), round.read, &stored.commit);
         let tried_before = object.as_ref().and_then(|object| TriedSet::stored(&object.spec));
-        let tried = tried.or(tried_before.as_ref());
+        let tried = round.tried.or(tried_before.as_ref());
         if object.is_some() && stored == before && commits == earlier && tried == tried_before.as_ref() {
             return Ok(Changes::default());
         }
@@ -157,4 +175,21 @@ async fn change(
     })
     .await?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_round_that_began_after_a_manual_apply_supersedes_it() {
+        let [first, second] = [1, 2].map(|at| ManualApply { by: "unix:0".to_owned(), at: Timestamp(at) });
+        let before = SourceStatus::default();
+        let synced = SourceStatus { state: SourceState::Ready, handled: 1, ..before.clone() };
+        let round = |manual_before| RoundFacts { manual_before, ..RoundFacts::default() };
+        assert!(round(Some(&second)).supersedes(&second, &before, &synced));
+        assert!(!round(Some(&second)).supersedes(&second, &before, &before));
+        assert!(!round(Some(&first)).supersedes(&second, &before, &synced));
+        assert!(!round(None).supersedes(&second, &before, &synced));
+    }
 }

@@ -7,22 +7,27 @@ use crate::replica::Replica;
 use seedbed_api::ApiError;
 use seedbed_kinds::source::SourceStatus;
 use seedbed_kinds::source::manual_apply::ManualApply;
-use seedbed_model::{ClusterState, Write};
+use seedbed_model::{ClusterState, Expect, Object, Write};
 use seedbed_plan::Plan;
 
 /// Changes the status of the source whose declarations a person replaces with this plan.
 pub fn add(replica: &Replica, plan: &Plan, state: &ClusterState, write: &mut Write) -> Result<(), ApiError> {
     let is_round = request_origin::now().is_some_and(|origin| !origin.source.is_empty());
     let Some(name) = plan.redeclared_source(state).filter(|_| !is_round) else { return Ok(()) };
-    let Some(mut record) = replica.store().get(&SourceStatus::key(name)).map_err(store_failed)? else { return Ok(()) };
+    let key = SourceStatus::key(name);
+    let stored = replica.store().get(&key).map_err(store_failed)?;
+    write.expect.push(Expect::at(key.clone(), stored.as_ref().map(Object::version)));
+    // The first round of a source may have committed, and not yet written its status.
+    let before: SourceStatus = stored.as_ref().map(records::typed).transpose()?.unwrap_or_default();
+    let mut record = stored.unwrap_or_else(|| Object::blank(key));
     let apply = ManualApply { by: write.by.clone(), at: write.at };
-    let before: SourceStatus = records::typed(&record)?;
+
     // Empty fields are not written, so the earlier ones go first.
     let earlier = records::spec_of(&before)?;
     record.spec.0.retain(|field, _| !earlier.0.contains_key(field));
     record.spec.0.extend(records::spec_of(&apply.qualify(name, before))?.0);
     apply.store(&mut record.spec);
-    write.expect.push(records::unchanged(&record));
+
     write.changes.push(records::record(record.key, record.spec));
     Ok(())
 }
