@@ -11,7 +11,7 @@ use seedbed_api::backup_targets::TargetBackup;
 use seedbed_host::backups::StoredBackup;
 use seedbed_kinds::backups::BackupRestore;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::lineage;
+use seedbed_kinds::data;
 use seedbed_model::{Config, Key, Object, Spec, Timestamp};
 use seedbed_service::rfc3339;
 
@@ -77,7 +77,7 @@ pub fn database_key() -> Key {
 impl BackupPart {
     /// The part for an instance or a volume of the cluster with this id.
     pub fn of(object: &Object, cluster: &str) -> Self {
-        let first = lineage::of(object).into_iter().next().map(|first| (first.key, first.uid));
+        let first = data::predecessors(object).into_iter().next().map(|first| (first.key, first.uid));
         let (key, uid) = first.unwrap_or_else(|| (object.key.clone(), object.uid));
         let own = || {
             let member =
@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn a_series_follows_a_rename_and_not_a_namesake() {
         let (first, mut renamed) = (object("instance/a", 7), object("instance/b", 9));
-        lineage::inherit(&mut renamed.spec, &first);
+        data::inherit(&mut renamed.spec, &first);
         let series = |object: &Object, cluster| BackupPart::of(object, cluster).series;
         assert_eq!(series(&renamed, "x"), series(&first, "x"));
         for (other, cluster) in [(object("instance/a", 8), "x"), (object("instance/c", 7), "x"), (first.clone(), "y")] {

@@ -15,7 +15,7 @@ use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::{ServerSnapshot, users};
 use crate::{mapping, product, refusals, restarts, state};
 use seedbed_api::PlanRequest;
-use seedbed_kinds::lineage::{LINEAGE, Predecessor};
+use seedbed_kinds::data::{LINEAGE, Predecessor};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};

@@ -99,7 +99,7 @@ impl OpenFollowUps {
 /// Whether an instance is a whole copy that waits to take the place of another. One that a person has started, or has given
 /// another name, stays as it is.
 fn is_unused_replacement(copy: &Object) -> bool {
-    let is_as_named = |name: String| name == copy.key.name || seedbed_kinds::lineage::of(copy).is_empty();
+    let is_as_named = |name: String| name == copy.key.name || seedbed_kinds::data::predecessors(copy).is_empty();
     InstanceIdentity::replaced_by(&copy.spec).is_some_and(|replaced| is_as_named(replaced.name))
         && copy.is_converged()
         && copy.spec.text("state").is_empty()

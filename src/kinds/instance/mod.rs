@@ -60,10 +60,10 @@ use self::service::files::DeclaredFile;
 use self::service::health::HealthCheck;
 use self::service::{AFTER, FILES, HEALTH};
 use super::backups::{self, BackupRestore, FROM_BACKUP};
+use super::data::{LINEAGE, Predecessor};
 use super::declared_object::DeclaredObject;
 use super::device;
 use super::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
-use super::lineage::{LINEAGE, Predecessor};
 use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::InstanceSpec;
 use super::names::machine_name;
-use crate::lineage::Predecessor;
+use crate::data::Predecessor;
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
 use seedbed_model::{Generation, Object, ReasonCode, Revision, Spec};
@@ -82,6 +82,17 @@ impl InstanceIdentity {
         let name = spec.first_name(&machine_name(&stored.key)).to_owned();
         let trigger = spec.pending_trigger().map(str::to_owned);
         Self { uid: spec.first_uid(stored.uid), name, trigger, is_waiting: false, replaces: None }
+    }
+
+    /// The first name and uid in a stored spec, if the instance has taken them over from another one.
+    pub(crate) fn inherited(spec: &Spec) -> Option<(String, Revision)> {
+        if let Some(identity) = spec.0.get(Self::FIELD) {
+            return Self::deserialize(identity).ok().map(|it| (it.name, it.uid));
+        }
+        match RootOrigin::deserialize(spec.0.get("origin")?).ok()? {
+            RootOrigin::Renamed { first, first_name, .. } => Some((first_name, first)),
+            RootOrigin::Copy { .. } => None,
+        }
     }
 
     /// The field `replaces` of a stored spec.

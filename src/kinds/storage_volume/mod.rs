@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 
 use super::backups::{self, BackupRestore, FROM_BACKUP};
 use super::custom_volume::VolumeName;
+use super::data::{LINEAGE, Predecessor};
 use super::follow_up::{FOLLOW_UP, FollowUp};
-use super::lineage::{LINEAGE, Predecessor};
 use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, Completion, Handling, KindNames, Need, Parent, Problem, Prune, Resource, Routes, Scope, Spot, Texts,

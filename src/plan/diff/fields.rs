@@ -22,7 +22,7 @@ const UNDECLARABLE: [&str; 6] = [
     FOLLOW_UP,
     kinds::backups::FROM_BACKUP,
     kinds::replication::TAKEOVER,
-    kinds::lineage::LINEAGE,
+    kinds::data::LINEAGE,
     "restore",
     "snapshots",
 ];

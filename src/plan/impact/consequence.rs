@@ -8,14 +8,15 @@ use serde::{Deserialize, Serialize};
 use super::lost_files::{AWAITS_RESTORE, awaits_restore};
 use crate::change::{Action, FieldChange, PlannedChange};
 use crate::overlay::Overlay;
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::data::holds_data;
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
 use seedbed_kinds::instance::expanded;
 use seedbed_kinds::instance::power::is_up;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::value::read_size;
-use seedbed_kinds::{self as kinds, Prune, Resource as _};
 use seedbed_kinds::{effective_key, host_access};
 use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy, ProjectName};
 
@@ -115,20 +116,20 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) 
     }
     let Some(stored) = state.get(&change.stored_key()) else { return Vec::new() };
     let members = stored.assigned().map(|(member, _)| member.as_str()).collect::<Vec<_>>().join(", ");
-    if change.action == Action::Delete && has_data(stored) {
+    if change.action == Action::Delete && holds_data(stored) {
         return vec![new(ConsequenceKind::DataDeleted, format!("deletes its files and snapshots on {members}"))];
     }
     if change.action != Action::Update {
         return Vec::new();
     }
-    if stored.is_lost() && !stored.is_moving() && has_data(stored) && !change.members.is_empty() {
+    if stored.is_lost() && !stored.is_moving() && holds_data(stored) && !change.members.is_empty() {
         let text = "is recreated, without its files and snapshots: they were lost with its member";
         return vec![new(ConsequenceKind::RootReplaced, text.to_owned())];
     }
     let mut found = Vec::from_iter(change.earlier_key().map(|old| {
         let pool = |key| VolumeName::of(key).map(|volume| volume.pool);
         match (pool(&old), &old.location) == (pool(&change.key), &change.key.location) {
-            true if has_data(stored) && !change.is_rebuild() => {
+            true if holds_data(stored) && !change.is_rebuild() => {
                 new(ConsequenceKind::Renamed, format!("renamed from {old}, with its files"))
             }
             true => new(ConsequenceKind::Renamed, format!("renamed from {old}")),
@@ -158,13 +159,6 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) 
         found.push(Consequence { quota_bytes: Some(bytes), ..new(ConsequenceKind::QuotaLowered, text) });
     }
     found
-}
-
-/// Whether files that may be nowhere else are deleted with the object.
-pub fn has_data(object: &Object) -> bool {
-    let is_on_one_member = matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed);
-    let keeps_data = kinds::of(&object.key).is_some_and(|kind| kind.handling().prune == Prune::UntilMade);
-    is_on_one_member && keeps_data && object.may_hold_data()
 }
 
 /// The member that an instance moves to.

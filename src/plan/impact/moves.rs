@@ -1,9 +1,10 @@
 //! The roots and volumes that a plan copies to another pool or member.
 
-use super::consequence::{destination, has_data};
+use super::consequence::destination;
 use crate::change::{Action, PlannedChange};
 use crate::report::Plan;
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::data::holds_data;
 use seedbed_kinds::instance::expanded;
 use seedbed_model::{ClusterState, MemberName, Object};
 
@@ -26,7 +27,7 @@ impl<'a> DataMove<'a> {
     }
 
     fn of(change: &'a PlannedChange, state: &'a ClusterState) -> Option<Self> {
-        let stored = state.get(&change.stored_key()).filter(|it| has_data(it) && !it.is_moving())?;
+        let stored = state.get(&change.stored_key()).filter(|it| holds_data(it) && !it.is_moving())?;
         let (from, _) = stored.assigned().next()?;
         if let Some((old, new)) = VolumeName::of(&stored.key).zip(VolumeName::of(&change.key)) {
             let to = change.key.location.as_ref()?;

@@ -4,8 +4,8 @@ use super::messages::Messages;
 use super::snapshots::{stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
 use crate::change::unchanged;
-use crate::impact::consequence::has_data;
 use crate::rules::{references, start_order};
+use seedbed_kinds::data::holds_data;
 use seedbed_kinds::instance::{InstanceIdentity, RootOrigin};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::{self as kinds, Rename, secrets};
@@ -74,7 +74,7 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     let mut spec = stored_form(&spec)?;
     guard::validate_as(request, kind, &to, &spec, &stored.member_configs())?;
     InstanceIdentity::keep_trigger(stored, &mut spec);
-    kinds::lineage::inherit(&mut spec, stored);
+    kinds::data::inherit(&mut spec, stored);
     let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
     let mut changes = vec![Change::Forget { key: request.key.clone() }, put];
     for (other, spec) in start_order::after_renames(&[(request.key, &to)].into(), request.state) {
@@ -113,7 +113,7 @@ pub fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), R
         return Err(messages.update_too_early());
     }
     // A new declaration would not get the data, so this is the way to rename it.
-    if has_data(stored) {
+    if holds_data(stored) {
         let Some(source) = &stored.management.source else { return Ok(()) };
         let hint = "rename it in the manifest, and give the earlier name as `renamed_from`";
         return Err(Refusal::new(409, format!("The source {source} declares it under this name")).hinting(hint));

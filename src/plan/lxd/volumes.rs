@@ -11,7 +11,7 @@ use crate::rules::references;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
 use seedbed_kinds::storage_volume::{OtherVolume, StorageVolume, StorageVolumeSpec, VolumeOrigin};
 use seedbed_kinds::{RemoteVolume, Rng, Transfer};
-use seedbed_model::{Change, Command, Key, Object, Revision, Spec};
+use seedbed_model::{Change, Command, Key, Object, Phase, Revision, Spec};
 
 /// Creates a copy of `source`, which has `spec`.
 ///
@@ -58,7 +58,7 @@ pub fn rename_volume(request: &ApiRequest<'_>, name: &str) -> Result<Command, Re
     let origin = Some(VolumeOrigin::Renamed { from: OtherVolume::of(stored) });
     let mut spec = stored_form(&StorageVolumeSpec { origin, transfer: None, ..read(stored)? })?;
     guard::validate_as(request, &StorageVolume, &to, &spec, &stored.member_configs())?;
-    seedbed_kinds::lineage::inherit(&mut spec, stored);
+    seedbed_kinds::data::inherit(&mut spec, stored);
     let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
     Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))
 }
@@ -102,6 +102,19 @@ pub fn end_move(request: &ApiRequest<'_>, (copy, uid): (&Object, Revision)) -> R
         changes.push(Change::Delete { key: old.key.clone() });
     }
     Ok(request.command(changes, Vec::new()))
+}
+
+/// Ends a move by hand: the volume of the request, which is still as it was `read`, passes its id on to its whole `copy`, and is deleted.
+///
+/// # Errors
+/// When one of both has changed, or the volume is in use.
+pub fn switch_to_copy(request: &ApiRequest<'_>, read: &Object, copy: &Key) -> Result<Command, Refusal> {
+    let old = movable_volume(request)?;
+    let is_whole = |it: &&Object| it.has_arrived() && it.phase != Phase::Deleting && old.version() == read.version();
+    let changed = || Refusal::new(409, format!("the volume or its copy {copy} was changed during the move"));
+    let mut put = unchanged(request.state.get(copy).filter(is_whole).ok_or_else(changed)?);
+    seedbed_kinds::data::inherit(&mut put.spec, old);
+    Ok(request.command(vec![Change::Put(put), Change::Delete { key: old.key.clone() }], Vec::new()))
 }
 
 fn must_be_settled(volume: &Object) -> Result<(), Refusal> {

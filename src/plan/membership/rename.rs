@@ -3,6 +3,7 @@
 use super::put::as_stored;
 use crate::diff::placement::DeclaredConfigs;
 use seedbed_kinds as kinds;
+use seedbed_kinds::data;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::replication::{KeptData, MEMBERS, Replication};
@@ -72,7 +73,12 @@ pub fn redeclared(object: &Object, from: &MemberName, to: &MemberName) -> Put {
     }
     let mut applied = object.applied.clone();
     applied.iter_mut().for_each(|applied| declared.write(applied));
-    Put { applied, ..as_stored(object) }
+    let mut put = Put { applied, ..as_stored(object) };
+    // The key of a volume changes with the name of its member, and its id must not.
+    if object.key.location.is_some() && data::holds_data(object) {
+        data::inherit(&mut put.spec, object);
+    }
+    put
 }
 
 /// Renames a member in the records that mention it: groups, sources, and holds on its volumes.

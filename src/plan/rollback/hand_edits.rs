@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use super::prior_state::PriorState;
 use crate::context::Context;
 use crate::drift::drift;
-use crate::impact::consequence::has_data;
 use crate::report::Plan;
 use seedbed_kinds::Rng;
+use seedbed_kinds::data::holds_data;
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_model::{ClusterState, Code, Finding, Key, Phase, Severity};
 
@@ -44,7 +44,7 @@ impl PriorState {
     #[doc(hidden)]
     pub fn keep_recreated(&mut self, earlier: &[PriorObjects], state: &ClusterState) -> Vec<Finding> {
         let mut kept = left_by(earlier);
-        kept.retain(|key| self.is_created_since(key) && state.get(key).is_some_and(has_data));
+        kept.retain(|key| self.is_created_since(key) && state.get(key).is_some_and(holds_data));
         kept.iter().for_each(|key| self.drop(key));
         let text =
             |key: &Key| format!("{key} was deleted manually and created again, and is left unchanged with its data");

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::history::renames;
 use crate::context::Mode;
 use crate::export::declare;
-use crate::impact::consequence::has_data;
 use crate::read_set::of_plan;
 use crate::rules::order::order;
-use crate::succession::{came_from, earlier_name};
+use crate::succession::earlier_name;
+use seedbed_kinds::data::{DataId, holds_data};
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune};
@@ -117,17 +117,25 @@ impl PriorState {
     }
 
     /// The object that has taken the place of a previous one under another key, and gives it its name and its data back.
-    fn successor<'a>(&self, previous: &Object, state: &'a ClusterState) -> Option<&'a Object> {
-        let is_there = |now: &Object| !has_data(previous) || came_from(now, previous);
+    fn successor<'a>(&self, previous: &'a Object, state: &'a ClusterState) -> Option<&'a Object> {
+        let id = DataId::of(previous);
+        let has_its_data = |now: &Object| id.is_some() && DataId::of(now) == id;
+        let is_there = |now: &Object| !holds_data(previous) || now.uid == previous.uid || has_its_data(now);
         if !directives::has(&previous.key, RENAMED_FROM) || state.get(&previous.key).is_some_and(is_there) {
+            return None;
+        }
+        if id.is_none() && self.earlier_keys.is_empty() {
             return None;
         }
         let is_it = |it: &&Object| {
             let is_new = self.object(&it.key) == Some(None);
-            came_from(it, previous) || is_new && self.earlier_keys.get(&it.key) == Some(&previous.key)
+            has_its_data(it) || is_new && self.earlier_keys.get(&it.key) == Some(&previous.key)
         };
-        let changed = self.objects.keys().filter(|key| key.kind == previous.key.kind && **key != previous.key);
-        changed.filter_map(|key| state.get(key)).filter(|it| it.phase != Phase::Deleting).find(is_it)
+        state
+            .of_kind(previous.key.kind.as_str())
+            .filter(|it| it.key != previous.key)
+            .filter(|it| it.phase != Phase::Deleting)
+            .find(is_it)
     }
 
     /// The read set of a revert to this state.

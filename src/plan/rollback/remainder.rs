@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use super::prior_state::PriorState;
 use crate::change::{Action, PlannedChange};
-use crate::impact::consequence::has_data;
 use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::data::holds_data;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_model::{ClusterState, Code, Finding, Key};
@@ -21,12 +21,13 @@ pub fn pools_being_left(plan: &Plan) -> BTreeSet<Key> {
 /// The objects that return without their data, and the new pools that stay.
 pub fn of(plan: &Plan, past: &PriorState, state: &ClusterState) -> Vec<RemainingChange> {
     let with_action = |action| plan.changes.iter().filter(move |it| it.action == action).map(|it| &it.key);
-    let empty = with_action(Action::Create).filter(|key| past.object(key).flatten().is_some_and(has_data)).map(|key| {
-        RemainingChange {
-            key: key.clone(),
-            why: "it was deleted with its data, and is created again without it".into(),
-        }
-    });
+    let empty =
+        with_action(Action::Create).filter(|key| past.object(key).flatten().is_some_and(holds_data)).map(|key| {
+            RemainingChange {
+                key: key.clone(),
+                why: "it was deleted with its data, and is created again without it".into(),
+            }
+        });
     let stays = |pool: &Key| {
         past.is_created_since(pool) && state.get(pool).is_some() && with_action(Action::Delete).all(|key| key != pool)
     };

@@ -12,7 +12,8 @@ use crate::lxd::{self, ApiRequest, Stamp};
 use crate::overlay::Overlay;
 use crate::report::{Plan, Summary};
 use crate::rules::{ownership, references};
-use seedbed_kinds::{self as kinds, Prune, Rng};
+use seedbed_kinds::data::holds_data;
+use seedbed_kinds::{self as kinds, Rng};
 use seedbed_model::{
     Change, ClusterState, Code, Command, Expect, Finding, Key, Management, MemberName, Object, Revision, Spec,
     Timestamp, Write,
@@ -148,12 +149,6 @@ fn removal(key: &Key, after: &ClusterState, context: &Context<'_>) -> Result<Wri
         Command::Write(write) => Ok(write),
         Command::Report(_) => Err(lxd::Refusal::new(500, "a removal is a write")),
     }
-}
-
-/// Whether the data of an object would go with it. A storage pool refuses by itself as long as something is in it.
-fn holds_data(object: &Object) -> bool {
-    let is_kept = kinds::of(&object.key).is_some_and(|kind| kind.handling().prune == Prune::UntilMade);
-    is_kept && object.placement_policy.is_chosen() && object.may_hold_data()
 }
 
 fn refused(key: &Key, refusal: lxd::Refusal) -> ObjectFinding {

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::history::renames;
 use crate::change::{Action, PlannedChange};
-use crate::impact::consequence::has_data;
 use crate::report::Plan;
+use seedbed_kinds::data::holds_data;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::instance::service::files;
 use seedbed_kinds::records::confirmation::RemainingChange;
@@ -58,7 +58,7 @@ pub fn restorable(applies: Vec<PriorObjects>, superseded: &BTreeSet<Key>) -> (Pr
     let mut objects: Vec<_> = applies.into_iter().flat_map(|apply| apply.objects).collect();
     // An empty volume in the place of a deleted one would hide the loss.
     let deleted =
-        objects.iter().filter(|it| it.action == Action::Delete.word() && it.object.as_ref().is_some_and(has_data));
+        objects.iter().filter(|it| it.action == Action::Delete.word() && it.object.as_ref().is_some_and(holds_data));
     let deleted: BTreeSet<Key> = deleted.map(|it| it.key.clone()).collect();
     let mut excluded: BTreeSet<&Key> = deleted.iter().chain(superseded).collect();
     while let Some((old, new)) = renamed.iter().find(|(old, new)| excluded.contains(old) != excluded.contains(new)) {

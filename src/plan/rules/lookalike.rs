@@ -4,9 +4,9 @@
 use crate::change::{Action, PlannedChange};
 use crate::context::WantedObjects;
 use crate::diff::merge::{APPLIED_HERE, APPLIED_MEMBERS};
-use crate::impact::consequence::has_data;
 use crate::succession::earlier_name;
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::data::holds_data;
 use seedbed_kinds::directives::{REBUILD, RENAMED_FROM, RESTART, SECRETS};
 use seedbed_kinds::{self as kinds, Kind};
 use seedbed_model::{Change, Code, Finding, Key, Object, Put, Spec};
@@ -22,7 +22,7 @@ pub fn check<'a>(
 ) -> Vec<Finding> {
     let earlier = |key: &Key| wanted.get(key)?.spec.0.get(RENAMED_FROM)?.as_str();
     let finding = |old: &Object| {
-        let kind = kinds::of(&old.key).filter(|_| has_data(old))?;
+        let kind = kinds::of(&old.key).filter(|_| holds_data(old))?;
         let is_successor = |(planned, change): &&(PlannedChange, Change)| {
             planned.action == Action::Create
                 && match earlier(&planned.key) {
@@ -48,7 +48,8 @@ fn resembles(old: &Object, new: &Put) -> bool {
         volumes.map_or(key.name == new.key.name, |(from, to)| from.name == to.name)
     };
     // The revert of a commit with a rename declares an earlier name.
-    let has_its_name = is_named_alike(&old.key) || kinds::lineage::of(old).iter().any(|it| is_named_alike(&it.key));
+    let has_its_name =
+        is_named_alike(&old.key) || kinds::data::predecessors(old).iter().any(|it| is_named_alike(&it.key));
     // Where the data would really be deleted, a rename that comes with other keys counts, too.
     let counts =
         |field: &&String| !(INCIDENTAL.contains(&field.as_str()) || old.management.may_delete && *field == "config");

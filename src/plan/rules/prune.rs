@@ -16,7 +16,7 @@ use crate::overlay::Overlay;
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::certificate::is_declared_only_for_lxd;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
-use seedbed_kinds::{self as kinds, Prune, Resource as _};
+use seedbed_kinds::{self as kinds, Prune, Resource as _, data};
 use seedbed_model::{
     ApplyMode, Change, ClusterState, Code, CollectMap as _, Declared, Desired, Finding, Key, Management, Object, Phase,
     PlacementPolicy, Severity, SyncPolicy,
@@ -174,7 +174,7 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     if let Some(companion) = companion.filter(|companion| companion.management.protect) {
         return Some(format!("{} is protected; to remove the protection: seedbed protect {0} --off", companion.key));
     }
-    let may_hold_data = object.may_hold_data();
+    let may_hold_data = object.may_hold_data() || data::holds_data(object);
     let keeps_data = kinds::of(&object.key).filter(|kind| kind.handling().prune == Prune::UntilMade && may_hold_data);
     if let Some(kind) = keeps_data.filter(|_| !object.management.may_delete) {
         if input.hosts == HostedBy::Lxd {

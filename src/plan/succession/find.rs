@@ -5,16 +5,16 @@ use std::borrow::Cow;
 use super::namesakes::{named, namesakes};
 use super::successor::{Succession, earlier_name};
 use crate::context::PlanInput;
-use crate::impact::consequence::has_data;
 use crate::maintenance::held;
 use crate::rules::{ownership, references};
 use seedbed_kinds::custom_volume::{self, VolumeName};
+use seedbed_kinds::data::holds_data;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::{Instance, power};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::network_forward::NetworkForward;
-use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_kinds::{self as kinds, Resource as _, data};
 use seedbed_model::{
     ClusterState, Code, Declared, Finding, Generation, Key, Object, PartialState, Phase, PlacementPolicy, ReadSet,
     Severity,
@@ -189,10 +189,12 @@ fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Op
             Code::ImpossibleRename.error(format!("{} and {} cannot swap their names at once", stored.key, old.key));
         return Some(finding.helping("give one of them a third name first").at(declared.place(&[RENAMED_FROM])));
     }
-    // One that was made by hand after the rename is another object.
+    // One that was made after the rename is another object.
+    let is_renamed =
+        |old: &Object| data::predecessors(stored).iter().any(|it| it.key.unlocated() == old.key.unlocated());
     let is_earlier = |old: &&Object| {
-        (old.uid <= stored.uid || old.applied.is_some())
-            && has_data(old)
+        (old.uid <= stored.uid || old.applied.is_some() && !is_renamed(old))
+            && holds_data(old)
             && old.key.location == stored.key.location
             && !input.wanted.contains_key(&old.key)
     };

@@ -27,7 +27,7 @@ use seedbed_model::{Change, ClusterState, Code, Finding, Key, Management, Object
 use successor::Succession;
 
 pub use find::read;
-pub use successor::{came_from, earlier_name};
+pub use successor::earlier_name;
 
 /// The successions of one plan.
 pub struct Successions<'a> {

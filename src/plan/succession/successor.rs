@@ -4,9 +4,9 @@ use serde_json::json;
 
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::instance::{InstanceSpec, RootOrigin, machine_name};
-use seedbed_kinds::storage_volume::{OtherVolume, StorageVolumeSpec, VolumeOrigin};
-use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, lineage};
+use seedbed_kinds::instance::RootOrigin;
+use seedbed_kinds::storage_volume::{OtherVolume, VolumeOrigin};
+use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, data};
 use seedbed_model::{CollectMap as _, Key, Object, PlacementPolicy};
 
 /// A stored object, and the key of the one that takes its place.
@@ -40,10 +40,11 @@ impl Succession<'_> {
             PlacementPolicy::Record | PlacementPolicy::Everywhere | PlacementPolicy::Replicas(_) => None,
         };
         spec.0.remove("transfer");
-        if self.has_files() {
-            lineage::inherit(spec, old);
-        }
         spec.0.extend(origin.map(|origin| ("origin".to_owned(), origin)));
+        if self.has_files() {
+            data::inherit(spec, old);
+        }
+
         if self.is_copied() {
             FollowUp::Replaces { key: old.key.clone(), uid: old.uid }.write(spec);
         }
@@ -55,26 +56,6 @@ impl Succession<'_> {
         }
         object.management.waves = None;
         Object { key: self.new.clone(), references: kinds::references(&self.new, &object.spec), ..object }
-    }
-}
-
-/// Whether a stored object has the data that an `earlier` one had under another key.
-pub fn came_from(object: &Object, earlier: &Object) -> bool {
-    let is_it = |key: &Key, uid| (key, uid) == (&earlier.key, earlier.uid);
-    let first = |instance: &Object| {
-        let spec: InstanceSpec = instance.spec.read().ok()?;
-        Some((spec.first_uid(instance.uid), spec.first_name(&machine_name(&instance.key)).to_owned()))
-    };
-    match object.placement_policy {
-        _ if object.key.kind != earlier.key.kind => false,
-        _ if lineage::includes(object, &earlier.key, earlier.uid) => true,
-        // Release 47866fb4 recorded no lineage.
-        PlacementPolicy::One => first(object).is_some_and(|own| Some(own) == first(earlier)),
-        PlacementPolicy::Fixed => object.spec.read::<StorageVolumeSpec>().is_ok_and(|spec| {
-            spec.origin.is_some_and(|origin| is_it(&origin.other().key, origin.other().uid))
-                || matches!(spec.transfer, Some(Transfer::Copy(other)) if is_it(&other.of, other.uid))
-        }),
-        PlacementPolicy::Record | PlacementPolicy::Everywhere | PlacementPolicy::Replicas(_) => false,
     }
 }
 

@@ -3,8 +3,8 @@
 use crate::records::history;
 use crate::records::inventory::Inventory;
 use crate::records::undo::{HistoryKey, UNDO_BYTES_MAX};
+use seedbed_kinds::data;
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
-use seedbed_kinds::lineage;
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_model::{ClusterState, Code, Finding, Key, Object, Revision};
 use seedbed_plan::{PriorState, RENAMED};
@@ -53,7 +53,7 @@ pub fn at(
 fn reused_name<'a>(apply: &'a PriorObjects, state: &'a ClusterState) -> Option<(&'a Key, &'a Key)> {
     let mut reused = apply.objects.iter().filter(|it| it.action == RENAMED && state.get(&it.key).is_some());
     reused.find_map(|prior| {
-        let is_heir = |object: &&Object| lineage::of(object).iter().any(|it| it.key == prior.key);
+        let is_heir = |object: &&Object| data::predecessors(object).iter().any(|it| it.key == prior.key);
         Some((&prior.key, &state.objects.values().find(is_heir)?.key))
     })
 }

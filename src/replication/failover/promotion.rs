@@ -6,8 +6,8 @@ use crate::leader::wanted::{InstanceFiles, successor};
 use crate::records::{self, StoredReplication};
 use crate::standby::files::SnapshotSet;
 use seedbed_api::ApiError;
+use seedbed_kinds::data;
 use seedbed_kinds::instance::{InstanceIdentity, PowerState, power, with_power};
-use seedbed_kinds::lineage;
 use seedbed_kinds::replication::{
     KeptData, KeptStage, ReplicatedPart, Replication, ReplicationPhase, TAKEOVER, Takeover,
 };
@@ -127,7 +127,7 @@ fn promoted(
         "restore" => is_rebuild(value) || is_there(&value["snapshot"]),
         _ => true,
     });
-    lineage::inherit(&mut put.spec, object);
+    data::inherit(&mut put.spec, object);
     put
 }
 

@@ -9,8 +9,8 @@ use crate::server::ServerCore;
 use seedbed_api::{ApiError, Backup, NEVER};
 use seedbed_host::transfer::BackupFiles;
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::data;
 use seedbed_kinds::instance::InstanceIdentity;
-use seedbed_kinds::lineage;
 use seedbed_model::{Key, Object, Revision, Timestamp};
 
 /// How the names of records end.
@@ -41,8 +41,7 @@ pub struct BackupRecord {
 impl BackupRecord {
     /// Whether it is a backup of this object.
     pub fn is_of(&self, object: &Object) -> bool {
-        lineage::includes(object, &self.of, self.uid)
-            || (self.identity.is_some() && self.identity == identity_of(object))
+        data::includes(object, &self.of, self.uid) || (self.identity.is_some() && self.identity == identity_of(object))
     }
 
     /// The backup in the form of LXD's API.

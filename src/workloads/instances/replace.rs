@@ -13,8 +13,8 @@ use super::rename;
 use super::view::View;
 use seedbed_api::{ApiError, InstancePost, InstancesPost};
 use seedbed_kinds::backups::FROM_BACKUP;
+use seedbed_kinds::data::{self, Predecessor};
 use seedbed_kinds::instance::{InstanceIdentity, InstanceSpec, ReplacedInstance, RootVolume};
-use seedbed_kinds::lineage::{self, Predecessor};
 use seedbed_model::{CollectMap as _, Config, Key, MemberName, Object, PartialState, Phase, ProjectName, Spec};
 use seedbed_plan::lxd::{self, CopiedPart};
 use seedbed_plan::read_set;
@@ -191,7 +191,7 @@ async fn delete_original(server: &ServerCore, caller: &Caller, read: &Object, co
 /// The replaced instance, under its present name.
 fn original(server: &ServerCore, replaced: &Predecessor) -> Result<Option<Object>, ApiError> {
     let instances = server.replica.store().list(replaced.key.kind.as_str()).map_err(store_failed)?;
-    Ok(instances.into_iter().find(|it| lineage::includes(it, &replaced.key, replaced.uid)))
+    Ok(instances.into_iter().find(|it| data::includes(it, &replaced.key, replaced.uid)))
 }
 
 fn predecessor(instance: &Object) -> Predecessor {

@@ -81,12 +81,16 @@ pub async fn relocate(
     let key = begin(server, caller, to, &spec, (&of, CopiedPart::WithSnapshots), Some(&of.key)).await?;
     let stays = |error: ApiError| ApiError { message: format!("{}; {} stays", error.message, of.key), ..error };
     follow(server, &key, handle).await.map_err(stays)?;
-    let is_whole = store.get(&key).is_ok_and(|copy| copy.is_some_and(|copy| copy.has_arrived()));
-    let is_same = from.object(&store).is_ok_and(|now| (now.uid, now.generation) == (of.uid, of.generation));
-    if !(is_whole && is_same) {
-        return Err(stays(ApiError::conflict(format!("the volume or its copy {key} was changed during the move"))));
-    }
-    change::delete(server, caller, from).await.map(drop).map_err(stays)
+    let extent = |old: &Key, known: &PartialState| {
+        let mut reads = read_set::of_removal(old, known);
+        reads.keys.insert(key.clone());
+        reads
+    };
+    change::begin(server, caller, from, &extent, |request| lxd::switch_to_copy(request, &of, &key))
+        .await
+        .map_err(stays)?;
+    change::wait_until_gone(server, &(of.key.clone(), Some(of.uid))).await.map_err(stays)?;
+    change::wait_until_done(server, &key, None).await
 }
 
 /// Commits a copy. `leaving` is the volume that is deleted afterwards: nothing is copied unless it can be.

@@ -1,0 +1,113 @@
+//! The identity of a root or a volume.
+//!
+//! It is the uid and the name of the object for which the data was created. An object that takes the data over stores both, as
+//! the objects of all releases do. So the objects in the history and in backups of the database have their ids too.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::custom_volume::VolumeName;
+use crate::instance::{Instance, InstanceIdentity, machine_name};
+use sha2::{Digest, Sha256};
+
+use crate::follow_up::FollowUp;
+use data_encoding::HEXLOWER;
+use seedbed_model::{ClusterState, Key, Object, Phase, Revision, Spec};
+
+use crate::registry::Resource;
+use serde_json::json;
+
+/// The field of the stored spec with the [predecessors]. No manifest or request can write it.
+pub const LINEAGE: &str = "lineage";
+
+/// Renames, moves, failovers, rebuilds and restores in place keep it. A copy gets a new one.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct DataId(String);
+
+/// An earlier holder of the data.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Predecessor {
+    /// Its key.
+    pub key: Key,
+    /// Distinguishes it from other objects that had this key.
+    pub uid: Revision,
+}
+
+impl DataId {
+    /// The id of an instance or a volume; `None` for any other object.
+    pub fn of(object: &Object) -> Option<Self> {
+        Self::in_spec(&object.key, object.uid, &object.spec)
+    }
+
+    /// The same for an object that is not stored yet.
+    pub fn in_spec(key: &Key, uid: Revision, spec: &Spec) -> Option<Self> {
+        let (name, uid) = if key.kind.as_str() == Instance::KIND {
+            InstanceIdentity::inherited(spec).unwrap_or_else(|| (machine_name(key), uid))
+        } else {
+            VolumeName::of(key)?;
+            let first = spec.0.get(LINEAGE).and_then(|all| Predecessor::deserialize(all.get(0)?).ok());
+            first.map_or_else(|| (key.to_string(), uid), |first| (first.key.to_string(), first.uid))
+        };
+        // All objects that one entry creates have the same uid.
+        Some(Self(HEXLOWER.encode(&Sha256::digest(format!("{uid} {name}"))[..8])))
+    }
+
+    /// Whether the objects of a key's kind have an id.
+    pub fn applies_to(key: &Key) -> bool {
+        key.kind.as_str() == Instance::KIND || VolumeName::of(key).is_some()
+    }
+}
+
+impl fmt::Display for DataId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&self.0)
+    }
+}
+
+/// Whether an object has files that may be nowhere else. One that takes files over has them before its member has reported.
+pub fn holds_data(object: &Object) -> bool {
+    let is_copied = || matches!(FollowUp::of(&object.spec), Some(FollowUp::Replaces { .. }));
+    DataId::applies_to(&object.key) && (object.may_hold_data() || object.spec.0.contains_key(LINEAGE) && !is_copied())
+}
+
+/// The object that has each id, among those that are not being deleted. During a move it is the one that users refer to.
+pub fn holders(state: &ClusterState) -> BTreeMap<DataId, &Object> {
+    let mut holders = BTreeMap::new();
+    for object in state.objects.values().filter(|object| object.phase != Phase::Deleting) {
+        let Some(id) = DataId::of(object) else { continue };
+        let is_second = matches!(FollowUp::of(&object.spec), Some(FollowUp::ReplacedBy(_)))
+            || InstanceIdentity::replaced_by(&object.spec).is_some();
+        if !(is_second && holders.contains_key(&id)) {
+            holders.insert(id, object);
+        }
+    }
+    holders
+}
+
+/// The earlier holders of an object's data, the oldest first.
+pub fn predecessors(object: &Object) -> Vec<Predecessor> {
+    object.spec.0.get(LINEAGE).and_then(|all| Vec::deserialize(all).ok()).unwrap_or_default()
+}
+
+/// Whether an object is the one with this key and uid, or has its data. The member in a key may have been renamed since.
+pub fn includes(object: &Object, key: &Key, uid: Revision) -> bool {
+    through(object).iter().any(|it| it.uid == uid && it.key.unlocated() == key.unlocated())
+}
+
+/// Gives a spec the id of `old`, whose data it takes over.
+pub fn inherit(spec: &mut Spec, old: &Object) {
+    spec.0.insert(LINEAGE.to_owned(), json!(through(old)));
+    if old.key.kind.as_str() == Instance::KIND
+        && InstanceIdentity::inherited(spec).is_none()
+        && let Ok(typed) = old.spec.read()
+    {
+        spec.0.insert(InstanceIdentity::FIELD.to_owned(), json!(InstanceIdentity::of(old, &typed)));
+    }
+}
+
+fn through(object: &Object) -> Vec<Predecessor> {
+    [predecessors(object), vec![Predecessor { key: object.key.clone(), uid: object.uid }]].concat()
+}
