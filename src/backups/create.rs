@@ -96,7 +96,7 @@ async fn conclude(
         Ok(written) => written,
         Err(error) => return Err(records::failed(job, (subject, to), BackupActivity::Backup, error).await),
     };
-    let last = GoodBackup { id: id.clone(), taken_at, finished_at: server.replica.now() };
+    let last = GoodBackup { id: id.clone(), taken_at, finished_at: server.replica.now(), is_inherited: false };
     let edit = |status: &mut BackupStatus| {
         status.record(BackupActivity::Backup, None, last.finished_at);
         // The loops compute when the next one is due.

@@ -92,6 +92,10 @@ impl BackgroundLoop for TargetLoop {
         let busy = self.service.busy();
         store.read_index().await.map_err(store_failed)?;
         let (state, now) = (coverage::read(&server.replica)?, server.replica.now());
+        let passed_on = records::follow_data(&state);
+        if !passed_on.is_empty() {
+            return commit_once(server, AUTHOR, passed_on.into_iter().unzip()).await.map(|_| NextRound::After(SOON));
+        }
         let mut changes = restore::site::hand_over(&state, now);
         changes.extend(state.of_kind(BackupStatus::KIND).filter(|it| is_obsolete(it, &state)).map(records::forget));
         for target in state.of_kind(BackupTarget::KIND) {

@@ -1,9 +1,11 @@
 //! Reads and writes the statuses of backups.
 
+use crate::coverage::BackupSet;
 use crate::state::JobContext;
 use seedbed_api::ApiError;
 use seedbed_host::backups::BackupRepository;
 use seedbed_kinds::backups::{BackupActivity, BackupStatus, TARGET_KIND};
+use seedbed_kinds::data;
 use seedbed_model::{Change, ClusterState, Expect, Key, Object};
 use seedbed_service::commit::commit_changes;
 use seedbed_service::objects::records::{record, spec_of};
@@ -17,15 +19,14 @@ pub const CHANGES_MAX: usize = 200;
 /// The status of an object in a `record`, or a new one if that is about another object or repository.
 pub fn current(record: Option<&Object>, object: &Object, repository: &BackupRepository) -> BackupStatus {
     let is_about = |it: &BackupStatus| {
-        (it.uid, &it.target) == (object.uid, &repository.target)
-            && ["", &repository.location].contains(&&*it.repository)
+        it.is_about(object) && it.target == repository.target && ["", &repository.location].contains(&&*it.repository)
     };
     let mut new = BackupStatus::new(object, &repository.target);
     if object.key.kind.as_str() != TARGET_KIND {
         new.repository.clone_from(&repository.location);
     }
     match record.and_then(BackupStatus::of).filter(is_about) {
-        Some(stored) => BackupStatus { member: new.member, ..stored },
+        Some(stored) => stored.passed_to(object),
         None => new,
     }
 }
@@ -103,4 +104,25 @@ pub async fn unrecord(
     let statuses = state.of_kind(BackupStatus::KIND).filter_map(BackupStatus::of).filter(names_it);
     let objects: Vec<&Object> = statuses.filter_map(|status| state.get(&status.object)).collect();
     update(server, &objects, repository, |status| drop(status.last.take_if(|last| last.id == id))).await
+}
+
+/// The changes that pass statuses on to the objects that have taken their data over. Pure.
+pub fn follow_data(state: &ClusterState) -> Vec<(Expect, Change)> {
+    let holders = data::holders(state);
+    let follow = |record: &Object| {
+        let status = BackupStatus::of(record).filter(|it| it.last.is_some())?;
+        let holder =
+            holders.get(status.data.as_ref()?).filter(|it| (&it.key, it.uid) != (&status.object, status.uid))?;
+        let own = state.get(&BackupStatus::key(&holder.key));
+        let has_own = |it: BackupStatus| it.uid == holder.uid && (it.last.is_some() || it.target != status.target);
+        if own.and_then(BackupStatus::of).is_some_and(has_own) {
+            return None;
+        }
+        let includes_it = |set: &BackupSet<'_>| set.volumes.iter().any(|it| it.key == holder.key);
+        let within = status.within.as_ref().and_then(|_| BackupSet::all(state).find(includes_it));
+        let passed = BackupStatus { within: within.map(|set| set.subject.key.clone()), ..status.passed_to(holder) };
+        let earlier = (record.key != BackupStatus::key(&holder.key)).then(|| forget(record));
+        Some(earlier.into_iter().chain(change(own, &passed)))
+    };
+    state.of_kind(BackupStatus::KIND).filter_map(follow).take(CHANGES_MAX / 2).flatten().collect()
 }

@@ -11,7 +11,8 @@ const PRUNE_INTERVAL_MS: u64 = 24 * 3_600_000;
 
 /// When the next backup is due. The first one is due at once, and one that was missed is made up for.
 pub fn next_backup(status: &BackupStatus, schedule: &str, seed: u64, now: Timestamp) -> Option<Timestamp> {
-    match status.last.as_ref().map(|last| last.taken_at).max(status.cancelled_at) {
+    // A new site finds backups by the present name.
+    match status.last.as_ref().filter(|last| !last.is_inherited).map(|last| last.taken_at).max(status.cancelled_at) {
         Some(last) => next_time(schedule, seed, last),
         None => (schedule != NEVER).then(|| status.due.unwrap_or(now)),
     }
@@ -54,7 +55,12 @@ mod tests {
         let (mut status, now) = (status(), Timestamp(100 * HOUR));
         assert_eq!(next_backup(&status, "0 * * * *", 0, now), Some(now));
         assert_eq!(next_backup(&status, NEVER, 0, now), None);
-        status.last = Some(GoodBackup { id: "1".into(), taken_at: Timestamp(HOUR), finished_at: Timestamp(HOUR) });
+        status.last = Some(GoodBackup {
+            id: "1".into(),
+            taken_at: Timestamp(HOUR),
+            finished_at: Timestamp(HOUR),
+            is_inherited: false,
+        });
         assert_eq!(next_backup(&status, "0 * * * *", 0, now), Some(Timestamp(2 * HOUR)));
         status.cancelled_at = Some(now);
         assert_eq!(next_backup(&status, "0 * * * *", 0, now), Some(Timestamp(101 * HOUR)));

@@ -73,8 +73,10 @@ impl<'a> NamedObject<'a> {
     ) -> Result<Option<(&'b ListedBackup, &'b BackupPart)>, ApiError> {
         let series = self.series(cluster);
         let all = || backups.iter().rev().flat_map(|backup| backup.parts.iter().map(move |part| (backup, part)));
-        let exact = all().find(|(_, part)| series.as_ref() == Some(&part.series));
-        if let Some(found) = exact.or_else(|| all().find(|(_, part)| part.key == self.key)) {
+        let latest_of = |series: &String| all().find(|(_, part)| part.series == *series && self.matches(part, cluster));
+        // The data that had this key may have failed over to another member since.
+        let of_key = || latest_of(&all().find(|(_, part)| part.key == self.key)?.1.series);
+        if let Some(found) = series.as_ref().and_then(latest_of).or_else(of_key) {
             return Ok(Some(found));
         }
         let mut named = all().filter(|(_, part)| part.key.unlocated() == self.key.unlocated());

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::data::DataId;
 use seedbed_model::{Key, MemberName, Object, Revision, Timestamp};
 
 /// A backup that is this late is overdue.
@@ -16,6 +17,9 @@ pub struct BackupStatus {
     pub object: Key,
     /// Distinguishes it from a later object of the name.
     pub uid: Revision,
+    /// Its data; `None` for the database, and in the statuses of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data: Option<DataId>,
     /// The name of the target.
     pub target: String,
     /// The member that has the files; `None` for the database.
@@ -59,6 +63,9 @@ pub struct GoodBackup {
     pub taken_at: Timestamp,
     /// When its upload had finished.
     pub finished_at: Timestamp,
+    /// Whether it was made before a rename, a move or a failover.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_inherited: bool,
 }
 
 /// The kinds of work for backups.
@@ -117,6 +124,7 @@ impl BackupStatus {
         Self {
             object: object.key.clone(),
             uid: object.uid,
+            data: DataId::of(object),
             target: target.to_owned(),
             member: object.assigned().next().map(|(member, _)| member.clone()),
             within: None,
@@ -129,6 +137,22 @@ impl BackupStatus {
             retained_at: None,
             pruned_at: None,
         }
+    }
+
+    /// Whether it is about the data of this object.
+    pub fn is_about(&self, object: &Object) -> bool {
+        (&self.object, self.uid) == (&object.key, object.uid) || self.data.is_some() && self.data == DataId::of(object)
+    }
+
+    /// The same status for the object that has its data now.
+    #[must_use]
+    pub fn passed_to(self, holder: &Object) -> Self {
+        let new = Self::new(holder, &self.target);
+        if (&self.object, self.uid) == (&holder.key, holder.uid) {
+            return Self { member: new.member, data: new.data, ..self };
+        }
+        let last = self.last.map(|last| GoodBackup { is_inherited: true, ..last });
+        Self { last, within: self.within, verified_at: self.verified_at, repository: self.repository, ..new }
     }
 
     /// Records the result of an attempt.
