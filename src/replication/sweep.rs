@@ -1,4 +1,4 @@
-//! Deletes the pieces and sets that neither a replica nor a move needs any more.
+//! Deletes the pieces and sets that neither a replica nor a move needs any more. A replica stays while it may be the last copy.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,22 +8,27 @@ use crate::leader::wanted::{InstanceFiles, part_of_volume};
 use crate::records::{self, ALL_KINDS, StoredReplication};
 use crate::standby::files;
 use crate::state::ReplicationService;
-use seedbed_api::ApiError;
+use seedbed_api::{ApiError, internal};
 use seedbed_host::VolumeId;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::replication::{ReplicationSettings, Takeover};
+use seedbed_kinds::replication::{ReplicatedPart, ReplicationSettings, Takeover};
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::{ClusterState, MemberName};
+use seedbed_model::{ClusterState, MemberName, Phase};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::machine::failed;
 use seedbed_service::store_failed;
 use seedbed_store::TopicSubscription;
+use serde_json::Value;
+
+use seedbed_service::peers::fanout;
 
 /// The pause between two rounds.
 const SETTLE: Duration = Duration::from_secs(1);
 /// Pools are mounted some time after a start.
 const RECHECK: Duration = Duration::from_secs(600);
+/// A slower member counts as silent.
+const ANSWER_MAX: Duration = Duration::from_secs(2);
 /// A transfer that was under way may leave another piece.
 const AFTER_DELETION: Duration = Duration::from_secs(10);
 
@@ -39,6 +44,28 @@ pub struct SweepLoop {
 impl SweepLoop {
     pub fn new(service: Arc<ReplicationService>) -> Self {
         Self { service, objects: None, known: Vec::new() }
+    }
+
+    /// The roots and volumes whose replicas here are not `needed`, and whose own members do not answer. The members are asked now,
+    /// because the heartbeats show a crash only after some seconds.
+    async fn last_copies(
+        &self,
+        needed: &BTreeSet<VolumeId>,
+        state: &ClusterState,
+    ) -> Result<Vec<ReplicatedPart>, ApiError> {
+        let roots = InstanceFiles::all(state).into_iter().filter_map(|it| it.root());
+        let volumes = state.objects.values().filter(|it| it.phase != Phase::Deleting).filter_map(part_of_volume);
+        let spare =
+            roots.chain(volumes).filter(|it| self.known.contains(&it.volume.id) && !needed.contains(&it.volume.id));
+        let owned: Vec<_> = spare.filter_map(|it| Some((records::member_of(state.get(&it.key)?)?, it))).collect();
+        let owners: Vec<String> = owned.iter().map(|(member, _)| member.to_string()).collect();
+        if owners.is_empty() {
+            return Ok(Vec::new());
+        }
+        let here = async { Ok(Value::Null) };
+        let answers = fanout::get_of(&self.service.server, &owners, internal::REPLICAS, ANSWER_MAX, here).await?;
+        let is_silent = |member: &MemberName| !answers.iter().any(|(of, answer)| of == member && answer.is_ok());
+        Ok(owned.into_iter().filter(|(member, _)| is_silent(member)).map(|(_, part)| part).collect())
     }
 
     async fn with_pieces(&self) -> Result<Vec<VolumeId>, ApiError> {
@@ -80,19 +107,23 @@ impl BackgroundLoop for SweepLoop {
         objects.mark_seen();
         self.objects = Some(objects);
         let state = records::read_current(&server.replica, &ALL_KINDS).await?;
-        let own = StoredReplication::all(&state).filter(|it| it.it.standby == me);
-        let in_use: BTreeSet<_> = own.map(|it| files::path_of(&server.host, &it.it)).collect();
+        let mut needed = needed(&me, &state);
+        let last_copies = self.last_copies(&needed, &state).await?;
+        needed.extend(last_copies.iter().map(|part| part.volume.id.clone()));
+        let own = StoredReplication::all(&state).filter(|it| it.it.standby == me).map(|it| (it.it.instance, it.it.uid));
+        let sets_in_use = own.chain(last_copies.iter().map(|part| (part.key.clone(), part.volume.uid)));
+        let in_use: BTreeSet<_> = sets_in_use.map(|(key, uid)| files::path_of(&server.host, &key, uid)).collect();
         for path in sets.iter().filter(|path| !in_use.contains(*path)) {
             std::fs::remove_file(path)
                 .map_err(|cause| ApiError::failed(format!("cannot remove `{}`: {cause}", path.display())))?;
         }
-        let needed = needed(&me, &state);
+
         for volume in self.known.iter().filter(|volume| !needed.contains(volume)) {
             server.host.replicas.retain(volume, &BTreeSet::new()).await.map_err(failed)?;
         }
         let has_deleted = self.known.iter().any(|volume| !needed.contains(volume));
         self.known.retain(|volume| needed.contains(volume));
-        Ok(NextRound::After(if has_deleted { AFTER_DELETION } else { RECHECK }))
+        Ok(NextRound::After(if has_deleted || !last_copies.is_empty() { AFTER_DELETION } else { RECHECK }))
     }
 }
 

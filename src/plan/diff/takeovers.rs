@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use crate::context::PlanInput;
+use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::replication::{Takeover, followed_instance};
 use seedbed_model::{
@@ -15,7 +16,9 @@ pub fn location(key: &Key, declared: &Declared, desired: &Desired, state: &Clust
         let named = key.location.as_ref().filter(|_| state.get(key).is_none())?;
         let mut namesakes = state.members().into_iter().map(|member| key.clone().located(&member));
         // Two declarations stand for two volumes.
-        namesakes.find_map(|key| instead_of(state.get(&key).filter(|_| !desired.objects.contains_key(&key))?, named))
+        let is_undeclared = |key: &Key| !desired.objects.contains_key(key);
+        let own = namesakes.find_map(|key| instead_of(state.get(&key).filter(|_| is_undeclared(&key))?, named));
+        own.or_else(|| of_user(key, named, desired, state).filter(|member| is_undeclared(&key.clone().located(member))))
     })
 }
 
@@ -31,6 +34,15 @@ pub fn declaration<'a>(key: &Key, declared: &'a Declared, state: &ClusterState) 
 /// The member that has an object, if it has failed over from the `named` one.
 fn instead_of(object: &Object, named: &MemberName) -> Option<MemberName> {
     Takeover::of(object).filter(|it| it.came_from.contains(named)).map(|it| it.member)
+}
+
+/// The member of a declared instance that attaches a volume, if both name a member that the instance has failed over from.
+fn of_user(volume: &Key, named: &MemberName, desired: &Desired, state: &ClusterState) -> Option<MemberName> {
+    let reference = VolumeName::of(volume).map(|_| volume.unlocated())?;
+    desired.objects.iter().filter(|(_, it)| it.members.contains_key(named)).find_map(|(key, declared)| {
+        let member = instead_of(state.get(key)?, named)?;
+        seedbed_kinds::references(key, &declared.spec).contains(&reference).then_some(member)
+    })
 }
 
 /// The member of a forward that follows an instance: where it is stored, or else where its instance is.

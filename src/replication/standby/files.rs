@@ -12,7 +12,7 @@ use seedbed_host::Host;
 use seedbed_host::replication::ReplicaContent;
 use seedbed_kinds::instance::machine_name;
 use seedbed_kinds::replication::{ReplicatedPart, Replication};
-use seedbed_model::Revision;
+use seedbed_model::{Key, Revision};
 use seedbed_service::blocking::block_in_place;
 
 const CLAIM: &str = "claim";
@@ -27,13 +27,13 @@ pub struct SnapshotSet {
 impl SnapshotSet {
     /// The set of an instance, and the last time at which the instance was known to have these files.
     pub fn read(host: &Host, record: &Replication) -> Option<(Self, SystemTime)> {
-        let path = path_of(host, record);
+        let path = path_of(host, &record.instance, record.uid);
         Some((serde_json::from_slice(&fs::read(&path).ok()?).ok()?, path.metadata().ok()?.modified().ok()?))
     }
 
     /// Stores the set. The time is that of the file, so that a round without changes need not wait for the disk.
     pub fn save(&self, host: &Host, record: &Replication, as_of: SystemTime) -> Result<(), ApiError> {
-        let path = path_of(host, record);
+        let path = path_of(host, &record.instance, record.uid);
         let saved = match Self::read(host, record).is_some_and(|(stored, _)| stored == *self) {
             true => File::open(&path).and_then(|file| file.set_modified(as_of)),
             false => block_in_place(|| replace(&path, &serde_json::to_vec(self)?, as_of)),
@@ -62,8 +62,8 @@ pub fn stored_sets(host: &Host) -> Vec<PathBuf> {
     all.filter(|path| path.extension().is_some_and(|it| it == EXTENSION)).collect()
 }
 
-pub fn path_of(host: &Host, record: &Replication) -> PathBuf {
-    directory(host).join(format!("{}-{}.{EXTENSION}", machine_name(&record.instance), record.uid))
+pub fn path_of(host: &Host, instance: &Key, uid: Revision) -> PathBuf {
+    directory(host).join(format!("{}-{uid}.{EXTENSION}", machine_name(instance)))
 }
 
 /// A state that is older than this may lack a claim.

@@ -103,9 +103,13 @@ async fn scheduled(service: &ReplicationService, instance: &Key, seeds: &Semapho
         records::commit(server, [stored.in_phase(ReplicationPhase::Seeding)]).await?;
     }
     let _turn = if is_seeding { seeds.acquire().await.ok() } else { None };
-    round(service, &stored.it).await?;
+    let outcome = round(service, &stored.it).await;
+    // A replica that has outlasted its record is complete without a round.
+    if SnapshotSet::read(&server.host, &stored.it).is_none() {
+        return outcome;
+    }
     let seeded = read()?.filter(|now| now.it.phase == ReplicationPhase::Seeding && now.it.uid == stored.it.uid);
-    records::commit(server, seeded.map(|it| it.in_phase(ReplicationPhase::Ready))).await
+    records::commit(server, seeded.map(|it| it.in_phase(ReplicationPhase::Ready))).await.and(outcome)
 }
 
 /// Brings a replica up to date. The caller has its lock.
