@@ -11,6 +11,9 @@ pub struct ReplicationOverview {
     pub replicas: Vec<ReplicaStatus>,
     /// One for each failover whose earlier data is not deleted.
     pub kept: Vec<KeptStatus>,
+    /// The pruned, rebuilt and overwritten data that is still kept.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub retired: Vec<KeptStatus>,
 }
 
 /// The replica of an instance.
@@ -37,24 +40,42 @@ pub struct ReplicaStatus {
     pub advice: String,
 }
 
-/// The files that a member has kept of an instance after a failover.
+/// The files that a member has kept of an instance or a volume.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct KeptStatus {
     /// Its name in requests.
     pub id: String,
-    /// The instance, as a key.
+    /// The instance or the volume, as a key.
     pub instance: String,
     /// The member.
     pub member: String,
-    /// `Pending` until the member is back, then `Kept`, and at last `Deleting`.
+    /// `Pending` until the member has set the files aside, then `Kept`, `Restoring` or `Deleting`.
     pub state: String,
     /// The volumes besides the root, as `POOL/NAME`.
     pub volumes: Vec<String>,
-    /// When the replica was taken, in RFC 3339. Later writes are only here.
+    /// When the replica of a failover was taken, in RFC 3339. Later writes are only here. Empty for other causes.
     pub replica_at: String,
     /// The size of the files; null if it is not known.
     pub bytes: Option<u64>,
+    /// `failover`, `pruned`, `rebuilt` or `overwritten`.
+    pub cause: String,
+    /// When it was retired, in RFC 3339; null for a failover.
+    pub retired_at: Option<String>,
+    /// When it is destroyed at the earliest, in RFC 3339; null if only a person deletes it.
+    pub until: Option<String>,
+    /// Whether it stays for an apply that may still be rolled back.
+    pub held: bool,
+}
+
+/// The request to bring kept data back.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct KeptRestorePost {
+    /// The kept data.
+    pub id: String,
+    /// The name of a new object that gets a copy; empty for the object that had the data.
+    pub name: String,
 }
 
 /// The request to run an instance on its standby.

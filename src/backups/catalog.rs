@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use crate::coverage;
 use crate::coverage::{is_instance, repository_of};
 use seedbed_api::ApiError;
-use seedbed_host::HostError;
-use seedbed_host::backups::{BackupCatalog, BackupRepository};
-use seedbed_kinds::Resource as _;
+use seedbed_host::backups::{BackupCatalog, BackupRepository, RestoredVolume};
+use seedbed_host::{HostError, Retirements};
 use seedbed_kinds::backup_target::BackupTarget;
 use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, arguments};
+use seedbed_kinds::{Resource as _, data};
 use seedbed_model::{Key, MemberName, ReasonCode, Revision};
 use seedbed_service::{Replica, rfc3339, store_failed};
 
@@ -43,6 +44,16 @@ impl BackupCatalog for StoredTargets {
         let stored = self.0.store().get(&BackupTarget::key(target)).map_err(store_failed);
         let found = stored.and_then(|stored| repository_of(stored.as_ref(), target));
         found.map_err(|error| HostError::transient("restore it", ReasonCode::NoRepository, error.message))
+    }
+
+    fn restored_with(&self, key: &Key) -> Result<Vec<RestoredVolume>, HostError> {
+        let unread = |error: ApiError| HostError::transient("restore it", ReasonCode::IoFailed, error.message);
+        let (state, mut parts) = (coverage::read(&self.0).map_err(unread)?, Vec::new());
+        for (other, restore) in state.get(key).into_iter().flat_map(|it| coverage::restored_with(it, &state)) {
+            let (from, keep_as) = (restore.tree(self)?, self.0.place(&other.key, other.uid, Some(restore.request))?);
+            parts.extend(data::volume_of(other, &state).map(|volume| RestoredVolume { from, volume, keep_as }));
+        }
+        Ok(parts)
     }
 
     fn allow_empty(&self, key: &Key, uid: Revision) -> Result<(), HostError> {

@@ -8,7 +8,7 @@ use crate::layout::{BackupDescription, BackupPart, DescribedObject};
 use seedbed_api::ApiError;
 use seedbed_host::backups::BackupRepository;
 use seedbed_kinds::backup_target::{BackupTarget, BackupTargetSpec};
-use seedbed_kinds::backups::{AwaitedRestore, BackupStatus, TARGET};
+use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, TARGET};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{self, Expanded, Instance};
 use seedbed_kinds::profile::Profile;
@@ -114,6 +114,15 @@ impl<'a> BackupSet<'a> {
 /// The instances and volumes that are not being deleted.
 pub fn with_data(state: &ClusterState) -> impl Iterator<Item = &Object> {
     state.of_kind(Instance::KIND).chain(state.of_kind(StorageVolume::KIND)).filter(|it| it.phase != Phase::Deleting)
+}
+
+/// The other objects whose files the open restore of an object replaces.
+pub fn restored_with<'a>(object: &Object, state: &'a ClusterState) -> Vec<(&'a Object, BackupRestore)> {
+    let open = |it: &Object| BackupRestore::of(&it.spec).filter(|_| BackupRestore::is_open(it) && has_files(it));
+    let Some(own) = open(object) else { return Vec::new() };
+    let others = with_data(state).filter(|it| it.key != object.key && member_of(it) == member_of(object));
+    let is_same = |it: &BackupRestore| (it.request, &it.backup) == (own.request, &own.backup);
+    others.filter_map(|it| Some((it, open(it).filter(is_same)?))).collect()
 }
 
 /// The key of the volume that a device attaches, without its member.

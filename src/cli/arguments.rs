@@ -108,7 +108,7 @@ pub enum Verb {
     Backup(backup::BackupArgs),
     /// Run an instance on its standby member; show and test replicas
     Failover(failover::FailoverArgs),
-    /// Read and delete the data that members have kept aside after failovers
+    /// Read, restore and delete the data that members have set aside
     Kept(kept::KeptArgs),
     /// Create an image from an instance or a snapshot
     Publish(publish::PublishArgs),

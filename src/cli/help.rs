@@ -6,7 +6,7 @@ use clap::Command;
 
 /// The groups, each with its commands separated by blanks. A command that is in none is listed under the last one.
 const GROUPS: [(&str, &str); 6] = [
-    ("Manifests", "validate plan apply confirm history export migrate explain schema"),
+    ("Manifests", "validate plan apply confirm history rollback export migrate explain schema"),
     ("GitOps and ownership", "source watch drift adopt protect hold undelete"),
     (
         "Instances",
@@ -41,6 +41,9 @@ const EXAMPLES: &[&str] = &[
     "failover test db",
     "failover db",
     "kept list",
+    "kept restore db-3f9a1c07b2e4",
+    "rollback",
+    "rollback 14 --reason 'the new limits starve the database'",
     "kept export db-42 --volume data/pgdata --file pgdata.tar",
     "backup status",
     "backup create db",

@@ -108,6 +108,7 @@ fn cluster_services(
         image_source: Arc::new(OtherMembers { replica: Arc::clone(replica), peers: Arc::clone(peers) }),
         image_catalog: image_queue,
         forgotten_snapshots: Arc::clone(replica) as _,
+        retirements: Arc::clone(replica) as _,
         prerequisites: Arc::new(MemberInstances {
             replica: Arc::clone(replica),
             peers: Arc::clone(peers),

@@ -11,8 +11,8 @@ use super::persisted::Persisted;
 use super::{FakeImages, FakeStorage, Faults, archives};
 use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport, bad_archive};
 use seedbed_host::{
-    ByteStream, DesiredVolume, HostError, HostFuture, Images, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
-    VolumeKind, VolumeMedium, VolumeSource, VolumeStep, Volumes, no_quota, no_volumes,
+    ByteStream, DesiredVolume, HostError, HostFuture, Images, ObservedVolume, Overwrite, StepContext, VolumeAbilities,
+    VolumeId, VolumeKind, VolumeMedium, VolumeSource, VolumeStep, Volumes, no_quota, no_volumes,
 };
 use seedbed_model::{ReasonCode, Revision};
 
@@ -247,6 +247,37 @@ impl Volumes for FakeVolumes {
                 self.images.metadata(image).await?;
             }
             self.act_now(volume, step)
+        })
+    }
+
+    fn overwrite<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        overwrite: &'a Overwrite,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            let request = overwrite.request;
+            let step = match overwrite.source.clone() {
+                Some(VolumeSource::Snapshot { snapshot, .. }) => VolumeStep::Restore { snapshot, request },
+                Some(VolumeSource::Image(image)) => VolumeStep::Rebuild { image: Some(image), request },
+                Some(VolumeSource::Empty | VolumeSource::Volume { .. }) | None => {
+                    VolumeStep::Rebuild { image: None, request }
+                }
+            };
+            context.report("imagining", 0, None);
+            self.faults.meet(&format!("volumes.{}", operation(&step)), &volume.id.name).await?;
+            if let Some(kept) = overwrite.keep_as.as_ref().filter(|kept| overwrite.source.is_some() && !self.has(kept))
+            {
+                self.act_now(
+                    kept,
+                    &VolumeStep::Make(VolumeSource::Volume { of: volume.id.clone(), snapshots: false }),
+                )?;
+            }
+            self.volumes
+                .change(&changed_by(&volume.id, &step), |all| change(all, volume, &step, "replace the files"))?;
+            let made = overwrite.source.clone().filter(|it| *it != VolumeSource::Empty).map_or(step, VolumeStep::Make);
+            overwrite.source.as_ref().map_or(Ok(()), |_| self.metadata.follow(&volume.id, &made, &self.images))
         })
     }
 

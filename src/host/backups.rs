@@ -32,11 +32,11 @@ pub trait Backups: Send + Sync {
         context: &'a StepContext,
     ) -> HostFuture<'a, UploadSummary>;
 
-    /// Creates a volume from a backup, or replaces its files. A crash leaves the old or the new files.
+    /// Creates volumes from a backup, or replaces their files. All are downloaded before the first is replaced. Those that have
+    /// fulfilled the request are left out, so repeating the call after a crash finishes it.
     fn restore<'a>(
         &'a self,
-        from: &'a BackupTree,
-        volume: &'a DesiredVolume,
+        parts: &'a [RestoredVolume],
         request: Revision,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()>;
@@ -144,6 +144,17 @@ pub struct BackupTree {
     pub path: String,
 }
 
+/// One volume of a restore.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RestoredVolume {
+    /// Its files in the backup.
+    pub from: BackupTree,
+    /// The volume.
+    pub volume: DesiredVolume,
+    /// See [`Overwrite::keep_as`](crate::Overwrite::keep_as).
+    pub keep_as: Option<DesiredVolume>,
+}
+
 /// A change of a repository.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RepositoryTask {
@@ -162,6 +173,12 @@ pub trait BackupCatalog: Send + Sync {
     /// The repository of a target.
     fn repository(&self, target: &str) -> Result<BackupRepository, HostError>;
 
+    /// The other volumes whose files the open restore of an object replaces.
+    ///
+    /// # Errors
+    /// When the state cannot be read.
+    fn restored_with(&self, key: &Key) -> Result<Vec<RestoredVolume>, HostError>;
+
     /// Refuses to create an object without its data, if that was lost and has backups, or is to be restored.
     fn allow_empty(&self, key: &Key, uid: Revision) -> Result<(), HostError>;
 }
@@ -169,6 +186,10 @@ pub trait BackupCatalog: Send + Sync {
 impl BackupCatalog for NoSource {
     fn repository(&self, _: &str) -> Result<BackupRepository, HostError> {
         Err(unsupported())
+    }
+
+    fn restored_with(&self, _: &Key) -> Result<Vec<RestoredVolume>, HostError> {
+        Ok(Vec::new())
     }
 
     fn allow_empty(&self, _: &Key, _: Revision) -> Result<(), HostError> {
@@ -204,7 +225,7 @@ impl Backups for NoBackups {
         refuse()
     }
 
-    fn restore(&self, _: &BackupTree, _: &DesiredVolume, _: Revision, _: &StepContext) -> HostFuture<'_, ()> {
+    fn restore(&self, _: &[RestoredVolume], _: Revision, _: &StepContext) -> HostFuture<'_, ()> {
         refuse()
     }
 

@@ -7,7 +7,7 @@ use super::health::Probes;
 use super::replication::ReplicationServices;
 use super::transfer::VolumePeers;
 use super::{DesiredVolume, Host, HostError, HostFuture, ImageCatalog, ImageSource, NoSource, ObservedVolume};
-use seedbed_model::Key;
+use seedbed_model::{Key, Revision};
 
 /// Everything that an actuator works with. Cheap to clone.
 #[derive(Clone)]
@@ -37,6 +37,24 @@ pub struct ClusterServices {
     pub backup_catalog: Arc<dyn BackupCatalog>,
     /// Leases, and moves in increments.
     pub replication: Arc<dyn ReplicationServices>,
+    /// The data that is to be kept.
+    pub retirements: Arc<dyn Retirements>,
+}
+
+/// The data that the cluster keeps when an object gives it up.
+pub trait Retirements: Send + Sync {
+    /// The volume that gets the files of an object when a request overwrites them, or without one when the object is removed.
+    /// `None` when they are to be destroyed.
+    ///
+    /// # Errors
+    /// When the state cannot be read.
+    fn place(&self, key: &Key, uid: Revision, request: Option<Revision>) -> Result<Option<DesiredVolume>, HostError>;
+}
+
+impl Retirements for NoSource {
+    fn place(&self, _: &Key, _: Revision, _: Option<Revision>) -> Result<Option<DesiredVolume>, HostError> {
+        Ok(None)
+    }
 }
 
 /// The instances that others name under `after`, on whichever member they are.
@@ -74,6 +92,7 @@ impl Default for ClusterServices {
             prerequisites: Arc::new(NoSource),
             backup_catalog: Arc::new(NoSource),
             replication: Arc::new(NoSource),
+            retirements: Arc::new(NoSource),
         }
     }
 }

@@ -44,7 +44,7 @@ pub use bridge_part::{
 pub use cidr::{Cidr, CidrError, Family, number};
 pub use clock::Clock;
 pub use cluster_clock::ClusterClock;
-pub use cluster_services::{ClusterServices, ForgottenSnapshots, MemberServices, Prerequisites};
+pub use cluster_services::{ClusterServices, ForgottenSnapshots, MemberServices, Prerequisites, Retirements};
 pub use containers::{
     Account, Bandwidth, ContainerEntry, ContainerLog, ContainerMedium, ContainerState, ContainerStep, Containers, Cpus,
     DesiredContainer, Device, DeviceChanges, Disk, DiskSource, Ending, Engine, ExecRequest, Execution,
@@ -79,8 +79,8 @@ pub use storage::{
     is_default_source_of_lxd,
 };
 pub use volumes::{
-    DesiredVolume, ObservedVolume, VolumeAbilities, VolumeId, VolumeKind, VolumeMedium, VolumeSource, VolumeStep,
-    Volumes, no_quota, no_volumes,
+    DesiredVolume, ObservedVolume, Overwrite, VolumeAbilities, VolumeId, VolumeKind, VolumeMedium, VolumeSource,
+    VolumeStep, Volumes, no_quota, no_volumes,
 };
 
 /// The future of a host call. It is boxed, so that the traits can be used as `dyn`.

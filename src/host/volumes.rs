@@ -28,6 +28,14 @@ pub trait Volumes: Send + Sync {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()>;
 
+    /// Replaces the files of a volume that no container uses. Its snapshots stay. A crash leaves the old or the new files.
+    fn overwrite<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        overwrite: &'a Overwrite,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()>;
+
     /// Waits until no step or export uses a volume.
     fn wait_until_idle<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, ()>;
 
@@ -173,6 +181,31 @@ pub enum VolumeStep {
     },
     /// Removes it with its snapshots.
     Remove,
+}
+
+/// New files for a volume.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Overwrite {
+    /// Where they come from; `None` leaves the files, and only fulfils the request.
+    pub source: Option<VolumeSource>,
+    /// The request, which the volume remembers together with its new files.
+    pub request: Revision,
+    /// The volume of the same pool that gets the old files; `None` discards them.
+    pub keep_as: Option<DesiredVolume>,
+}
+
+impl Overwrite {
+    /// What a step does to the files of a volume, if it replaces them.
+    pub fn of_step(volume: &VolumeId, step: &VolumeStep) -> Option<Self> {
+        let (source, request) = match step.clone() {
+            VolumeStep::Restore { snapshot, request } => {
+                (VolumeSource::Snapshot { of: volume.clone(), snapshot }, request)
+            }
+            VolumeStep::Rebuild { image, request } => (image.map_or(VolumeSource::Empty, VolumeSource::Image), request),
+            _ => return None,
+        };
+        Some(Self { source: Some(source), request, keep_as: None })
+    }
 }
 
 /// What a new volume begins with.

@@ -39,6 +39,9 @@ pub struct InstanceTurn {
     /// The name of the image to rebuild it from, until that is resolved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rebuild: Option<String>,
+    /// The kept root that this rebuild restores, instead of unpacking the image.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kept: Option<String>,
     /// Whether all earlier waves are done.
     pub is_due: bool,
     /// Whether it had an address before. It is not ready until it has one again.
@@ -80,6 +83,11 @@ impl InstanceTurn {
     /// The turn in a stored spec.
     pub fn of(spec: &Spec) -> Option<Self> {
         FollowUp::of(spec)?.turn()
+    }
+
+    /// The image of the rebuild that waits in a stored spec.
+    pub fn rebuild_in(spec: &Spec) -> Option<String> {
+        Self::of(spec)?.rebuild
     }
 
     /// Whether an instance has a turn that has not begun. Its health is then that of its earlier declaration.

@@ -86,6 +86,12 @@ pub struct PriorObject {
     pub object: Option<Object>,
 }
 
+impl PriorObject {
+    /// With this action, the record has the object as the entry leaves it. It is proposed from level 3 on.
+    #[doc(hidden)]
+    pub const WRITTEN: &str = "written";
+}
+
 /// An object's state on one member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Placement {

@@ -29,6 +29,9 @@ use super::rules::references;
 use super::rules::start_order;
 use super::secrets;
 use super::succession::{Completed, Successions};
+use crate::kept::returning::Returning;
+use crate::overlay::Overlay;
+use crate::rollback::prior_state::PriorState;
 use seedbed_kinds::hold::Hold;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _, Rng, variant};
@@ -72,34 +75,53 @@ pub(crate) struct PlanGoal<'a> {
     pub removed: &'a [Key],
     /// See [`PlanInput::unchecked`].
     pub unchecked: BTreeSet<Key>,
+    /// The objects that a rollback restores.
+    pub past: Option<&'a PriorState>,
 }
 
 impl<'a> PlanGoal<'a> {
     /// The goal of an ordinary apply.
     pub fn of(desired: &'a Desired, hosts: HostedBy) -> Self {
-        Self { desired, hosts, removed: &[], unchecked: BTreeSet::new() }
+        Self { desired, hosts, removed: &[], unchecked: BTreeSet::new(), past: None }
     }
 }
 
 /// The plan and all findings. A plan with errors among its findings is only for display.
 pub(crate) fn compute(
-    PlanGoal { desired, hosts, removed, unchecked }: PlanGoal<'_>,
+    goal: PlanGoal<'_>,
     state: &ClusterState,
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> (Plan, PlanFindings) {
+    let (mut plan, mut findings) = with_returning(&goal, &[], state, context, rng);
+    let (returning, errors) = match goal.past {
+        Some(past) => (Returning::of_rollback(&plan, past, state), Vec::new()),
+        None => Returning::of_manifest(&plan, goal.desired, state, context),
+    };
+    if !returning.is_empty() {
+        (plan, findings) = with_returning(&goal, &returning, state, context, rng);
+    }
+    findings.all.extend(errors);
+    (plan, findings)
+}
+
+fn with_returning(
+    goal: &PlanGoal<'_>,
+    returning: &[Returning<'_>],
+    stored: &ClusterState,
+    context: &Context<'_>,
+    rng: &mut dyn Rng,
+) -> (Plan, PlanFindings) {
+    let (PlanGoal { desired, hosts, removed, past, .. }, mut state) = (goal, Overlay::of(stored));
+    returning.iter().for_each(|it| state.insert(it.assumed(context)));
+    let (state, hosts) = (state.state(), *hosts);
     let (mut wanted, mut findings) = (expand(desired, state, context.mode, hosts), PlanFindings::default());
     let successions = Successions::find(&input(desired, &wanted, state, context, hosts), state, &mut findings.all);
     successions.take_users_along(&mut wanted);
     let assumed = successions.assumed(&wanted);
-    let input = PlanInput { unchecked, ..input(desired, &wanted, &assumed, context, hosts) };
-    findings.all.extend(references::check(&wanted, &assumed, context.mode));
-    findings.all.extend(unknown_source(&input));
-    findings.all.extend(ownership::hold_notes(&input));
-    findings.all.extend(takeovers::notes(desired, &input));
-    findings.all.extend(grant::dormant_notes(&input));
-    findings.all.extend(adopted_image::check(&input));
-    findings.all.extend(start_order::check(&input));
+    let input = PlanInput { unchecked: goal.unchecked.clone(), ..input(desired, &wanted, &assumed, context, hosts) };
+    findings.all.extend(check_declarations(desired, &input));
+    findings.all.extend(returning.iter().filter(|_| past.is_none()).map(Returning::note));
     let Compared { mut changes, unchanged, mut refused } = compare(&input, &mut findings, rng);
     let compared = changes.len();
     let mut completed = Completed::default();
@@ -116,6 +138,11 @@ pub(crate) fn compute(
             findings.all.extend(errors);
             Completed::default()
         });
+        for it in returning {
+            completed
+                .changes
+                .extend(it.complete(&assumed, &mut changes).map_err(|error| findings.all.push(*error)).ok());
+        }
     }
     if !findings.has_error() {
         findings
@@ -140,7 +167,7 @@ pub(crate) fn compute(
     let is_added = |(planned, _): &&(PlannedChange, Change)| planned.at.is_none() && wanted.contains_key(&planned.key);
     let unchanged =
         unchanged.saturating_sub(if changes.len() > compared { changes.iter().filter(is_added).count() } else { 0 });
-    let input = PlanInput { state, ..input };
+    let input = PlanInput { state: stored, ..input };
     let mut plan = Plan { waves, ..assemble(&input, (changes, completed.changes), unchanged, findings.all.clone()) };
     plan.planned_write.seed = rng.seed();
     plan.summary.barred = refused.len();
@@ -149,6 +176,18 @@ pub(crate) fn compute(
     }
     plan.digest = plan.digest();
     (plan, findings)
+}
+
+/// The findings that need no comparison.
+fn check_declarations(desired: &Desired, input: &PlanInput<'_>) -> Vec<Finding> {
+    let mut findings = references::check(input.wanted, input.state, input.context.mode);
+    findings.extend(unknown_source(input));
+    findings.extend(ownership::hold_notes(input));
+    findings.extend(takeovers::notes(desired, input));
+    findings.extend(grant::dormant_notes(input));
+    findings.extend(adopted_image::check(input));
+    findings.extend(start_order::check(input));
+    findings
 }
 
 /// The limits of projects that the changes exceed, and the instances that they would keep from starting.

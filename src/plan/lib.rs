@@ -20,6 +20,7 @@
 //! - `impact`: interruptions, users of a changed object, members that a change may cut off
 //! - `rollout`: the waves in which members take up the changes, their progress, and the turns of restarts and rebuilds
 //! - `succession`: renames, and moves of volumes
+//! - [`kept`]: the losses of an entry, and the data that is kept of them
 //! - `secrets`, `masked_text`: what a plan does not show
 //! - `rollback`: the history of applies and the plans that revert them
 //! - [`lxd`]: requests of LXD's API, with LXD's rules and messages
@@ -44,6 +45,7 @@ mod export;
 mod headline;
 mod impact;
 pub mod join;
+pub mod kept;
 pub mod lxd;
 pub mod maintenance;
 pub mod masked_text;
@@ -80,6 +82,7 @@ pub use export::{ExportedManifest, export};
 pub use impact::consequence::{Consequence, ConsequenceKind};
 pub use impact::left_behind::{of_stranded_forwards, stranded_forwards};
 pub use impact::moves::DataMove;
+pub use kept::losses::AcceptedLosses;
 pub use overlay::Overlay;
 pub use render::{RenderOptions, Style};
 pub use report::{OfflineMember, Plan, Summary};
@@ -91,6 +94,7 @@ pub use rollback::history::{Occasion, RENAMED};
 pub use rollback::prior_state::{PriorState, of_revert};
 pub use rollback::revert::{applies_since, revert, revert_for_lxd};
 pub use rollback::trial;
+pub use rollback::undo::{RecordedApply, Undo, UndoTerms};
 pub use rollout::parts::PlanPart;
 pub use rollout::planned_waves::PlannedWaves;
 pub use rollout::progress::{RolloutProgress, may_act};

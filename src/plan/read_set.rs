@@ -17,12 +17,14 @@ use super::rules::prune;
 use super::rules::references::{self, add_object, add_references};
 use super::scheduler;
 use super::succession;
+use seedbed_kinds::data::KeptData;
 use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::instance::service::AFTER;
 use seedbed_kinds::instance::{Instance, InstanceSpec};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Kind, Resource as _, Scope, Strength, effective_key};
 use seedbed_model::{
     Config, Declared, Desired, Key, KindName, Object, PartialState, PlacementPolicy, ProjectName, ReadSet, Spec,
@@ -46,6 +48,7 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
         reads.kinds.extend(desired.objects.keys().any(projects::is_shared).then(|| Project::KIND.into()));
         return reads;
     }
+    crate::kept::returning::read(&mut reads, desired, known);
     let mut reaches_instances = false;
     for (key, declared) in expand(desired, &known.state, mode, HostedBy::Seedbed) {
         add_object(&mut reads, &key);
@@ -88,6 +91,7 @@ fn of_pruning(reads: &mut ReadSet, source: &str, known: &PartialState) {
     if owned.is_empty() {
         return;
     }
+    reads.kinds.insert(KeptData::KIND.into());
     let users = of_users(&owned, known);
     reads.kinds.extend(users.kinds);
     reads.referring.extend(users.referring);
@@ -186,6 +190,7 @@ pub fn of_removal(key: &Key, known: &PartialState) -> ReadSet {
     let mut reads = of_users(std::slice::from_ref(key), known);
     reads.kinds.insert(Key::MEMBER.into());
     reads.keys.extend([key.clone(), Key::membership()]);
+    reads.kinds.extend((key.kind.as_str() == StoragePool::KIND).then(|| KeptData::KIND.into()));
     reads.owned.extend(ownership::owner(key).map(str::to_owned));
     reads
 }

@@ -136,7 +136,12 @@ fn decide(
     let request = format!("unconfirmed-{term}-{}", state.revision);
     let stamp = Stamp { request, at: liveness.at, by: CLUSTER.to_owned() };
     let records = store.list(ApplyRecord::KIND)?;
-    Ok(Some(taken.write((record, pending), stamp, &state, &records)))
+    let mut write = taken.write((record, pending), stamp, &state, &records);
+    let admitted = seedbed_plan::kept::admit(&mut write, &taken.plan.losses(&state), &state, store.level());
+    Ok(admitted
+        .inspect_err(|error| tracing::error!(error, "an unconfirmed apply cannot be rolled back"))
+        .ok()
+        .map(|()| write))
 }
 
 /// Removes the record of an incomplete rollback once the objects that were still being removed are gone.

@@ -130,7 +130,7 @@ impl Preparer<'_> {
             if present.revision > draft.state.revision {
                 draft.state = with_present(draft.state, present, self.now);
                 draft.effects.push(
-                    "Members, the places of instances, the trust password and revocations stay as they are.".to_owned(),
+                    "Members, the names and places of instances and volumes, the trust password and revocations stay as they are.".to_owned(),
                 );
             }
             draft.losses.extend(differences(present, &draft.state));

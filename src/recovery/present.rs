@@ -8,10 +8,12 @@ use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::{Evacuation, Finalization, PublicAccessReview};
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::server::TRUST_PASSWORD;
-use seedbed_model::{Assignment, Change, ClusterState, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp};
+use seedbed_model::{Change, ClusterState, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp};
 use seedbed_plan::membership::{redeclared, rename_in_records};
 use seedbed_service::cluster::listen::listen_keys;
 use seedbed_service::objects::records;
+
+mod data_places;
 
 /// The kinds that describe the members.
 const OF_MEMBERS: [&str; 4] = [Key::MEMBER, Evacuation::KIND, Vacancy::KIND, Finalization::KIND];
@@ -30,6 +32,7 @@ pub fn with_present(old: ClusterState, present: &ClusterState, at: Timestamp) ->
             take_over(object, now);
         }
     }
+    data_places::follow(&mut state, present);
     let mut changes: Vec<Change> = state.objects.values().filter_map(|object| placed_on_all(object, present)).collect();
     let unconfirmed = records::spec_of(&review).ok().filter(|_| !review.objects.is_empty());
     changes.extend(unconfirmed.map(|spec| records::record(PublicAccessReview::key(), spec)));
@@ -37,7 +40,6 @@ pub fn with_present(old: ClusterState, present: &ClusterState, at: Timestamp) ->
 }
 
 fn take_over(object: &mut Object, now: &Object) {
-    let has_files = matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed);
     if object.key.kind.as_str() == Certificate::KIND {
         object.clone_from(now);
     } else if object.key == Key::server() {
@@ -56,14 +58,7 @@ fn take_over(object: &mut Object, now: &Object) {
                 applied.set_config(&declared);
             }
         }
-    } else if has_files && object.uid == now.uid && places(object) != places(now) {
-        object.placements.clone_from(&now.placements);
-        (object.phase, object.generation) = (now.phase, object.generation.max(now.generation).next());
     }
-}
-
-fn places(object: &Object) -> Vec<(&MemberName, Assignment)> {
-    object.placements.iter().map(|(member, placement)| (member, placement.assignment)).collect()
 }
 
 /// Forgets the members that have gone, and renames the others: in two steps, because they may have exchanged names.

@@ -1,5 +1,6 @@
 //! Makes an old state fit to go on from. Pure.
 
+use seedbed_kinds::data::{KeptData, KeptRecord};
 use seedbed_kinds::records::confirmation::{AppliedObjects, PendingConfirmation};
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
 use seedbed_kinds::token::Token;
@@ -38,7 +39,13 @@ pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<Str
         state.objects.retain(|key, _| key.kind.as_str() != Token::KIND);
         notes.push("All tokens are revoked.".to_owned());
     }
+    if KeptRecord::all(state).any(|it| it.kept != it.kept.pinned()) {
+        notes.push("Kept data no longer expires; to see it: seedbed kept list".to_owned());
+    }
     for object in state.objects.values_mut() {
+        if let Some(kept) = KeptData::of(object) {
+            object.spec = kept.pinned().spec();
+        }
         if matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed) {
             notes.extend(keep_data(object));
         }

@@ -5,6 +5,7 @@
 //! earlier member are marked with the earlier uids, so no actuator starts or deletes them. [`lease`] has the argument that two
 //! copies never run.
 
+mod collector;
 mod failover;
 mod fetch;
 mod kept;
@@ -35,6 +36,6 @@ pub fn start_loops(service: &Arc<ReplicationService>, driver: &mut LoopDriver) {
     driver.start(lease_loop::LeaseLoop::new(service()));
     driver.start(standby::rounds::RoundLoop::new(service()));
     driver.start(standby::claims::ClaimLoop(service()));
-    driver.start(kept::KeptLoop(service()));
+    driver.start(collector::Collector::new(service()));
     driver.start(sweep::SweepLoop::new(service()));
 }

@@ -12,8 +12,12 @@ use crate::state::ReplicationService;
 use seedbed_api::replication::{KeptStatus, ReplicaStatus, ReplicationOverview};
 use seedbed_api::{ApiError, internal};
 use seedbed_http::figures::{MetricFamily, gauge, has_samples, seconds};
-use seedbed_kinds::replication::{KeptData, MAX_LOSS, Replication, ReplicationPhase};
-use seedbed_model::{ClusterState, CollectMap as _, Key, Object, millis};
+use seedbed_kinds::data;
+use seedbed_kinds::data::{KeptData, KeptRecord, LossCause};
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::replication::{MAX_LOSS, Replication, ReplicationPhase};
+use seedbed_model::{ClusterState, CollectMap as _, Key, millis};
 use seedbed_service::peers::fanout;
 use seedbed_status::time::{rfc3339, spoken};
 
@@ -66,7 +70,8 @@ pub async fn everywhere(service: &ReplicationService) -> Result<ReplicationOverv
     let voters = records::voter_count(&server.replica);
     let replicas =
         all.iter().map(|it| status(it, (answers.get(&it.active), answers.get(&it.standby)), voters)).collect();
-    Ok(ReplicationOverview { replicas, kept: state.of_kind(KeptData::KIND).filter_map(kept_status).collect() })
+    let (kept, retired) = kept_statuses(service)?;
+    Ok(ReplicationOverview { replicas, kept, retired })
 }
 
 type BothMembers<'a> = (Option<&'a MemberReplicas>, Option<&'a MemberReplicas>);
@@ -166,17 +171,35 @@ fn problem(
         .filter(|_| record.is_to_be_armed() && voters < VOTERS_MIN)
 }
 
-fn kept_status(record: &Object) -> Option<KeptStatus> {
-    let kept = KeptData::of(record)?;
-    Some(KeptStatus {
-        id: record.key.name.clone(),
-        instance: kept.instance.to_string(),
+/// The kept data of failovers, and the retired data. The oldest comes first.
+fn kept_statuses(service: &ReplicationService) -> Result<(Vec<KeptStatus>, Vec<KeptStatus>), ApiError> {
+    let state = records::read(&service.server.replica, &[KeptData::KIND, Trial::KIND, PendingConfirmation::KIND])?;
+    let (open, mut all) = (data::open_applies(&state, None), Vec::from_iter(KeptRecord::all(&state)));
+    all.sort_by_key(|it| it.record.uid);
+    Ok(all.iter().map(|it| kept_status(&it.kept, &open)).partition(|it| it.retired_at.is_none()))
+}
+
+fn kept_status(kept: &KeptData, open_applies: &[String]) -> KeptStatus {
+    let cause = match kept.cause() {
+        None => "failover",
+        Some(LossCause::Deleted) => "pruned",
+        Some(LossCause::Rebuilt) => "rebuilt",
+        Some(LossCause::Overwritten) => "overwritten",
+    };
+    let retirement = kept.retirement.as_ref();
+    KeptStatus {
+        id: kept.id(),
+        instance: kept.object.to_string(),
         member: kept.member.to_string(),
         state: format!("{:?}", kept.stage),
         volumes: kept.parts.iter().skip(1).map(kept::name_of).collect(),
-        replica_at: rfc3339(kept.replica_at),
+        replica_at: if retirement.is_none() { rfc3339(kept.at) } else { String::new() },
         bytes: kept.bytes,
-    })
+        cause: cause.to_owned(),
+        retired_at: retirement.map(|_| rfc3339(kept.at)),
+        until: retirement.and_then(|it| it.until).map(rfc3339),
+        held: retirement.is_some_and(|it| it.held_by.iter().any(|apply| open_applies.contains(apply))),
+    }
 }
 
 /// The ages of this member's replicas, and what all members know from the records.
@@ -184,14 +207,14 @@ fn kept_status(record: &Object) -> Option<KeptStatus> {
 /// # Errors
 /// When the state cannot be read.
 pub fn metrics(service: &ReplicationService) -> Result<Vec<MetricFamily>, ApiError> {
-    let state = records::read(&service.server.replica, &[Replication::KIND, KeptData::KIND])?;
+    let state = records::read(&service.server.replica, &[Replication::KIND])?;
     let all: Vec<Replication> = StoredReplication::all(&state).map(|stored| stored.it).collect();
     let of_all = |value: fn(&Replication) -> f64| {
         all.iter().map(|it| (vec![("object", it.instance.to_string())], value(it))).collect()
     };
     let ages =
         here(service, &state).ages.into_iter().map(|(object, age)| (vec![("object", object)], seconds(millis(age))));
-    let kept = state.of_kind(KeptData::KIND).filter_map(kept_status);
+    let kept = kept_statuses(service)?.0.into_iter();
     let kept = kept.map(|it| (vec![("object", it.instance), ("id", it.id)], 1.0));
     let families = [
         gauge("seedbed_replica_age_seconds", "The age of each replica on this member.", ages.collect()),

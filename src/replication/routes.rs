@@ -14,7 +14,7 @@ use crate::records::{self, ALL_KINDS, OWN_KINDS, StoredReplication};
 use crate::standby::claims;
 use crate::state::ReplicationService;
 use crate::{fetch, kept, overview};
-use seedbed_api::replication::{FailoverPausePost, FailoverPost, FailoverTestPost};
+use seedbed_api::replication::{FailoverPausePost, FailoverPost, FailoverTestPost, KeptRestorePost};
 use seedbed_api::{ApiError, internal, paths};
 use seedbed_http::server::forwarding;
 use seedbed_http::server::query::RequestQuery;
@@ -36,7 +36,7 @@ pub fn routes(service: Arc<ReplicationService>) -> Router {
         .route(paths::FAILOVER, get(list).post(fail_over))
         .route(paths::FAILOVER_TEST, post(test))
         .route(paths::FAILOVER_PAUSE, post(set_paused))
-        .route(paths::KEPT, get(export_kept).delete(delete_kept))
+        .route(paths::KEPT, get(export_kept).post(restore_kept).delete(delete_kept))
         .route(internal::INCREMENTS, post(increments))
         .route(internal::PROMISES, post(promises))
         .route(internal::REPLICAS, get(replicas))
@@ -141,6 +141,14 @@ async fn export_kept(
     }
     let stream = kept::export(&service.server.host, &data, query.value("volume").unwrap_or_default()).await?;
     Ok(([(CONTENT_TYPE, "application/octet-stream")], body_of(stream)).into_response())
+}
+
+async fn restore_kept((State(service), Extension(caller)): RouteInput, body: Bytes) -> ApiResult {
+    caller.trusted()?;
+    let server = Arc::clone(&service.server);
+    let keys = kept::restore(&server, &parse::<KeptRestorePost>(&body)?, &caller.audit()).await?;
+    let work = async move |handle| kept::until_restored(&service.server, &keys, &handle).await;
+    ApiResponse::operation(&server.operations.start(server.subject("Restoring kept data"), work))
 }
 
 async fn delete_kept((State(service), Extension(caller)): RouteInput, query: RequestQuery) -> ApiResult {

@@ -6,8 +6,9 @@ use super::time::spoken;
 use crate::{Row, State};
 use seedbed_api::replication::{KeptStatus, ReplicaStatus, ReplicationOverview};
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::data::KeptData;
 use seedbed_kinds::instance::Instance;
-use seedbed_kinds::replication::{KeptData, Replication, ReplicationPhase};
+use seedbed_kinds::replication::{Replication, ReplicationPhase};
 use seedbed_model::{ByteSize, Key, Object, plural};
 
 /// Whether a cluster with these objects has anything to show.
@@ -43,8 +44,28 @@ pub fn age(replica: &ReplicaStatus) -> String {
 
 /// The size of kept data.
 pub fn size(kept: &KeptStatus) -> String {
-    const MEBIBYTE: u64 = 1 << 20;
-    kept.bytes.map_or_else(|| "unknown".to_owned(), |bytes| ByteSize(bytes.next_multiple_of(MEBIBYTE)).to_string())
+    kept.bytes.map_or_else(|| "unknown".to_owned(), mebibytes)
+}
+
+fn mebibytes(bytes: u64) -> String {
+    ByteSize(bytes.next_multiple_of(1 << 20)).to_string()
+}
+
+/// How long data is kept.
+pub fn until(kept: &KeptStatus) -> &str {
+    match &kept.until {
+        None => "it is deleted",
+        Some(_) if kept.held && kept.until == kept.retired_at => "its apply is final",
+        Some(until) => until,
+    }
+}
+
+/// One line with the space that retired data takes; `None` without any.
+pub fn retired_summary(ReplicationOverview { retired, .. }: &ReplicationOverview) -> Option<String> {
+    let size = mebibytes(retired.iter().filter_map(|it| it.bytes).sum());
+    let at_least = if retired.iter().any(|it| it.bytes.is_none()) { "at least " } else { "" };
+    let count = plural(retired.len(), "item");
+    (!retired.is_empty()).then(|| format!("kept data: {count} with {at_least}{size}; see: seedbed kept list"))
 }
 
 /// One line with the age of the oldest replica; `None` without any.
@@ -61,8 +82,19 @@ pub fn summary(overview: &ReplicationOverview) -> Option<String> {
 /// Each problem of a replica, and each kept data, with what to do about it.
 pub fn problems(overview: &ReplicationOverview) -> Vec<(String, String)> {
     let of_replicas = overview.replicas.iter().filter(|it| !it.problem.is_empty());
+    let pinned = overview.retired.iter().filter(|it| it.until.is_none() && it.state == "Kept");
     let of_kept = overview.kept.iter().filter(|it| it.state != "Deleting").map(kept_problem);
-    of_replicas.map(|it| (it.problem.clone(), it.advice.clone())).chain(of_kept).collect()
+    of_replicas
+        .map(|it| (it.problem.clone(), it.advice.clone()))
+        .chain(of_kept)
+        .chain(pinned.map(pinned_problem))
+        .collect()
+}
+
+fn pinned_problem(kept: &KeptStatus) -> (String, String) {
+    let KeptStatus { id, instance, member, cause, .. } = kept;
+    let problem = format!("{member} keeps the {cause} files of {instance} until you decide (size: {})", size(kept));
+    (problem, format!("To restore them: seedbed kept restore {id} · to delete them: seedbed kept delete {id}"))
 }
 
 fn kept_problem(kept: &KeptStatus) -> (String, String) {

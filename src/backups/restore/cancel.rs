@@ -1,5 +1,7 @@
 //! Gives up a restore that fails, or one that an object waits for.
 
+use std::collections::BTreeSet;
+
 use serde_json::json;
 
 use crate::coverage::{self, BackupSet, has_files};
@@ -19,8 +21,11 @@ pub async fn cancel(server: &ServerCore, caller: &Caller, post: &RestoreCancelPo
         let state = coverage::read(&server.replica)?;
         let named = NamedObject::of(&post.object, &state)?;
         let volumes = named.stored.map(|object| BackupSet::of(object, &state).volumes).unwrap_or_default();
+        let together = named.stored.map(|object| coverage::restored_with(object, &state)).unwrap_or_default();
+        let others = volumes.into_iter().chain(together.into_iter().map(|(object, _)| object));
+        let others: BTreeSet<&Key> = others.map(|object| &object.key).collect();
         let mut changes = Vec::new();
-        for key in [&named.key].into_iter().chain(volumes.iter().map(|volume| &volume.key)) {
+        for key in [&named.key].into_iter().chain(others) {
             let (stored, earlier) = (state.get(key), changes.len());
             changes.extend(stored.filter(|object| BackupRestore::is_open(object)).map(withdraw));
             if stored.is_none_or(|object| !has_files(object)) {

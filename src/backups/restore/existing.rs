@@ -8,7 +8,8 @@ use seedbed_api::backup_targets::BackupRestorePost;
 use seedbed_kinds::backups::arguments;
 use seedbed_kinds::instance::power::is_up;
 use seedbed_model::{ClusterState, Key, Object, read_bool};
-use seedbed_service::commit::commit_changes;
+use seedbed_plan::AcceptedLosses;
+use seedbed_service::commit::commit_losing;
 use seedbed_service::objects::records::not_protected;
 use seedbed_service::{Caller, ServerCore};
 
@@ -40,6 +41,7 @@ pub async fn restore(
     post: &BackupRestorePost,
 ) -> Result<(Vec<Key>, Vec<String>), ApiError> {
     let (cluster, mut outcome) = (server.replica.cluster_id()?, Default::default());
+    let named = BackupSet::of(read, &coverage::read(&server.replica)?).objects().map(|it| it.key.clone()).collect();
     let decide = || {
         let state = coverage::read(&server.replica)?;
         let subject = state.get(&read.key).filter(|now| now.uid == read.uid);
@@ -67,7 +69,7 @@ pub async fn restore(
         outcome = (restored.iter().map(|(object, _)| object.key.clone()).collect(), warnings);
         Ok(changes.into_iter().unzip())
     };
-    commit_changes(server, &caller.audit(), decide).await?;
+    commit_losing(server, &caller.audit(), AcceptedLosses::Requested(named), decide).await?;
     Ok(outcome)
 }
 

@@ -6,8 +6,10 @@ use std::sync::Arc;
 use super::frozen_trait::{Adapted, Shared};
 use crate::transfer::{ExportMode, RemoteVolume, StreamFormat, TransferRequest, VolumeExport, VolumeImport};
 use crate::{
-    ByteStream, DesiredVolume, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId, VolumeStep,
+    ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, Overwrite, StepContext, VolumeAbilities,
+    VolumeId, VolumeStep,
 };
+use seedbed_model::ReasonCode;
 
 frozen_trait! {
     /// The volumes of one machine.
@@ -50,6 +52,11 @@ frozen_trait! {
             context: &'a StepContext,
         ) -> HostFuture<'a, ()> {
             self.0.import(volume, import, archive, context)
+        }
+
+        fn overwrite<'a>(&'a self, _: &'a DesiredVolume, _: &'a Overwrite, _: &'a StepContext) -> HostFuture<'a, ()> {
+            let error = HostError::permanent("keep the files of a volume", ReasonCode::Unsupported, "this host cannot");
+            Box::pin(ready(Err(error)))
         }
 
         fn native_format(&self, _: &str) -> StreamFormat {

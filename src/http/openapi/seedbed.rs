@@ -23,6 +23,7 @@ fn failover() -> Vec<Endpoint> {
             .get("Read kept data as a tar archive")
             .query(&[id, ("volume", "string", "A volume as POOL/NAME; without it, the root.")])
             .media("application/octet-stream"),
+        all.join("kept").post("Restore kept data").takes::<replication::KeptRestorePost>().operation(),
         all.join("kept").delete("Delete kept data").query(&[id]).operation(),
     ]
 }

@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use seedbed_host::backups::BackupTree;
-use seedbed_host::{DesiredVolume, HostError, MemberServices, ObservedVolume, StepContext};
+use crate::data::FROM_KEPT;
+use seedbed_host::backups::{BackupCatalog, BackupTree, RestoredVolume};
+use seedbed_host::{DesiredVolume, HostError, MemberServices, ObservedVolume, StepContext, shut_down_users};
 use seedbed_model::{Key, Object, Revision, Spec, Timestamp, Version};
 
 /// The field of the stored spec. No manifest or request can write it.
@@ -42,7 +43,9 @@ impl BackupRestore {
         // A rename, a move or a failover passes the request on, together with the files.
         let has_files = || {
             object.may_hold_data()
-                || ["origin", "transfer", crate::replication::TAKEOVER].iter().any(|it| object.spec.0.contains_key(*it))
+                || ["origin", "transfer", FROM_KEPT, crate::replication::TAKEOVER]
+                    .iter()
+                    .any(|it| object.spec.0.contains_key(*it))
         };
         Self::of(&object.spec).is_some_and(|it| !it.over.map_or_else(has_files, is_done))
     }
@@ -52,19 +55,36 @@ impl BackupRestore {
         volume.is_made && volume.fulfilled >= self.request
     }
 
-    /// Restores the files into a volume that no container uses.
+    /// Restores the files into the volume of the object with this key, which no container uses, and into the others of the request.
     ///
     /// # Errors
     /// When the backup cannot be read completely. The volume is then as it was.
     pub async fn run(
         &self,
         MemberServices { host, cluster }: &MemberServices,
+        key: &Key,
         volume: &DesiredVolume,
         context: &StepContext,
     ) -> Result<(), HostError> {
-        let repository = cluster.backup_catalog.repository(&self.target)?;
-        let tree = BackupTree { repository, backup: self.backup.clone(), path: self.directory.clone() };
-        host.backups.restore(&tree, volume, self.request, context).await
+        let mut parts = cluster.backup_catalog.restored_with(key)?;
+        for part in &parts {
+            shut_down_users(host, &part.volume.id).await?;
+        }
+        let keep_as = cluster.retirements.place(key, volume.uid, Some(self.request))?;
+        parts.push(RestoredVolume { from: self.tree(&*cluster.backup_catalog)?, volume: volume.clone(), keep_as });
+        host.backups.restore(&parts, self.request, context).await
+    }
+
+    /// The files in the backup.
+    ///
+    /// # Errors
+    /// When the target is gone.
+    pub fn tree(&self, catalog: &dyn BackupCatalog) -> Result<BackupTree, HostError> {
+        Ok(BackupTree {
+            repository: catalog.repository(&self.target)?,
+            backup: self.backup.clone(),
+            path: self.directory.clone(),
+        })
     }
 }
 

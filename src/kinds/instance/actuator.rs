@@ -15,6 +15,7 @@ use super::steps::{ObservedInstance, Step, absent, desired_power, present};
 use super::{grants, host_paths, readiness, templates, volumes};
 use crate::backups::BackupRestore;
 use crate::custom_volume::VolumeName;
+use crate::data::{KeptRestore, disposal};
 use crate::device::unsupported::without_effect;
 use crate::never_created::observe_volume;
 use crate::registry::actuator::typed;
@@ -153,12 +154,14 @@ impl Actuator<MemberServices> for InstanceActuator {
                 if let Some(image) = image {
                     fetch(member, image, context).await.map_err(failed)?;
                 }
-                host.volumes.act(volume, step, context).await.map_err(failed)
+                disposal::act(member, &local.key, volume, step, context).await.map_err(failed)
             }
             Step::Receive(volume, transfer) => receive_volume(member, &local.key, volume, transfer, context).await,
             Step::Promote(volume, takeover) => takeover.run(host, volume, context).await,
-            Step::Recover(volume, from) => from.run(member, volume, context).await,
-            Step::Root(volume, step) => host.volumes.act(volume, step, context).await,
+            Step::Recover(volume, from) => from.run(member, &local.key, volume, context).await,
+            Step::FromKept(volume, from) => from.run(member, &local.key, volume, context).await,
+            Step::Release(volume) => disposal::release(member, &local.key, local.uid, volume).await,
+            Step::Root(volume, step) => disposal::act(member, &local.key, volume, step, context).await,
             Step::StillRoot(volume, step) => {
                 let container = findable(local);
                 // It must not be frozen for as long as a backup takes.
@@ -194,16 +197,7 @@ impl Actuator<MemberServices> for InstanceActuator {
                 let turn = local.spec.due_turn().unwrap_or_default();
                 readiness::wait(host, &machine_name(&local.key), &turn, &doing(local)).await
             }
-            Step::RemoveEarlier => match &local.spec.origin {
-                Some(origin) => {
-                    let earlier = bare_other(local, origin.other());
-                    cluster.probes.forget(&earlier.name);
-                    // The container goes last: this step is done again as long as it is there.
-                    host.network.reserve(&earlier.name, &[]).await?;
-                    host.containers.act(&earlier, &ContainerStep::Remove).await
-                }
-                None => Ok(()),
-            },
+            Step::RemoveEarlier => remove_earlier(member, local).await,
         }
     }
 
@@ -272,14 +266,28 @@ async fn start(
     files.while_running().await
 }
 
+/// Removes the container that the instance had under its earlier name.
+async fn remove_earlier(
+    MemberServices { host, cluster }: &MemberServices,
+    local: &Local<InstanceSpec>,
+) -> Result<(), HostError> {
+    let Some(origin) = &local.spec.origin else { return Ok(()) };
+    let earlier = bare_other(local, origin.other());
+    cluster.probes.forget(&earlier.name);
+    // The container goes last: this step is done again as long as it is there.
+    host.network.reserve(&earlier.name, &[]).await?;
+    host.containers.act(&earlier, &ContainerStep::Remove).await
+}
+
 /// Fails while a volume of the instance is being restored: the files of one backup belong together.
 async fn await_restored_volumes(host: &Host, local: &Local<InstanceSpec>) -> Result<(), HostError> {
     for ContentInput { key, content } in local.inputs.iter() {
-        let from = content.as_ref().and_then(|content| BackupRestore::of(&content.spec));
-        let Some((from, name)) = from.zip(VolumeName::of(key)) else { continue };
+        let of_backup = content.as_ref().and_then(|it| Some(BackupRestore::of(&it.spec)?.request));
+        let of_kept = content.as_ref().and_then(|it| Some(KeptRestore::of(&it.spec)?.request().unwrap_or_default()));
+        let Some((request, name)) = of_backup.max(of_kept).zip(VolumeName::of(key)) else { continue };
         // Only the mark matters here, not whose the volume is.
         let volume = DesiredVolume { id: name.id(&key.project), uid: local.uid, size: None };
-        if !host.volumes.observe(&volume).await?.is_some_and(|volume| from.is_fulfilled_by(&volume)) {
+        if !host.volumes.observe(&volume).await?.is_some_and(|volume| volume.is_made && volume.fulfilled >= request) {
             return Err(HostError::transient(
                 "start it",
                 ReasonCode::AwaitsOthers,

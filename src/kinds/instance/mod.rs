@@ -72,6 +72,7 @@ use super::registry::{
 use super::replication::{TAKEOVER, Takeover};
 use super::snapshots::RestoreRequest;
 use super::tables::restricted;
+use crate::data::{FROM_KEPT, KeptRestore};
 use seedbed_host::transfer::Transfer;
 use seedbed_model::{
     ClusterState, CollectMap as _, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec,
@@ -194,6 +195,10 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub takeover: Option<Takeover>,
+    /// The latest request to give it kept data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub from_kept: Option<KeptRestore>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -296,6 +301,7 @@ impl Resource for Instance {
             "transfer",
             FOLLOW_UP,
             FROM_BACKUP,
+            FROM_KEPT,
             TAKEOVER,
             LINEAGE,
             InstanceIdentity::FIELD,

@@ -42,6 +42,7 @@ impl InstanceSpec {
             lineage: Vec::new(),
             from_backup: None,
             takeover: None,
+            from_kept: None,
             ..self.clone()
         }
     }
@@ -70,6 +71,7 @@ impl InstanceSpec {
             lineage: self.lineage.clone(),
             from_backup: self.from_backup.clone(),
             takeover: self.takeover.clone(),
+            from_kept: self.from_kept.clone(),
             unknown: self.unknown.clone(),
             ..snapshot.instance.clone()
         }

@@ -15,9 +15,11 @@ use super::webhook::WebhookStatus;
 use confirmation::{AppliedObjects, PendingConfirmation};
 use history::{ApplyRecord, PriorObjects};
 use maintenance::{Evacuation, Finalization, PublicAccessReview, RollingRestart};
-use replication::{KeptData, Replication};
+use replication::Replication;
 use saved_plan::SavedPlan;
 use warning_marks::WarningMarks;
+
+use crate::data::{KeptData, KeptRecord};
 
 /// The kind of the records that list what recoveries have forgotten, so that no member deletes it.
 pub const RECOVERY: &str = "recovery";
@@ -48,10 +50,12 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: AwaitedRestore::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: Replication::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: KeptData::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: KeptRecord::OBJECTS_KIND, is_secret: true, is_auxiliary: true },
     SystemRecord { kind: RECOVERY, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: WarningMarks::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: vacancy::Vacancy::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: trial::Trial::KIND, is_secret: false, is_auxiliary: true },
+    SystemRecord { kind: trial::Trial::WRITTEN_KIND, is_secret: true, is_auxiliary: true },
     SystemRecord { kind: SavedPlan::KIND, is_secret: true, is_auxiliary: false },
     SystemRecord { kind: PendingConfirmation::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: AppliedObjects::KIND, is_secret: true, is_auxiliary: true },

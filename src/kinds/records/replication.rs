@@ -1,11 +1,11 @@
-//! The records of replication: the roles of an instance's two members, and the data that a failover has left behind.
+//! The record of a replication: the roles of an instance's two members.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use seedbed_host::{DesiredVolume, VolumeId};
-use seedbed_model::{Key, MemberName, Object, Revision, Timestamp};
+use seedbed_host::DesiredVolume;
+use seedbed_model::{Key, MemberName, Object, Revision};
 
 /// The replication of one instance. The leader derives it from the keys, and its two members change the phase. A round does
 /// not write it.
@@ -85,61 +85,5 @@ impl Replication {
     /// The arguments with which commands name the instance.
     pub fn arguments(&self) -> String {
         format!("{}{}", self.instance.name, self.instance.project.option())
-    }
-}
-
-/// The files that an instance had on a member before a failover. They may be newer than the replica that took their place.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeptData {
-    /// The instance.
-    pub instance: Key,
-    /// The uid that it had there.
-    pub uid: Revision,
-    /// The member.
-    pub member: MemberName,
-    /// The root, then the volumes, under the names that they had in use.
-    pub parts: Vec<ReplicatedPart>,
-    /// When the replica was taken. Later writes are only here.
-    pub replica_at: Timestamp,
-    /// How far the member is.
-    pub stage: KeptStage,
-    /// The size of the files, once the member has measured it.
-    pub bytes: Option<u64>,
-}
-
-/// How far a member is with data that it keeps.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum KeptStage {
-    /// It has yet to end the container and to rename the volumes.
-    Pending,
-    /// It has done so.
-    Kept,
-    /// It is to delete them.
-    Deleting,
-}
-
-impl KeptData {
-    /// The kind of these records.
-    pub const KIND: &'static str = "kept-data";
-
-    /// The key of the record for one tenure of an instance.
-    pub fn key(instance: &Key, uid: Revision) -> Key {
-        Key::new(Self::KIND, &format!("{}-{uid}", crate::instance::machine_name(instance)))
-    }
-
-    /// The content of a record; `None` for any other object.
-    pub fn of(record: &Object) -> Option<Self> {
-        (record.key.kind.as_str() == Self::KIND).then(|| record.spec.read().ok()).flatten()
-    }
-
-    /// The volume of a part after it was renamed.
-    pub fn volume(&self, part: &ReplicatedPart) -> DesiredVolume {
-        const NAME_BYTES_MAX: usize = 200;
-        let mut name = format!("kept.{}.{}", self.uid, part.volume.id.name);
-        while name.len() > NAME_BYTES_MAX {
-            name.pop();
-        }
-        DesiredVolume { id: VolumeId { name, ..part.volume.id.clone() }, ..part.volume.clone() }
     }
 }

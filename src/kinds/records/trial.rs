@@ -51,12 +51,19 @@ impl Trial {
     /// The kind of these records.
     pub const KIND: &'static str = "trial";
 
+    /// The kind of the records of [`Self::written_key`]. They exist while the trial is open.
+    pub const WRITTEN_KIND: &'static str = "trial-written";
     /// What a valid time is, for errors.
     pub const TIME_RULE: &'static str = "a duration from 1s to 24h";
 
     /// The key of the record of a source, or with an empty name that of users.
     pub fn key(source: &str) -> Key {
         Key::new(Self::KIND, &if source.is_empty() { "apply".to_owned() } else { format!("source-{source}") })
+    }
+
+    /// The key of the record with the objects as one of its applies has left them.
+    pub fn written_key(apply: &str) -> Key {
+        Key::new(Self::WRITTEN_KIND, apply)
     }
 
     /// Whether a trial may take so long.

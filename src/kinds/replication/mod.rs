@@ -10,7 +10,7 @@ use crate::registry::Problem;
 use crate::tables::value::{hostname_fault, member_name_fault};
 use seedbed_model::{Code, Config, Key, MemberName, ProjectName, read_duration};
 
-pub use crate::records::replication::{KeptData, KeptStage, ReplicatedPart, Replication, ReplicationPhase};
+pub use crate::records::replication::{ReplicatedPart, Replication, ReplicationPhase};
 pub use obstacles::{obstacles, sends_increments};
 pub use takeover::{TAKEOVER, Takeover};
 

@@ -13,6 +13,8 @@ use super::registry::{
 use super::tables::key_table::{self, KeyScope};
 use super::tables::value;
 use super::unsupported::all_without_effect;
+use crate::data;
+use crate::data::KEEP_DELETED;
 use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, is_wildcard, split_address};
 
 /// The kind.
@@ -110,6 +112,9 @@ pub fn value_problem(name: &str, value: &str, path: &[&str]) -> Option<Problem> 
         }
         "cluster.join_token_expiry" | "core.remote_token_expiry" if value::read_expiry_ms(value).is_none() => {
             "write a duration such as 3H, 30M or 1d".to_owned()
+        }
+        KEEP_DELETED if data::read_retention(value).is_none() => {
+            "write a time from 1s to 365d, such as 7d or 12h".to_owned()
         }
         _ => return None,
     };

@@ -5,6 +5,7 @@ use std::fmt;
 use super::{StorageVolumeSpec, VolumeOrigin};
 use crate::backups::BackupRestore;
 use crate::custom_volume::VolumeName;
+use crate::data::{KeptRestore, disposal};
 use crate::follow_up::FollowUp;
 use crate::never_created::observe_volume;
 use crate::registry::{Actuator, Intent, Local, Notice};
@@ -41,6 +42,10 @@ pub enum StepOn {
     Recover(DesiredVolume, BackupRestore),
     /// Makes it of the replica on this member.
     Promote(DesiredVolume, Takeover),
+    /// Gives kept data to it.
+    FromKept(DesiredVolume, KeptRestore),
+    /// Gives it up.
+    Release(DesiredVolume),
     /// Shuts down the containers that run with the volume whose files it takes or replaces.
     ShutDownUsers(VolumeId),
 }
@@ -52,6 +57,8 @@ impl fmt::Display for StepOn {
             Self::Receive(_, transfer) => transfer.fmt(f),
             Self::Recover(_, from) => write!(f, "restore the backup {}", from.backup),
             Self::Promote(..) => f.write_str("create it from its replica"),
+            Self::FromKept(_, from) => from.fmt(f),
+            Self::Release(_) => f.write_str("remove it"),
             Self::ShutDownUsers(volume) => write!(f, "shut down the users of `{volume}`"),
         }
     }
@@ -86,6 +93,14 @@ impl Actuator<MemberServices> for VolumeActuator {
         if let Some(transfer) = local.spec.transfer.clone().filter(|_| is_new) {
             return Ok(vec![StepOn::Receive(wanted, transfer)]);
         }
+        let others = [local.spec.restore.map(|it| it.request), local.spec.from_backup.as_ref().map(|it| it.request)];
+        let is_due = |it: &KeptRestore| match it.request() {
+            None => is_new && local.spec.origin.is_none(),
+            Some(_) => intent == Intent::Present && have.own.as_ref().is_some_and(|own| it.is_due(own, others)),
+        };
+        if let Some(from) = local.spec.from_kept.clone().filter(is_due) {
+            return Ok(vec![StepOn::FromKept(wanted, from)]);
+        }
         let is_from_replica = |it: &Takeover| is_new && it.member == local.member && local.spec.origin.is_none();
         if let Some(takeover) = local.spec.takeover.clone().filter(is_from_replica) {
             return Ok(vec![StepOn::Promote(wanted, takeover)]);
@@ -105,7 +120,7 @@ impl Actuator<MemberServices> for VolumeActuator {
             Intent::Absent => {
                 let own = have.own.filter(|own| own.medium == VolumeMedium::Ours).map(|_| wanted);
                 let earlier = have.other.filter(|_| matches!(local.spec.origin, Some(VolumeOrigin::Renamed { .. })));
-                Ok(own.into_iter().chain(earlier).map(|volume| StepOn::Local(volume, VolumeStep::Remove)).collect())
+                Ok(own.into_iter().chain(earlier).map(StepOn::Release).collect())
             }
         }
     }
@@ -133,9 +148,11 @@ impl Actuator<MemberServices> for VolumeActuator {
             member.cluster.backup_catalog.allow_empty(&local.key, local.uid)?;
         }
         match step {
-            StepOn::Local(volume, step) => host.volumes.act(volume, step, context).await,
+            StepOn::Local(volume, step) => disposal::act(member, &local.key, volume, step, context).await,
             StepOn::Promote(volume, takeover) => takeover.run(host, volume, context).await,
-            StepOn::Recover(volume, from) => from.run(member, volume, context).await,
+            StepOn::Recover(volume, from) => from.run(member, &local.key, volume, context).await,
+            StepOn::FromKept(volume, from) => from.run(member, &local.key, volume, context).await,
+            StepOn::Release(volume) => disposal::release(member, &local.key, local.uid, volume).await,
             StepOn::Receive(volume, transfer) => receive_volume(member, &local.key, volume, transfer, context).await,
             StepOn::ShutDownUsers(volume) => shut_down_users(host, volume).await,
         }
@@ -146,7 +163,7 @@ impl Actuator<MemberServices> for VolumeActuator {
         match step {
             StepOn::Local(_, step) => matches!(step, VolumeStep::Make(source) if *source != VolumeSource::Empty),
             StepOn::Receive(..) | StepOn::Recover(..) => true,
-            StepOn::Promote(..) | StepOn::ShutDownUsers(_) => false,
+            StepOn::Promote(..) | StepOn::FromKept(..) | StepOn::Release(_) | StepOn::ShutDownUsers(_) => false,
         }
     }
 

@@ -24,6 +24,7 @@ use super::replication::{TAKEOVER, Takeover};
 use super::snapshots::{RestoreRequest, SnapshotRecord};
 use super::tables::{key_table, value};
 use super::unsupported::{refused, refused_field, without_effect};
+use crate::data::{FROM_KEPT, KeptRestore};
 use seedbed_host::transfer::Transfer;
 use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
@@ -52,7 +53,7 @@ pub struct StorageVolumeSpec {
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
     pub source: BTreeMap<String, String>,
     /// Its snapshots by name.
-    // These eight are in no schema, so that nobody but the requests for them can write them.
+    // These nine are in no schema, so that nobody but the requests for them can write them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub snapshots: BTreeMap<String, SnapshotRecord>,
@@ -84,6 +85,10 @@ pub struct StorageVolumeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub takeover: Option<Takeover>,
+    /// The latest request to give it kept data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub from_kept: Option<KeptRestore>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -119,7 +124,7 @@ impl Resource for StorageVolume {
         declared_fields: &["description", "content_type", "config"],
         parent: Some(Parent { field: "pool", separator: "/custom/" }),
         moves: false,
-        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP, FROM_BACKUP, TAKEOVER, LINEAGE],
+        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP, FROM_BACKUP, FROM_KEPT, TAKEOVER, LINEAGE],
         routes: Routes::Own,
         ..Handling::USUAL
     };

@@ -3,6 +3,7 @@
 use super::grant;
 use crate::backups;
 use crate::certificate;
+use crate::data::KEEP_DELETED;
 use crate::device::unsupported::filter_key;
 use crate::directives::SPREAD;
 use crate::instance::service::{AFTER, FILES, HEALTH};
@@ -12,8 +13,10 @@ use crate::source::access::AGE_KEY;
 use crate::source::{ROLLBACK, STRICT_SYNC};
 use seedbed_model::{Key, Level, Spec};
 
-/// The first level that has all of these settings.
+/// The first level that has services, backups, replication and trials.
 pub const NEEDED: Level = Level(2);
+/// The first level at which members retire data before it is destroyed.
+pub const RETIRING: Level = Level(3);
 
 /// Each kind with one of its configuration keys.
 const KEYS: [(&str, &str); 5] = [
@@ -26,11 +29,15 @@ const KEYS: [(&str, &str); 5] = [
 
 const FIELDS_OF_INSTANCES: [&str; 4] = [FILES, HEALTH, AFTER, SPREAD];
 
-/// The paths of the settings of an object that a cluster at `level` cannot store.
-pub fn unavailable(key: &Key, spec: &Spec, level: Level) -> Vec<Vec<String>> {
-    if level >= NEEDED {
-        return Vec::new();
-    }
+/// The paths of the settings of an object that a cluster at `level` cannot store, each with the level that it needs.
+pub fn unavailable(key: &Key, spec: &Spec, level: Level) -> Vec<(Vec<String>, Level)> {
+    let earlier = if level < NEEDED { of_level_2(key, spec) } else { Vec::new() };
+    let retires = level < RETIRING && *key == Key::server() && spec.config().value(KEEP_DELETED).is_some();
+    let retention = retires.then(|| (vec!["config".to_owned(), KEEP_DELETED.to_owned()], RETIRING));
+    earlier.into_iter().map(|path| (path, NEEDED)).chain(retention).collect()
+}
+
+fn of_level_2(key: &Key, spec: &Spec) -> Vec<Vec<String>> {
     let path = |steps: &[&str]| steps.iter().map(|step| (*step).to_owned()).collect::<Vec<_>>();
     let keys =
         KEYS.into_iter().filter(|(kind, name)| *kind == key.kind.as_str() && spec.config().value(name).is_some());

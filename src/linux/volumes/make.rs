@@ -21,18 +21,22 @@ pub async fn make(site: &VolumeContext<'_>, source: &VolumeSource) -> Result<(),
         return Ok(());
     }
     site.driver.must_limit(site.desired, &doing)?;
-    let earlier = match source {
-        VolumeSource::Empty => stage_image(site, None).await.map(|()| Mark::default())?,
-        VolumeSource::Image(image) => stage_image(site, Some(image)).await.map(|()| Mark::default())?,
-        VolumeSource::Volume { of, snapshots } => stage_copy(site, of, None, *snapshots).await?,
-        VolumeSource::Snapshot { of, snapshot } => stage_copy(site, of, Some(snapshot), false).await?,
-    };
-    site.finish_staging(earlier).await?;
+    site.finish_staging(stage(site, source).await?).await?;
     site.driver.rename(&site.place.staging(), &site.place.main()).await
 }
 
+/// Fills the staging slot, and returns the mark of the source.
+pub async fn stage(site: &VolumeContext<'_>, source: &VolumeSource) -> Result<Mark, HostError> {
+    match source {
+        VolumeSource::Empty => stage_image(site, None).await.map(|()| Mark::default()),
+        VolumeSource::Image(image) => stage_image(site, Some(image)).await.map(|()| Mark::default()),
+        VolumeSource::Volume { of, snapshots } => stage_copy(site, of, None, *snapshots).await,
+        VolumeSource::Snapshot { of, snapshot } => stage_copy(site, of, Some(snapshot), false).await,
+    }
+}
+
 /// Fills the staging slot with an image, or with an empty directory.
-pub async fn stage_image(site: &VolumeContext<'_>, image: Option<&Fingerprint>) -> Result<(), HostError> {
+async fn stage_image(site: &VolumeContext<'_>, image: Option<&Fingerprint>) -> Result<(), HostError> {
     let (staging, size) = (site.place.staging(), site.desired.size);
     match image {
         Some(image) if site.driver.keeps_images() => {

@@ -10,11 +10,11 @@ mod frames;
 mod import;
 mod make;
 mod metadata;
+mod overwrite;
 mod ownership;
 mod pack;
 mod pipe;
 mod place;
-mod rebuild;
 mod replicas;
 mod snapshots;
 mod step;
@@ -32,8 +32,8 @@ use place::{VolumePaths, VolumeSlot};
 use seedbed_host::Locks;
 use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport};
 use seedbed_host::{
-    ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
-    VolumeKind, VolumeMedium, VolumeStep, Volumes,
+    ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, Overwrite, StepContext, VolumeAbilities,
+    VolumeId, VolumeKind, VolumeMedium, VolumeStep, Volumes,
 };
 use step::StepGuard;
 
@@ -175,14 +175,34 @@ impl LinuxVolumes {
             VolumeStep::Rename { from } => change::rename(site, from).await,
             VolumeStep::Remove => change::remove(site).await,
             VolumeStep::Snapshot { name, request } => snapshots::make(site, name, *request).await,
-            VolumeStep::Restore { snapshot, request } => snapshots::restore(site, snapshot, *request).await,
-            VolumeStep::Rebuild { image, request } => rebuild::rebuild(site, image.as_ref(), *request).await,
+            VolumeStep::Restore { .. } | VolumeStep::Rebuild { .. } => {
+                let overwrite = Overwrite::of_step(&desired.id, step).expect("both replace the files");
+                overwrite::overwrite(site, &overwrite, &site.doing(step)).await
+            }
             VolumeStep::RenameSnapshot { from, to } => snapshots::rename(site, from, to).await,
             VolumeStep::RemoveSnapshot { name } => snapshots::remove(site, name).await,
         };
         if done.is_err() && has_staging {
             site.driver.discard(&site.place.staging(), &site.guard).await;
         }
+        done
+    }
+
+    async fn overwrite_now(
+        &self,
+        desired: &DesiredVolume,
+        overwrite: &Overwrite,
+        context: &StepContext,
+    ) -> Result<(), HostError> {
+        let (site, doing) = (&self.site(desired, context).await?, format!("replace the files of `{}`", desired.id));
+        make::must_be_free(site, &doing).await?;
+        if overwrite::has_fulfilled(site, overwrite.request).await? {
+            return Ok(());
+        }
+        site.refuse_user(&desired.id, doing.clone())?;
+        site.driver.remove(&site.place.staging(), &site.guard).await?;
+        let done = overwrite::overwrite(site, overwrite, &doing).await;
+        site.driver.discard(&site.place.staging(), &site.guard).await;
         done
     }
 
@@ -309,6 +329,15 @@ impl Volumes for LinuxVolumes {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
         Box::pin(self.act_now(volume, step, context))
+    }
+
+    fn overwrite<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        overwrite: &'a Overwrite,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        Box::pin(self.overwrite_now(volume, overwrite, context))
     }
 
     fn export<'a>(

@@ -3,7 +3,7 @@
 use super::VolumeContext;
 use super::make::make_snapshots;
 use crate::storage::mark::Mark;
-use seedbed_host::{HostError, VolumeStep};
+use seedbed_host::HostError;
 use seedbed_model::{ReasonCode, Revision};
 
 /// Keeps how the volume is now.
@@ -26,12 +26,11 @@ pub async fn make(site: &VolumeContext<'_>, name: &str, request: Revision) -> Re
     }
 }
 
-/// Brings back how the volume was.
-pub async fn restore(site: &VolumeContext<'_>, snapshot: &str, request: Revision) -> Result<(), HostError> {
+/// Fills the staging slot with a snapshot of the volume, and returns its mark.
+pub async fn stage(site: &VolumeContext<'_>, snapshot: &str, doing: &str) -> Result<Mark, HostError> {
     let (driver, place) = (&site.driver, &site.place);
     let from = place.snapshot(snapshot)?;
     if !driver.exists(&from).await? || !driver.exists(&place.main()).await? {
-        let doing = site.doing(&VolumeStep::Restore { snapshot: snapshot.to_owned(), request });
         return Err(HostError::permanent(
             doing,
             ReasonCode::SnapshotMissing,
@@ -40,9 +39,7 @@ pub async fn restore(site: &VolumeContext<'_>, snapshot: &str, request: Revision
     }
     let then = driver.read_mark(&from).await?;
     let copied = driver.copy(&from, &place.staging(), site.desired.size, site.guard.context).await;
-    driver.close_snapshots(place).await.and(copied)?;
-    site.finish_staging(Mark { fulfilled: request, ..then }).await?;
-    driver.replace(place, &site.guard).await
+    driver.close_snapshots(place).await.and(copied).map(|()| then)
 }
 
 /// Gives a snapshot another name.

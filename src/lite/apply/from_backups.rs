@@ -16,9 +16,10 @@ impl SiteRestore {
     pub fn of(invocation: &Invocation, plan: &Plan) -> Self {
         let declared = &invocation.desired.objects;
         let targets = declared.iter().filter(|(key, _)| key.kind.as_str() == TARGET_KIND);
-        // A renamed object brings its files along.
-        let has_no_files =
-            |it: &&seedbed_plan::PlannedChange| it.action != Action::Delete && it.earlier_key().is_none();
+        // A renamed object brings its files along, and so does one with kept data.
+        let has_no_files = |it: &&seedbed_plan::PlannedChange| {
+            it.action != Action::Delete && it.earlier_key().is_none() && it.kept_data().is_none()
+        };
         let objects = plan.changes.iter().filter(has_no_files).map(|change| change.key.clone()).collect();
         let targets = targets.map(|(key, target)| (key.name.clone(), target.spec.clone())).collect();
         Self(SiteRestorePost { targets, objects, dry_run: true })

@@ -53,7 +53,7 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
             Ok(mut plan) => {
                 plan.notes.extend_from_slice(&invocation.reference_notes);
                 plan.notes.extend_from_slice(&invocation.not_in_force);
-                let warnings = invocation.rollback.or(invocation.confirm).map(|_| plan.rollback_warnings());
+                let warnings = invocation.rollback.or(invocation.confirm).map(|_| plan.rollback_warnings(false));
                 plan.notes.extend(warnings.unwrap_or_default());
                 return Ok(plan);
             }

@@ -13,7 +13,7 @@ use seedbed_terminal::failure::Failure;
 const POLL_LIMIT: Duration = Duration::from_secs(10);
 
 /// The option.
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Default)]
 pub struct RollbackArgs {
     /// Roll back automatically when an object fails, or is not healthy within TIME (10m by default)
     #[arg(long, value_name = "TIME", value_parser = time, num_args = 0..=1, require_equals = true, default_missing_value = "10m")]

@@ -85,7 +85,7 @@ impl BaseArgs {
             is_for_lxd: self.other_product().is_some(),
         };
         let mut plan = comparison.plan().map_err(|errors| invalid(name, revision.as_ref(), &errors))?;
-        notes.extend(invocation.rollback.iter().flat_map(|_| plan.rollback_warnings()));
+        notes.extend(invocation.rollback.iter().flat_map(|_| plan.rollback_warnings(true)));
         plan.notes.splice(0..0, notes);
         Ok(Some(plan))
     }

@@ -18,7 +18,7 @@ use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
 
 /// The arguments of `seedbed apply`.
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Default)]
 pub struct ApplyArgs {
     /// Files, directories, or `-` for standard input; together they are one desired state. Or one file of seedbed plan --out
     #[arg(required_unless_present_any = ["revision", "plan"], value_name = "PATH")]
@@ -43,6 +43,13 @@ pub struct ApplyArgs {
     /// Restore the instances and volumes that have no files yet from their latest backups
     #[arg(long, conflicts_with_all = ["revision", "plan", "confirm", "rollback"])]
     from_backups: bool,
+    #[command(flatten)]
+    commit: CommitArgs,
+}
+
+/// The options that `apply` and `rollback` share.
+#[derive(Args, Clone, Debug, Default)]
+pub(super) struct CommitArgs {
     /// The reason, in one line, for seedbed history
     #[arg(long, value_parser = reason, value_name = "TEXT")]
     reason: Option<String>,
@@ -102,7 +109,7 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     if let Some(site) = &site {
         site.show(session).await?;
     }
-    if !plan.is_empty() && !args.yes && !is_wanted() {
+    if !plan.is_empty() && !args.commit.yes && !is_wanted() {
         screen.say("Nothing was changed.");
         return Ok(Exit::Refused);
     }
@@ -115,12 +122,17 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     };
     let exit = apply::report(&done, session)?;
     match done.confirm_until {
-        Some(until) => confirm::ask(until, !args.yes, exit, session).await,
+        Some(until) => confirm::ask(until, !args.commit.yes, exit, session).await,
         None => Ok(exit),
     }
 }
 
 impl ApplyArgs {
+    /// The arguments of `apply --revision`.
+    pub(super) fn back_to(revision: u64, commit: CommitArgs) -> Self {
+        Self { revision: Some(revision), commit, ..Self::default() }
+    }
+
     async fn invocation(&self, saved: Option<&RemotePlan>, session: &Session) -> Result<Invocation, Failure> {
         let invocation = match (saved, self.revision) {
             (Some(saved), _) => saved.invocation(session).await?,
@@ -141,18 +153,18 @@ impl ApplyArgs {
             rollback: self.rollback.time(session)?,
             reason: self.reason().to_owned(),
             shows_secrets: self.how.show_secrets,
-            member_timeout: self.timeout,
+            member_timeout: self.commit.timeout,
             ..invocation
         })
     }
 
     fn reason(&self) -> &str {
-        self.reason.as_deref().unwrap_or_default()
+        self.commit.reason.as_deref().unwrap_or_default()
     }
 
     /// How long to wait for the members: the result must be known before the deadline of the confirmation.
     fn limit(&self) -> Duration {
-        self.confirm.map_or(self.timeout, |confirm| confirm.min(self.timeout))
+        self.confirm.map_or(self.commit.timeout, |confirm| confirm.min(self.commit.timeout))
     }
 }
 

@@ -47,11 +47,16 @@ pub async fn run(args: &HistoryArgs, session: &Session) -> Result<Exit, Failure>
     Ok(Exit::Done)
 }
 
+/// The past applies, newest first.
+pub(super) async fn all(session: &Session) -> Result<Value, Failure> {
+    match session.lxd() {
+        Some(lxd) => lxd.history().await.map(Value::Array).map_err(failure),
+        None => Ok(session.fetch(paths::HISTORY).await?.0),
+    }
+}
+
 async fn list(session: &Session) -> Result<(), Failure> {
-    let value = match session.lxd() {
-        Some(lxd) => Value::Array(lxd.history().await.map_err(failure)?),
-        None => session.fetch(paths::HISTORY).await?.0,
-    };
+    let value = all(session).await?;
     let mut table = Table::new(["REVISION", "WHEN", "BY", "WHAT", "OBJECTS", "REASON"]);
     for apply in value.as_array().into_iter().flatten() {
         table.push([

@@ -11,6 +11,7 @@ pub mod hold;
 mod plan;
 mod protect;
 mod remotes;
+mod rollback;
 pub mod status;
 mod validate;
 mod watch;
@@ -34,6 +35,8 @@ pub enum ManifestVerb {
     Confirm(confirm::ConfirmArgs),
     /// Show the changes of past applies
     History(history::HistoryArgs),
+    /// Undo the last apply, or all applies after a revision
+    Rollback(rollback::RollbackCommandArgs),
     /// Keep the cluster at the state that a directory declares, in the foreground
     Watch(watch::WatchArgs),
     /// Manage the names of other servers: Seedbed, LXD or Incus
@@ -69,6 +72,7 @@ impl ManifestVerb {
             Self::Apply(args) => apply::run(args, session).await,
             Self::Confirm(args) => confirm::run(args, session).await,
             Self::History(args) => history::run(args, session).await,
+            Self::Rollback(args) => rollback::run(args, session).await,
             Self::Watch(args) => watch::run(args, session).await,
             Self::Remote(args) => remotes::run(args, session).await,
             Self::Adopt(args) => adopt::run(args, session).await,

@@ -23,9 +23,14 @@ impl DataCopies {
         Self { backups: BackupOverview::of(objects), replicas: replicas.unwrap_or_default() }
     }
 
-    /// One line for each of both that is in use.
+    /// One line each for backups, replicas and retired data, where there are any.
     pub fn summaries(&self, display_time: &DisplayTime) -> Vec<String> {
-        self.backups.summary(display_time).into_iter().chain(replicas::summary(&self.replicas)).collect()
+        self.backups
+            .summary(display_time)
+            .into_iter()
+            .chain(replicas::summary(&self.replicas))
+            .chain(replicas::retired_summary(&self.replicas))
+            .collect()
     }
 
     /// Each problem, with its advice below it.

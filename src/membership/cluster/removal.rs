@@ -9,9 +9,10 @@ use crate::state::Membership;
 use seedbed_api::{ApiError, Reset, internal};
 use seedbed_client::Client;
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::data::{KeptData, KeptStage};
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::remote_image::DeclaredImage;
-use seedbed_kinds::replication::{KeptData, KeptStage, MEMBERS, Replication, ReplicationPhase};
+use seedbed_kinds::replication::{MEMBERS, Replication, ReplicationPhase};
 use seedbed_model::{Change, Key, MemberId, MemberName, Object, PlacementPolicy, ReadSet, Spec};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::commit_once;
@@ -102,7 +103,7 @@ fn unreachable_member(replica: &Replica, name: &MemberName) -> ApiError {
     })
 }
 
-/// Only `seedbed kept delete` gives up what a failover has left on a member.
+/// Only `seedbed kept delete` gives up the data that a member keeps.
 fn refuse_with_kept_data(replica: &Replica, name: &MemberName) -> Result<(), ApiError> {
     let records = replica.store().list(KeptData::KIND).map_err(store_failed)?;
     let mut all = records.iter().filter_map(|record| Some((&record.key.name, KeptData::of(record)?)));
@@ -110,8 +111,8 @@ fn refuse_with_kept_data(replica: &Replica, name: &MemberName) -> Result<(), Api
         return Ok(());
     };
     Err(ApiError::conflict(format!(
-        "the last writes of {} before its failover are only on {name}; to give them up, first: seedbed kept delete {id}",
-        kept.instance
+        "{} are only on {name}; to give them up, first: seedbed kept delete {id}",
+        kept.description()
     )))
 }
 

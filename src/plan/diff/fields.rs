@@ -6,6 +6,7 @@ use serde_json::{Map, Value};
 
 use crate::change::FieldChange;
 use crate::{masked_text, secrets};
+use seedbed_kinds::data::FROM_KEPT;
 use seedbed_kinds::follow_up::FOLLOW_UP;
 use seedbed_kinds::instance::service::files;
 use seedbed_kinds::server::MASK_ENVIRONMENT;
@@ -18,8 +19,9 @@ use seedbed_model::{ApplyMode, ClusterState, CollectMap as _, Config, Key, Manag
 pub const OWNER: &str = "source";
 
 /// Stored fields that are never compared. A snapshot has a copy of the configuration, with its secrets.
-const UNDECLARABLE: [&str; 6] = [
+const UNDECLARABLE: [&str; 7] = [
     FOLLOW_UP,
+    FROM_KEPT,
     kinds::backups::FROM_BACKUP,
     kinds::replication::TAKEOVER,
     kinds::data::LINEAGE,

@@ -8,17 +8,18 @@ use serde::{Deserialize, Serialize};
 use super::lost_files::{AWAITS_RESTORE, awaits_restore};
 use crate::change::{Action, FieldChange, PlannedChange};
 use crate::overlay::Overlay;
+use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::data::holds_data;
+use seedbed_kinds::data::{LossCause, holds_data};
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
 use seedbed_kinds::instance::expanded;
 use seedbed_kinds::instance::power::is_up;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::value::read_size;
-use seedbed_kinds::{effective_key, host_access};
-use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy, ProjectName};
+use seedbed_kinds::{data, effective_key, host_access};
+use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy, ProjectName, millis};
 
 /// A consequence of a planned change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -36,6 +37,12 @@ pub struct Consequence {
     /// The new quota in bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quota_bytes: Option<u64>,
+    /// The id of the data that is given up, on a Seedbed cluster. The commit refuses the loss of any other data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_id: Option<String>,
+    /// How long that data is kept, in milliseconds. With 0 it is kept only during a trial or a confirmation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_ms: Option<u64>,
 }
 
 /// The kinds of consequences.
@@ -60,6 +67,18 @@ pub enum ConsequenceKind {
 }
 
 impl Consequence {
+    fn new(change: &PlannedChange, kind: ConsequenceKind, message: String) -> Self {
+        Self {
+            key: change.key.clone(),
+            kind,
+            message,
+            used_bytes: None,
+            quota_bytes: None,
+            data_id: None,
+            kept_ms: None,
+        }
+    }
+
     /// Whether it matters how much the object holds.
     #[doc(hidden)]
     pub fn depends_on_size(&self) -> bool {
@@ -84,6 +103,28 @@ impl Consequence {
     }
 }
 
+impl Plan {
+    /// Says of each loss whether a cluster that retires data keeps it. `state` is what the plan was made on.
+    #[doc(hidden)]
+    pub fn show_retention(&mut self, state: &ClusterState) {
+        let (server, after) = (Key::server(), Overlay::after(state, &self.planned_write.changes));
+        let retention = data::retention(state.get(&server).map(|it| &it.spec).into_iter().chain(after.spec(&server)));
+        let is_loss =
+            |it: &&mut Consequence| matches!(it.kind, ConsequenceKind::DataDeleted | ConsequenceKind::RootReplaced);
+        for consequence in self.consequences.iter_mut().filter(is_loss) {
+            let change = self.changes.iter().find(|it| it.key == consequence.key);
+            let is_there = |it: &&PlannedChange| state.get(&it.stored_key()).is_some_and(|it| !it.is_lost());
+            let Some((id, _)) = change.filter(is_there).and_then(|it| it.loss(state)) else { continue };
+            consequence.data_id = Some(id.to_string());
+            consequence.kept_ms = Some(retention.map_or(0, |(time, _)| millis(time)));
+            consequence.message += &match retention {
+                Some((_, time)) => format!("; they are kept for {time}"),
+                None => "; they are not kept once the apply is final".to_owned(),
+            };
+        }
+    }
+}
+
 /// `1.5 GiB`.
 fn rounded(bytes: u64) -> String {
     let power = (bytes.max(1).ilog2() / 10).clamp(1, 4);
@@ -98,25 +139,19 @@ pub fn of(
     after: &Overlay<'_>,
     host_power: Vec<String>,
 ) -> Vec<Consequence> {
-    let new = |message| Consequence {
-        key: change.key.clone(),
-        kind: ConsequenceKind::HostPower,
-        message,
-        used_bytes: None,
-        quota_bytes: None,
-    };
+    let new = |message| Consequence::new(change, ConsequenceKind::HostPower, message);
     host_power.into_iter().map(new).chain(of_stored(change, state, after)).collect()
 }
 
 fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) -> Vec<Consequence> {
-    let new =
-        |kind, message| Consequence { key: change.key.clone(), kind, message, used_bytes: None, quota_bytes: None };
+    let new = |kind, message| Consequence::new(change, kind, message);
     if awaits_restore(change, state) {
         return vec![new(ConsequenceKind::RootReplaced, AWAITS_RESTORE.to_owned())];
     }
     let Some(stored) = state.get(&change.stored_key()) else { return Vec::new() };
     let members = stored.assigned().map(|(member, _)| member.as_str()).collect::<Vec<_>>().join(", ");
-    if change.action == Action::Delete && holds_data(stored) {
+    let loss = change.loss(state).map(|(_, cause)| cause);
+    if loss == Some(LossCause::Deleted) {
         return vec![new(ConsequenceKind::DataDeleted, format!("deletes its files and snapshots on {members}"))];
     }
     if change.action != Action::Update {
@@ -136,11 +171,9 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) 
             false => new(ConsequenceKind::Moved, format!("moves from {old}, with its files")),
         }
     }));
-    if change.is_rebuild() {
-        found.push(new(
-            ConsequenceKind::RootReplaced,
-            format!("is rebuilt: deletes the files of its root on {members}"),
-        ));
+    if loss == Some(LossCause::Rebuilt) {
+        let how = if change.kept_data().is_some() { "gets its earlier root back" } else { "is rebuilt" };
+        found.push(new(ConsequenceKind::RootReplaced, format!("{how}: deletes the files of its root on {members}")));
     }
     if let Some(to) = destination(change, stored) {
         found.push(new(ConsequenceKind::Moved, format!("moves from {members} to {to}, with its files")));

@@ -25,6 +25,7 @@ pub fn awaits_restore(change: &PlannedChange, state: &ClusterState) -> bool {
     let stored = state.get(&change.key);
     let is_placed_anew = stored.is_some_and(|it| it.is_lost() && !it.is_moving()) && !change.members.is_empty();
     if change.earlier_key().is_some()
+        || change.kept_data().is_some()
         || !(change.action == Action::Create || change.action == Action::Update && is_placed_anew)
     {
         return false;

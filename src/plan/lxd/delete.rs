@@ -12,6 +12,7 @@ use crate::change::unchanged;
 use crate::diff::placement::DeclaredConfigs;
 use crate::rules::{ownership, references};
 use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::data::KeptRecord;
 use seedbed_kinds::{self as kinds, Kind, Resource as _, Scope};
 use seedbed_model::{Change, Command, Key, Object, Phase, Placement, Stage};
 
@@ -57,6 +58,10 @@ pub fn delete(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
     }
     if !users.is_empty() {
         return Err(messages.in_use(&users));
+    }
+    if let Some(id) = KeptRecord::in_pool(request.key, request.state).map(|it| it.id()) {
+        let text = format!("{} has the kept data {id}", request.key);
+        return Err(Refusal::new(409, text).hinting(format!("to give that up: seedbed kept delete {id}")));
     }
     if let Some((cause, hint)) = ownership::removal_obstacle(request.key, request.state) {
         return Err(Refusal::new(409, cause).hinting(hint));

@@ -4,9 +4,10 @@ use super::put::as_stored;
 use crate::diff::placement::DeclaredConfigs;
 use seedbed_kinds as kinds;
 use seedbed_kinds::data;
+use seedbed_kinds::data::KeptData;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::vacancy::Vacancy;
-use seedbed_kinds::replication::{KeptData, MEMBERS, Replication};
+use seedbed_kinds::replication::{MEMBERS, Replication};
 use seedbed_model::{Change, ClusterState, Expect, Key, MemberName, Object, Phase, Put};
 
 /// The preconditions and changes that give the member with this record another name.
@@ -51,7 +52,7 @@ fn check(from: &MemberName, to: &MemberName, state: &ClusterState) -> Result<(),
         if let Some(it) = Replication::of(object).filter(|it| [&it.active, &it.standby].contains(&from)) {
             return Err(format!("{} is replicated with {from}: unset its `{MEMBERS}` first", it.instance));
         }
-        if KeptData::of(object).is_some_and(|it| it.member == *from) {
+        if KeptData::of(object).is_some_and(|it| it.member == *from && it.retirement.is_none()) {
             return Err(format!(
                 "{from} has kept data of a failover, which has to be deleted first: see `seedbed kept list`"
             ));
@@ -81,7 +82,7 @@ pub fn redeclared(object: &Object, from: &MemberName, to: &MemberName) -> Put {
     put
 }
 
-/// Renames a member in the records that mention it: groups, sources, and holds on its volumes.
+/// Renames a member in the records that mention it: groups, sources, kept data, and holds on its volumes.
 pub fn rename_in_records(from: &MemberName, to: &MemberName, state: &ClusterState) -> (Vec<Expect>, Vec<Change>) {
     let (mut expect, mut changes) = (Vec::new(), Vec::new());
     for object in state.objects.values() {
@@ -95,6 +96,11 @@ pub fn rename_in_records(from: &MemberName, to: &MemberName, state: &ClusterStat
 
 fn with_new_name(object: &Object, from: &MemberName, to: &MemberName) -> Option<Put> {
     let mut put = as_stored(object);
+    if let Some(mut kept) = KeptData::of(object).filter(|it| it.member == *from) {
+        let keys = kept.parts.iter_mut().map(|part| &mut part.key).chain([&mut kept.object]);
+        keys.flat_map(|key| &mut key.location).chain([&mut kept.member]).for_each(|member| member.clone_from(to));
+        return Some(Put { spec: kept.spec(), ..put });
+    }
     kinds::of(&object.key)?.rename_member(&mut put.key, &mut put.spec, from, to);
     if put.spec == object.spec {
         return None;

@@ -1,25 +1,20 @@
 //! Commit-confirm: an apply that is rolled back automatically unless it is confirmed in time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::history::{Occasion, record, spec_of};
-use super::prior_state::PriorState;
-use super::revert::{revert, revert_with_subjects};
-use super::three_way::merged;
-use super::{groups, remainder};
+use super::undo::{RecordedApply, Undo, UndoTerms};
 use crate::change::Action;
 use crate::context::Context;
-use crate::diff::subject::PlanFindings;
 use crate::lxd::Stamp;
 use crate::report::Plan;
 use seedbed_kinds::Rng;
+use seedbed_kinds::data::{KeptRecord, Retirement};
 use seedbed_kinds::records::confirmation::{
     AppliedObject, AppliedObjects, CLUSTER, Content, IncompleteRollback, PendingConfirmation, RemainingChange,
 };
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects};
-use seedbed_model::{
-    Change, ClusterState, CollectMap as _, Expect, Finding, Key, Object, Phase, Put, Timestamp, Write,
-};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Expect, Finding, Key, Object, Put, Timestamp, Write};
 
 /// The terms of a confirmation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,111 +94,24 @@ pub fn roll_back(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Rollback, Vec<Finding>> {
-    let mut past = PriorState::before([before]);
-    let mut left = exclude_later_changes(&mut past, written, state);
-    loop {
-        let plan = revert(&PriorState::default(), state, context, rng)?;
-        let mut builder = RollbackBuilder { past: &past, state, context, rng, keys: BTreeSet::new(), plan };
-        let barred = builder.add_all(groups::of(&past, state));
-        let (plan, keys) = (builder.plan, builder.keys);
-        let remaining = |key: Key, findings: &PlanFindings| RemainingChange { why: findings.error_text(&key), key };
-        let known = left.len();
-        for (group, findings) in &barred {
-            left.extend(groups::keep_names(&mut past, group, state).into_iter().map(|key| remaining(key, findings)));
-        }
-        if left.len() == known {
-            for (group, findings) in barred {
-                left.extend(group.into_iter().map(|key| remaining(key, &findings)));
-            }
-            left.extend(remainder::of(&plan, &past.only(&keys), state));
-            return Ok(Rollback { plan, left });
-        }
-    }
-}
-
-/// Excludes later changes from the rollback, and returns the changes of the apply that remain because of them.
-fn exclude_later_changes(
-    past: &mut PriorState,
-    written: &AppliedObjects,
-    state: &ClusterState,
-) -> Vec<RemainingChange> {
-    let mut left = Vec::new();
-    for wrote in &written.objects {
-        let now = state.get(&wrote.key);
-        let Some(why) = wrote.touched(now) else { continue };
-        let was = past.object(&wrote.key).flatten();
-        // The object did not exist before the apply and does not exist now.
-        if was.is_none() && now.is_none_or(|now| now.phase == Phase::Deleting) {
-            continue;
-        }
-        let merged = match (was, &wrote.content, now) {
-            (Some(was), Some(content), Some(now)) if now.phase != Phase::Deleting => Some(merged(was, content, now)),
-            _ => None,
-        };
-        let why = match merged {
-            Some((object, both)) => {
-                past.set(object);
-                (!both.is_empty()).then(|| format!("{why}: {} stays", both.join(", ")))
-            }
-            None => {
-                past.drop(&wrote.key);
-                Some(why.to_owned())
-            }
-        };
-        left.extend(why.map(|why| RemainingChange { key: wrote.key.clone(), why }));
-    }
-    left
-}
-
-/// A rollback that grows step by step.
-struct RollbackBuilder<'a> {
-    past: &'a PriorState,
-    state: &'a ClusterState,
-    context: &'a Context<'a>,
-    rng: &'a mut dyn Rng,
-    keys: BTreeSet<Key>,
-    plan: Plan,
-}
-
-impl RollbackBuilder<'_> {
-    /// Adds as many steps as possible, and returns the others with their errors.
-    fn add_all(&mut self, mut steps: Vec<Vec<Key>>) -> Vec<(Vec<Key>, PlanFindings)> {
-        loop {
-            let (found, mut barred) = (self.keys.len(), Vec::new());
-            self.add(&steps, &mut barred);
-            // An object that could not be deleted because of its user can be deleted together with the user.
-            if barred.is_empty() || self.keys.len() == found {
-                return barred;
-            }
-            steps = barred.into_iter().map(|(group, _)| group).collect();
-        }
-    }
-
-    /// Adds all steps if they can be planned together, and two parts one after the other if they cannot: the steps with errors
-    /// last, so that the others stay together, or else the halves.
-    fn add(&mut self, steps: &[Vec<Key>], barred: &mut Vec<(Vec<Key>, PlanFindings)>) {
-        let mut keys = self.keys.clone();
-        keys.extend(steps.iter().flatten().cloned());
-        match (revert_with_subjects(&self.past.only(&keys), self.state, self.context, self.rng), steps) {
-            (Ok(plan), _) => (self.keys, self.plan) = (keys, plan),
-            (Err(_), []) => {}
-            (Err(findings), [only]) => barred.push((only.clone(), findings)),
-            (Err(findings), steps) => {
-                let subjects = findings.error_subjects();
-                let (failed, others): (Vec<_>, Vec<_>) =
-                    steps.iter().cloned().partition(|group| group.iter().any(|key| subjects.contains(key)));
-                let (first, second) = match failed.is_empty() || others.is_empty() {
-                    true => steps.split_at(steps.len() / 2),
-                    false => (&others[..], &failed[..]),
-                };
-                self.add(first, barred);
-                self.add(second, barred);
-            }
-        }
-    }
+    let undo = Undo::of(vec![RecordedApply { before, after: written.objects.clone() }]);
+    undo.as_far_as_possible(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, state, context, rng)
 }
 
 impl Rollback {
+    /// Adds to the entry of the rollback that the data of these `applies` which does not return is kept until a person deletes it.
+    #[doc(hidden)]
+    pub fn keep_unrestored(&self, write: &mut Write, applies: &[String], state: &ClusterState) {
+        let is_of_them = |it: &Retirement| it.held_by.iter().any(|apply| applies.contains(apply));
+        for record in KeptRecord::available(state).filter(|it| it.kept.retirement.as_ref().is_some_and(is_of_them)) {
+            if self.plan.changes.iter().all(|change| change.kept_data() != Some(record.id())) {
+                let (expect, change) = record.change_to(&record.kept.pinned());
+                write.expect.push(expect);
+                write.changes.push(change);
+            }
+        }
+    }
+
     /// The log entry that rolls back the apply in `pending`. `records` are those of earlier applies.
     pub fn write(
         &self,
@@ -224,6 +132,7 @@ impl Rollback {
         // The audit log has no field for a reason, so it is stored with the user.
         write.by = format!("{CLUSTER}: {why}");
         write.expect.push(Expect::unchanged(object));
+        self.keep_unrestored(&mut write, std::slice::from_ref(&pending.apply), state);
         write.changes.extend([PendingConfirmation::key(), AppliedObjects::key()].map(|key| Change::Forget { key }));
         let removed = self.plan.changes.iter().filter(|change| change.action == Action::Delete);
         let going = removed.map(|change| change.key.clone()).filter(|key| is_placed(key, state)).collect();

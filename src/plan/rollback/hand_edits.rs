@@ -8,6 +8,7 @@ use crate::drift::drift;
 use crate::report::Plan;
 use seedbed_kinds::Rng;
 use seedbed_kinds::data::holds_data;
+use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_model::{ClusterState, Code, Finding, Key, Phase, Severity};
 
@@ -15,6 +16,12 @@ use seedbed_model::{ClusterState, Code, Finding, Key, Phase, Severity};
 const NAMED_MAX: usize = 5;
 
 impl Plan {
+    /// Adds a warning for each change that remains.
+    #[doc(hidden)]
+    pub fn warn_of(&mut self, left: &[RemainingChange]) {
+        self.notes.extend(left.iter().map(super::remainder::warning));
+    }
+
     /// Adds notes on objects that were changed or deleted manually and that this plan leaves unchanged. `applies` is
     /// the whole history in order; `past` is the state that the plan restores.
     #[must_use]

@@ -2,6 +2,7 @@
 
 pub mod applied_changes;
 pub mod commit_confirm;
+mod follow_data;
 mod groups;
 pub mod hand_edits;
 pub mod history;
@@ -11,3 +12,4 @@ pub mod revert;
 mod suspension;
 pub mod three_way;
 pub mod trial;
+pub mod undo;

@@ -8,7 +8,7 @@ use crate::export::declare;
 use crate::read_set::of_plan;
 use crate::rules::order::order;
 use crate::succession::earlier_name;
-use seedbed_kinds::data::{DataId, holds_data};
+use seedbed_kinds::data::{DataId, KeptData, KeptRecord, holds_data};
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune};
@@ -19,9 +19,9 @@ use seedbed_model::{
 /// The objects as they were before the first of some applies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PriorState {
-    objects: BTreeMap<Key, Option<Object>>,
+    pub(super) objects: BTreeMap<Key, Option<Object>>,
     /// For each key that the applies have renamed an object to, the key that it had before them.
-    earlier_keys: BTreeMap<Key, Key>,
+    pub(super) earlier_keys: BTreeMap<Key, Key>,
 }
 
 impl PriorState {
@@ -61,6 +61,21 @@ impl PriorState {
     /// The renames and moves of the applies, each as the earlier and the last key.
     pub(super) fn renames(&self) -> impl Iterator<Item = (&Key, &Key)> {
         self.earlier_keys.iter().map(|(last, earlier)| (earlier, last))
+    }
+
+    /// The key that the applies have left an object with.
+    pub(super) fn last_key<'a>(&'a self, first: &'a Key) -> &'a Key {
+        self.renames().find(|(earlier, _)| *earlier == first).map_or(first, |(_, last)| last)
+    }
+
+    /// Removes an object together with its rename, and returns it.
+    pub(super) fn take(&mut self, first: &Key) -> Option<Object> {
+        let last = self.last_key(first).clone();
+        self.earlier_keys.retain(|_, earlier| earlier != first);
+        if self.object(&last) == Some(None) {
+            self.drop(&last);
+        }
+        self.objects.remove(first).flatten()
     }
 
     /// Only these objects.
@@ -176,6 +191,7 @@ pub fn of_revert(known: &PartialState) -> ReadSet {
     let all = kinds::all().iter().map(|kind| kind.words().kind.into());
     let mut reads = ReadSet { kinds: all.collect(), placed: true, ..ReadSet::default() };
     reads.keys.insert(Key::membership());
+    reads.kinds.extend([KeptData::KIND.into(), KeptRecord::OBJECTS_KIND.into()]);
     // The default project is never deleted, and it has the records of the cluster, which may be large.
     let projects = known.state.objects.keys().filter_map(kinds::project_of);
     reads.projects.extend(projects.filter(|project| !project.is_default()));

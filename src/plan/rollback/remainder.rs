@@ -20,7 +20,9 @@ pub fn pools_being_left(plan: &Plan) -> BTreeSet<Key> {
 
 /// The objects that return without their data, and the new pools that stay.
 pub fn of(plan: &Plan, past: &PriorState, state: &ClusterState) -> Vec<RemainingChange> {
-    let with_action = |action| plan.changes.iter().filter(move |it| it.action == action).map(|it| &it.key);
+    let with_action = |action| {
+        plan.changes.iter().filter(move |it| it.action == action && it.kept_data().is_none()).map(|it| &it.key)
+    };
     let empty =
         with_action(Action::Create).filter(|key| past.object(key).flatten().is_some_and(holds_data)).map(|key| {
             RemainingChange {

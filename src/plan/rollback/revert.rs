@@ -1,6 +1,6 @@
 //! Reverting: plans from the stored state back to the objects as they were before some applies.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::prior_state::PriorState;
 use super::remainder;
@@ -42,7 +42,7 @@ pub(super) fn revert_with_subjects(
 ) -> Result<Plan, PlanFindings> {
     let created = past.created_since(state);
     let (plan, findings) = compute(
-        PlanGoal { removed: &created, ..PlanGoal::of(&past.desired(state), HostedBy::Seedbed) },
+        PlanGoal { removed: &created, past: Some(past), ..PlanGoal::of(&past.desired(state), HostedBy::Seedbed) },
         state,
         context,
         rng,
@@ -59,7 +59,7 @@ pub(super) fn revert_with_subjects(
 pub fn revert_for_lxd(past: &PriorState, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
     let created = past.created_since(state);
     let plan = for_display(compute(
-        PlanGoal { removed: &created, ..PlanGoal::of(&past.desired(state), HostedBy::Lxd) },
+        PlanGoal { removed: &created, past: Some(past), ..PlanGoal::of(&past.desired(state), HostedBy::Lxd) },
         state,
         context,
         rng,
@@ -80,6 +80,7 @@ fn complete(
     context: &Context<'_>,
 ) -> Result<Plan, PlanFindings> {
     plan.restore_declarations(past, state);
+    plan.restore_roots(past, state);
     // A revert affects all members at once.
     plan.waves = None;
     for (key, write) in removals(&plan, created, state, context)? {
@@ -160,8 +161,15 @@ impl Plan {
     /// Restores the previous declarations as well. The next manifest would otherwise unset keys that it never declared.
     fn restore_declarations(&mut self, past: &PriorState, state: &ClusterState) {
         let previous = |key: &Key| past.object(key).flatten();
+        let is_protected = |it: &&PlannedChange| state.get(&it.stored_key()).is_some_and(|now| now.management.protect);
+        let protected: BTreeSet<Key> = self.changes.iter().filter(is_protected).map(|it| it.key.clone()).collect();
+        // No rollback removes protection.
+        let management = |previous: &Object| Management {
+            protect: previous.management.protect || protected.contains(&previous.key),
+            ..previous.management.clone()
+        };
         let is_same = |key: &Key| match (previous(key), state.get(key)) {
-            (Some(previous), Some(now)) => applied(previous) == applied(now) && previous.management == now.management,
+            (Some(previous), Some(now)) => applied(previous) == applied(now) && management(previous) == now.management,
             _ => false,
         };
         let needless = |change: &PlannedChange| change.action == Action::Adopt && is_same(&change.key);
@@ -177,7 +185,7 @@ impl Plan {
                 // An object that no manifest has declared stays so: only then does it follow later renames.
                 let is_declared = state.get(&put.key).is_some_and(|now| now.applied.is_some());
                 put.applied = previous.applied.clone().or_else(|| is_declared.then(Spec::default));
-                put.management = Some(Management { waves: None, ..previous.management.clone() });
+                put.management = Some(Management { waves: None, ..management(previous) });
             }
         }
     }

@@ -4,21 +4,27 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
-use seedbed_kinds::follow_up::FOLLOW_UP;
+use super::history::spec_of;
+use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::records::confirmation::Content;
-use seedbed_model::{CollectMap as _, Config, Object};
+use seedbed_model::{CollectMap as _, Config, Management, Object, PlacementPolicy, Spec};
 
 /// Merges an object: values that are still as the apply wrote them are restored, and all others stay as they are now.
 /// Also returns the paths that were changed both by the apply and after it.
 pub fn merged(was: &Object, wrote: &Content, now: &Object) -> (Object, Vec<String>) {
     let mut object = was.clone();
     let mut both = Vec::new();
-    object.spec.0 = fields(&was.spec.0, &wrote.spec.0, &now.spec.0, "", &mut both);
+    object.spec.0 = fields(&was.spec.0, &wrote.spec.0, &without_follow_ups(was, wrote, now).0, "", &mut both);
     if !wrote.is_managed_as(now) {
-        object.management = now.management.clone();
-        if !wrote.is_managed_as(was) {
-            both.push("management".to_owned());
-        }
+        let [was, wrote, now] = [&was.management, &wrote.management, &now.management]
+            .map(|it| spec_of(&Management { waves: None, ..it.clone() }));
+        object.management = Spec(fields(&was.0, &wrote.0, &now.0, "", &mut both)).read().unwrap_or(object.management);
+    }
+    let is_moved =
+        !wrote.placements.is_empty() && !now.assigned().map(|(member, _)| member).eq(wrote.placements.keys());
+    if is_moved && now.placement_policy == PlacementPolicy::One {
+        object.placements = now.assigned().map(|(member, it)| (member.clone(), it.clone())).collect_map();
     }
     for (member, placement) in &mut object.placements {
         let (Some(wrote), Some(now)) = (wrote.placements.get(member), now.placements.get(member)) else { continue };
@@ -28,6 +34,19 @@ pub fn merged(was: &Object, wrote: &Content, now: &Object) -> (Object, Vec<Strin
         placement.config = texts.collect();
     }
     (object, both)
+}
+
+/// The present spec without what members have written to finish the apply, or to keep track of the data. That is no manual change.
+fn without_follow_ups(was: &Object, wrote: &Content, now: &Object) -> Spec {
+    let of_data = seedbed_kinds::of(&now.key).map(|kind| kind.handling().of_data).unwrap_or_default();
+    let is_rebuild =
+        InstanceTurn::rebuild_in(&wrote.spec).is_some_and(|it| Some(it) != InstanceTurn::rebuild_in(&was.spec));
+    let mut spec = now.spec.clone();
+    for field in of_data.iter().copied().chain(is_rebuild.then_some(IMAGE)) {
+        spec.0.remove(field);
+        spec.0.extend(wrote.spec.0.get(field).map(|value| (field.to_owned(), value.clone())));
+    }
+    spec
 }
 
 fn map(config: &Config) -> Map<String, Value> {
@@ -53,7 +72,7 @@ fn fields(
             Some(_) => None,
         };
         // Members determine these keys, so they are no manual change.
-        let is_worked_out = name.starts_with("volatile.") || path.is_empty() && name == FOLLOW_UP;
+        let is_worked_out = name.starts_with("volatile.");
         let value = if mid == new || is_worked_out {
             old.cloned()
         } else if let (Some(old), Some(mid), Some(new)) = (inner(old), inner(mid), inner(new)) {

@@ -1,17 +1,11 @@
 //! Trials: whether the objects of an apply have become healthy, and what a rollback cannot restore.
 
-use std::collections::BTreeSet;
-
-use super::history::renames;
 use crate::change::{Action, PlannedChange};
 use crate::report::Plan;
-use seedbed_kinds::data::holds_data;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::instance::service::files;
-use seedbed_kinds::records::confirmation::RemainingChange;
-use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{Code, ConditionState, Finding, Key, Object, Phase, ReasonCode, Timestamp, printable};
+use seedbed_model::{Code, ConditionState, Finding, Object, Phase, ReasonCode, Timestamp, printable};
 
 /// How far an object of a trial is. The worst one decides.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,33 +44,16 @@ pub fn progress(object: &Object, begun: Timestamp, lacks_inherited: bool) -> Tri
     of_members.filter(|_| object.phase != Phase::Deleting).max().unwrap_or(TrialProgress::Done)
 }
 
-/// The objects to restore after these applies, and the changes that remain. Objects that are `superseded` by other applies stay.
-/// An object that stays, or is gone with its data, does not return under an earlier name either.
-pub fn restorable(applies: Vec<PriorObjects>, superseded: &BTreeSet<Key>) -> (PriorObjects, Vec<RemainingChange>) {
-    let renamed: Vec<(Key, Key)> =
-        applies.iter().flat_map(renames).map(|(old, new)| (old.clone(), new.clone())).collect();
-    let mut objects: Vec<_> = applies.into_iter().flat_map(|apply| apply.objects).collect();
-    // An empty volume in the place of a deleted one would hide the loss.
-    let deleted =
-        objects.iter().filter(|it| it.action == Action::Delete.word() && it.object.as_ref().is_some_and(holds_data));
-    let deleted: BTreeSet<Key> = deleted.map(|it| it.key.clone()).collect();
-    let mut excluded: BTreeSet<&Key> = deleted.iter().chain(superseded).collect();
-    while let Some((old, new)) = renamed.iter().find(|(old, new)| excluded.contains(old) != excluded.contains(new)) {
-        excluded.extend([old, new]);
-    }
-    objects.retain(|it| !excluded.contains(&it.key));
-    let left = deleted.into_iter().map(|key| RemainingChange { key, why: "it was deleted with its data".to_owned() });
-    (PriorObjects { objects }, left.collect())
-}
-
 impl Plan {
-    /// A warning for each change that a rollback cannot undo.
+    /// A warning for each change that a rollback cannot undo. The cluster `keeps_data` for it, or its consequences say so.
     #[doc(hidden)]
-    pub fn rollback_warnings(&self) -> Vec<Finding> {
+    pub fn rollback_warnings(&self, keeps_data: bool) -> Vec<Finding> {
         let warning = |change: &PlannedChange| {
             let kind = kinds::of(&change.key)?;
             let may_hold_data = kind.handling().prune == Prune::UntilMade && kind.placement_policy().is_chosen();
+            let is_kept = keeps_data || self.consequences.iter().any(|it| it.key == change.key && it.kept_ms.is_some());
             let text = match change.action {
+                Action::Update | Action::Delete if is_kept => return None,
                 _ if change.is_rebuild() => {
                     "would rebuild it from the earlier image, without the files of its present root"
                 }

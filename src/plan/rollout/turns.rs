@@ -31,7 +31,7 @@ pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
         return;
     }
     if spec.text(IMAGE) == held {
-        pending.into_iter().for_each(|turn| InstanceTurn { rebuild: None, ..turn }.write(spec));
+        pending.into_iter().for_each(|turn| InstanceTurn { rebuild: None, kept: None, ..turn }.write(spec));
     } else if directives::allows(declared, REBUILD) && stored.may_hold_data() {
         spec.0.insert(IMAGE.to_owned(), held.into());
         if pending.as_ref().is_none_or(|turn| turn.rebuild.as_deref() != Some(name)) {
@@ -79,13 +79,13 @@ pub(crate) fn arrange(
         if !planned.restarts.is_empty() {
             continue;
         }
-        let (rebuild, started_with) =
-            (InstanceTurn::of(&put.spec).and_then(|turn| turn.rebuild), started_with(instance, before, input.hosts));
+        let InstanceTurn { rebuild, kept, .. } = InstanceTurn::of(&put.spec).unwrap_or_default();
+        let started_with = started_with(instance, before, input.hosts);
         if started_with == Some(next) && rebuild.is_none() {
             put.spec.0.remove(FOLLOW_UP);
             planned.fields.push(FieldChange::new(RESTART, Some("pending".to_owned()), None));
         } else {
-            InstanceTurn { rebuild, started_with, ..InstanceTurn::default() }.write(&mut put.spec);
+            InstanceTurn { rebuild, kept, started_with, ..InstanceTurn::default() }.write(&mut put.spec);
         }
     }
     changes.iter_mut().for_each(|(_, change)| add_file_turn(change, input));
@@ -165,7 +165,7 @@ fn name_rebuild(
     (stored, spec): (&Object, &Spec),
     input: &PlanInput<'_>,
 ) -> Result<(), Box<Finding>> {
-    let [before, after] = [&stored.spec, spec].map(|spec| InstanceTurn::of(spec).and_then(|turn| turn.rebuild));
+    let [before, after] = [&stored.spec, spec].map(InstanceTurn::rebuild_in);
     if before == after {
         return Ok(());
     }

@@ -15,6 +15,7 @@ use crate::impact::liveness::offline;
 use crate::overlay::Overlay;
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::certificate::is_declared_only_for_lxd;
+use seedbed_kinds::data::{KeptRecord, KeptRestore, KeptStage};
 use seedbed_kinds::source::{SourceKind, SourceSpec};
 use seedbed_kinds::{self as kinds, Prune, Resource as _, data};
 use seedbed_model::{
@@ -184,6 +185,15 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
         return Some(format!(
             "it may contain data; to delete it: seedbed {noun} delete {name}, or declare it with `delete: allow` first"
         ));
+    }
+    if let Some(id) = KeptRecord::in_pool(&object.key, input.state).map(|it| it.id()) {
+        return Some(format!("it has the kept data {id}; to give that up: seedbed kept delete {id}"));
+    }
+    let is_restored = |from: KeptRestore| {
+        KeptRecord::all(input.state).any(|it| it.id() == from.record && it.kept.stage == KeptStage::Restoring)
+    };
+    if KeptRestore::of(&object.spec).is_some_and(is_restored) {
+        return Some("its member is still restoring its kept data".to_owned());
     }
     if object.placement_policy == PlacementPolicy::Record || object.phase == Phase::Pending {
         return None;

@@ -1,9 +1,10 @@
-//! The released options of an apply.
+//! The released options of an apply, and the released way to commit.
 
 use std::time::Duration;
 
 use seedbed_api::ApiError;
-use seedbed_model::Desired;
+use seedbed_model::{Change, Desired, Expect, Revision};
+use seedbed_plan::AcceptedLosses;
 use seedbed_service::{self as service, ApplyOutcome, PlanOptions, ServerCore};
 
 /// The caller and the conditions of an apply.
@@ -36,4 +37,16 @@ pub async fn apply(
     let ApplyOptions { by, expect, confirm, reason } = options;
     let options = service::ApplyOptions { expect, confirm, reason, ..service::ApplyOptions::by(by) };
     service::apply(server, desired, plan, options, None).await
+}
+
+/// Submits changes once, for loops that read the state again by themselves.
+///
+/// # Errors
+/// When a precondition does not hold, or the cluster takes no writes.
+pub async fn commit_once(
+    server: &ServerCore,
+    by: &str,
+    changes: (Vec<Expect>, Vec<Change>),
+) -> Result<Revision, ApiError> {
+    service::commit::commit_once_losing(server, by, changes, &AcceptedLosses::Unchecked).await
 }

@@ -7,10 +7,9 @@ use crate::records::{self, StoredReplication};
 use crate::standby::files::SnapshotSet;
 use seedbed_api::ApiError;
 use seedbed_kinds::data;
+use seedbed_kinds::data::{FROM_KEPT, KeptData, KeptStage};
 use seedbed_kinds::instance::{InstanceIdentity, PowerState, power, with_power};
-use seedbed_kinds::replication::{
-    KeptData, KeptStage, ReplicatedPart, Replication, ReplicationPhase, TAKEOVER, Takeover,
-};
+use seedbed_kinds::replication::{ReplicatedPart, Replication, ReplicationPhase, TAKEOVER, Takeover};
 use seedbed_model::{Change, ClusterState, Expect, Key, MemberName, Object, Put, Spec, Timestamp};
 
 /// An object with the replica that it is to begin with.
@@ -91,15 +90,16 @@ pub fn entry(
     }
     let parts = all.into_iter().map(|it| it.part).collect();
     let kept = KeptData {
-        instance: instance.clone(),
+        object: instance.clone(),
         uid: *uid,
         member: active.clone(),
         parts,
-        replica_at,
+        at: replica_at,
         stage: KeptStage::Pending,
         bytes: None,
+        retirement: None,
     };
-    changes.push(records::put(KeptData::key(instance, *uid), &kept));
+    changes.push(kept.put());
     Ok((expect, changes))
 }
 
@@ -114,7 +114,7 @@ fn promoted(
     came_from.insert(from.clone());
     came_from.remove(to);
     let spec = &mut put.spec.0;
-    spec.retain(|field, _| !["origin", "transfer"].contains(&field.as_str()));
+    spec.retain(|field, _| !["origin", "transfer", FROM_KEPT].contains(&field.as_str()));
     spec.insert(TAKEOVER.to_owned(), json!(Takeover { came_from, ..takeover.clone() }));
     // A snapshot that is newer than the replica is only in the kept data.
     let is_there = |request: &Value| takeover.content.snapshots.contains_key(&request.to_string());

@@ -11,7 +11,7 @@ use crate::state::ReplicationService;
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::network_forward::NetworkForward;
-use seedbed_kinds::replication::{KeptData, MEMBERS, Replication, TARGET_INSTANCE};
+use seedbed_kinds::replication::{MEMBERS, Replication, TARGET_INSTANCE};
 use seedbed_model::{ClusterState, Expect, Key, Liveness, Object, Revision};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::commit::read_kinds;
@@ -58,7 +58,7 @@ impl RecordLoop {
         self.users.retain(|key| !is_all && !changed.objects.contains_key(key));
         let uses = |object: &Object| {
             let has = |key| object.spec.0.get("config").is_some_and(|config| config.get(key).is_some());
-            has(MEMBERS) || has(TARGET_INSTANCE) || Replication::of(object).is_some() || KeptData::of(object).is_some()
+            has(MEMBERS) || has(TARGET_INSTANCE) || Replication::of(object).is_some()
         };
         self.users.extend(changed.objects.into_values().flatten().filter(uses).map(|object| object.key));
         Ok(!self.users.is_empty())
@@ -109,8 +109,5 @@ fn changes(state: &ClusterState, liveness: &Liveness) -> Vec<CheckedChange> {
         needed.insert(key);
     }
     changes.extend(state.of_kind(Replication::KIND).filter(|it| !needed.contains(&it.key)).map(records::forget));
-    let has_left =
-        |record: &&Object| KeptData::of(record).is_some_and(|it| state.get(&Key::member(&it.member)).is_none());
-    changes.extend(state.of_kind(KeptData::KIND).filter(has_left).map(records::forget));
     changes
 }

@@ -10,6 +10,7 @@ use crate::error::store_failed;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_model::{Key, Revision, Write};
+use seedbed_plan::AcceptedLosses;
 
 /// Concurrent writes may get in between; they do not do so more often than this in a row.
 const ATTEMPTS_MAX: usize = 20;
@@ -18,6 +19,8 @@ const ATTEMPTS_MAX: usize = 20;
 pub enum Decision<T> {
     /// Commit this entry.
     Write(Write, T),
+    /// Commit this entry, which may give up data.
+    Losing(Write, AcceptedLosses, T),
     /// Write nothing: the result, or the refusal.
     Answer(Result<T, ApiError>),
 }
@@ -29,6 +32,15 @@ impl<T> Decision<T> {
             Ok((write, result)) if write.changes.is_empty() => Self::Answer(Ok(result)),
             Ok((write, result)) => Self::Write(write, result),
             Err(refusal) => Self::Answer(Err(refusal)),
+        }
+    }
+
+    /// The same decision, with the losses that its entry may have.
+    #[must_use]
+    pub fn losing(self, losses: impl FnOnce(&T) -> AcceptedLosses) -> Self {
+        match self {
+            Self::Write(write, result) => Self::Losing(write, losses(&result), result),
+            other => other,
         }
     }
 }
@@ -80,28 +92,33 @@ pub async fn commit<D: Decide>(
 ) -> Result<(Option<Revision>, D::Output), ApiError> {
     let mut is_current = consistency == Consistency::Local;
     for _ in 0..ATTEMPTS_MAX {
-        match decision.decide().await? {
-            Decision::Write(write, result) => {
-                // After a refusal, this member has applied the entry that got in between, and decides on the newer state.
-                if let Submitted::Applied(revision) = check_and_submit(server, write).await? {
-                    return Ok((Some(revision), result));
-                }
-            }
+        let (write, losses, result) = match decision.decide().await? {
+            Decision::Write(write, result) => (write, AcceptedLosses::Nothing, result),
+            Decision::Losing(write, losses, result) => (write, losses, result),
             Decision::Answer(answer) if is_current => return answer.map(|result| (None, result)),
             Decision::Answer(_) => {
                 server.replica.store().read_index().await.map_err(store_failed)?;
                 is_current = true;
+                continue;
             }
+        };
+        // After a refusal, this member has applied the entry that got in between, and decides on the newer state.
+        if let Submitted::Applied(revision) = check_and_submit(server, write, losses).await? {
+            return Ok((Some(revision), result));
         }
     }
     Err(ApiError::conflict("every attempt conflicted with another write to the same objects; try again"))
 }
 
 /// The part of [`commit`] that is the same for all types of decisions.
-fn check_and_submit(server: &ServerCore, write: Write) -> BoxFuture<'_, Result<Submitted, ApiError>> {
+fn check_and_submit(
+    server: &ServerCore,
+    write: Write,
+    losses: AcceptedLosses,
+) -> BoxFuture<'_, Result<Submitted, ApiError>> {
     Box::pin(async move {
         host_check::check(server, &write.changes).await?;
-        submit(server, write).await
+        submit(server, write, &losses).await
     })
 }
 
@@ -114,22 +131,38 @@ pub async fn commit_changes(
     by: &str,
     mut decide: impl FnMut() -> Result<Changes, ApiError> + Send,
 ) -> Result<Option<Revision>, ApiError> {
-    commit_any_changes(server, by, &mut decide).await
+    commit_any_changes(server, by, AcceptedLosses::Nothing, &mut decide).await
+}
+
+/// [`commit_changes`] for changes that may give up data.
+///
+/// # Errors
+/// The same.
+pub async fn commit_losing(
+    server: &ServerCore,
+    by: &str,
+    losses: AcceptedLosses,
+    mut decide: impl FnMut() -> Result<Changes, ApiError> + Send,
+) -> Result<Option<Revision>, ApiError> {
+    commit_any_changes(server, by, losses, &mut decide).await
 }
 
 /// Not generic, so that the loop is compiled once for all callers.
 fn commit_any_changes<'a>(
     server: &'a ServerCore,
     by: &'a str,
+    losses: AcceptedLosses,
     decide: &'a mut (dyn FnMut() -> Result<Changes, ApiError> + Send),
 ) -> BoxFuture<'a, Result<Option<Revision>, ApiError>> {
     Box::pin(async move {
-        let mut decision = || Decision::of(decide().map(|changes| (entry(&server.replica, by, changes), ())));
+        let mut decision = || {
+            Decision::of(decide().map(|changes| (entry(&server.replica, by, changes), ()))).losing(|()| losses.clone())
+        };
         commit(server, Consistency::Linearizable, &mut decision).await.map(|(revision, ())| revision)
     })
 }
 
-/// Commits a decision about one object, and returns its key.
+/// Commits a decision about one object, and returns its key. No other object can lose its data by it.
 ///
 /// Nearly every request ends here. The future is boxed, as those of the store and the client are, so that the compiler does not
 /// build it and prove it `Send` again for each of them.
@@ -154,6 +187,6 @@ impl Decide for Erased<'_> {
     type Output = Key;
 
     async fn decide(&mut self) -> Result<Decision<Key>, ApiError> {
-        Ok((self.0)())
+        Ok((self.0)().losing(|key| AcceptedLosses::Requested(vec![key.clone()])))
     }
 }

@@ -8,6 +8,7 @@ use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_model::{Change, Command, Expect, FailedPrecondition, Key, PlacementPolicy, Reply, Revision, Write};
+use seedbed_plan::AcceptedLosses;
 use seedbed_plan::lxd::Stamp;
 
 /// The preconditions and the changes of an entry. All of the changes are applied, or none.
@@ -36,9 +37,10 @@ pub fn entry(replica: &Replica, by: &str, (expect, changes): Changes) -> Write {
 ///
 /// # Errors
 /// When the cluster takes no writes, when a project forbids the entry, and when it would break an instance.
-pub async fn submit(server: &ServerCore, mut write: Write) -> Result<Submitted, ApiError> {
+pub async fn submit(server: &ServerCore, mut write: Write, losses: &AcceptedLosses) -> Result<Submitted, ApiError> {
     super::level_check::admit(&server.replica, &write)?;
     super::ciphertext_check::admit(&server.replica.store(), &write)?;
+    super::loss_check::admit(&server.replica.store(), &mut write, losses)?;
     refer_to_members(&server.replica, &mut write)?;
     super::instance_check::admit(&server.replica.store(), &mut write)?;
     let _turn = server.admission.admit(&server.replica.store(), &mut write).await?;
@@ -73,7 +75,20 @@ fn refer_to_members(replica: &Replica, write: &mut Write) -> Result<(), ApiError
 /// # Errors
 /// 409 when something has changed since it was read, and those of [`submit`].
 pub async fn commit_once(server: &ServerCore, by: &str, changes: Changes) -> Result<Revision, ApiError> {
-    match submit(server, entry(&server.replica, by, changes)).await? {
+    commit_once_losing(server, by, changes, &AcceptedLosses::Nothing).await
+}
+
+/// [`commit_once`] for changes that may give up data.
+///
+/// # Errors
+/// The same.
+pub async fn commit_once_losing(
+    server: &ServerCore,
+    by: &str,
+    changes: Changes,
+    losses: &AcceptedLosses,
+) -> Result<Revision, ApiError> {
+    match submit(server, entry(&server.replica, by, changes), losses).await? {
         Submitted::Applied(revision) => Ok(revision),
         Submitted::Refused(faults) => {
             let changed: Vec<String> = faults.iter().map(|fault| fault.expected.key.to_string()).collect();

@@ -11,13 +11,14 @@ mod decide;
 mod entry;
 pub mod host_check;
 mod instance_check;
-pub(crate) mod level_check;
+pub mod level_check;
+mod loss_check;
 mod progress;
 pub mod removal_check;
 mod settle;
 
-pub use decide::{Consistency, Decide, Decision, commit, commit_changes, commit_object};
-pub use entry::{Changes, Submitted, commit_once, entry, stamp, submit};
+pub use decide::{Consistency, Decide, Decision, commit, commit_changes, commit_losing, commit_object};
+pub use entry::{Changes, Submitted, commit_once, commit_once_losing, entry, stamp, submit};
 pub use progress::{Progress, progress, progress_on};
 pub use settle::{read_changes, settle, wait};
 pub use settle::{read_kinds, settle_applied, settle_attempt};

@@ -8,6 +8,7 @@ pub mod listing;
 pub mod lost_revisions;
 pub mod path;
 pub mod records;
+pub mod retirements;
 pub mod sight;
 mod source_variables;
 mod users;

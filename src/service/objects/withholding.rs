@@ -7,8 +7,10 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 use seedbed_kinds as kinds;
+use seedbed_kinds::data::KeptRecord;
 use seedbed_kinds::directives::{self, SECRETS};
 use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::secrets::{self, FILES, WITHHELD};
 use seedbed_kinds::source::access;
 use seedbed_model::{ClusterState, Config, Desired, Finding, Key, Object, Spec};
@@ -39,6 +41,13 @@ impl Withholding {
 
     /// Withholds the secrets of a stored object, and all that is derived from them.
     pub(super) fn stored(self, object: &mut Object) {
+        // A plan compares a declaration with the object that its kept data belongs to.
+        if object.key.kind.as_str() == KeptRecord::OBJECTS_KIND {
+            let mut kept: PriorObjects = object.spec.read().unwrap_or_default();
+            kept.objects.iter_mut().flat_map(|it| &mut it.object).for_each(|it| self.stored(it));
+            object.spec = Spec::of(&kept).unwrap_or_default();
+            return;
+        }
         let Object { key, spec, applied, management, placements, .. } = object;
         remove_copies(key, spec);
         management.waves.iter_mut().flat_map(|it| it.kept.values_mut()).for_each(|kept| *kept = Default::default());

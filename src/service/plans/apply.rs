@@ -12,13 +12,14 @@ use crate::blocking;
 use crate::cluster::listen::MovedPorts;
 use crate::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
 use crate::error::store_failed;
+use crate::objects::retirements::retires;
 use crate::peers::request_origin;
 use crate::server::ServerCore;
 use crate::telemetry::traces::TracedApply;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history;
 use seedbed_model::{ClusterState, Desired, Finding, Key, Revision, Timestamp, Write};
-use seedbed_plan::{Occasion, Plan, PlanPart};
+use seedbed_plan::{Occasion, Plan, PlanPart, PlannedChange};
 
 /// The caller and the conditions of an apply.
 #[derive(Clone, Copy, Debug)]
@@ -155,11 +156,13 @@ impl Decide for PlanCommit<'_> {
             self.parts = parts;
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
-        let warnings = self.options.trial.map(|_| plan.rollback_warnings()).unwrap_or_default();
+        let warnings =
+            self.options.trial.map(|_| plan.rollback_warnings(retires(&self.server.replica))).unwrap_or_default();
+        let losses = plan.losses(&state);
         plan.move_changes_into(&mut write);
         let (keys, notes) =
             (plan.changes.into_iter().map(|change| change.key).collect(), [plan.notes, warnings].concat());
-        Ok(Decision::Write(write, ApplyOutcome { revision: None, keys, notes, confirm_until }))
+        Ok(Decision::Losing(write, losses, ApplyOutcome { revision: None, keys, notes, confirm_until }))
     }
 }
 
@@ -178,9 +181,8 @@ pub(super) async fn plan_envelope(
     let reason = history::checked_reason(options.reason).map_err(ApiError::bad_request)?;
     let occasion = Occasion { why: options.why, reason };
     confirm::check_free(&server.replica)?;
-    if let Some(change) =
-        plan.changes.iter().find(|it| options.confirm.is_some() && (it.is_rebuild() || it.earlier_key().is_some()))
-    {
+    let is_final = |it: &&PlannedChange| it.is_rebuild() && !retires(&server.replica) || it.earlier_key().is_some();
+    if let Some(change) = plan.changes.iter().filter(|_| options.confirm.is_some()).find(is_final) {
         let text =
             format!("--confirm cannot roll back the rename, move or rebuild of {}: apply that without it", change.key);
         return Err(ApiError::bad_request(text));

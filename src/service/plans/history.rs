@@ -14,15 +14,17 @@ use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObject, PriorObjects};
 use seedbed_model::{ClusterState, Code, Key, Object, Revision};
-use seedbed_plan::{Context, Mode, Plan, PriorState, applies_since, revert};
+use seedbed_plan::{Context, Mode, Plan, PriorState, RecordedApply, Undo, UndoTerms, applies_since, revert};
 
 /// The plan that reverts to a revision, and the state that it was made on. Random choices are those of the plan with
 /// the digest `seen`.
 pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Result<(Plan, ClusterState), ApiError> {
     let (records, node) = (records(replica)?, replica.node());
     let applies = actions(replica, &records)?;
-    let mut past = past(replica, &records, revision)?;
-    let state = node.store.part(&|known| past.read_set(known)).map_err(store_failed)?;
+    let recorded = later_applies(replica, &records, revision)?.into_iter();
+    let undo = Undo::of(recorded.map(|before| RecordedApply { before, after: Vec::new() }).collect());
+    let state = node.store.part(&|known| undo.read_set(known)).map_err(store_failed)?;
+    let (mut past, left) = undo.target(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, &state);
     let later = records.iter().filter(|record| record.uid > revision).count();
     let kept = past.keep_recreated(&applies[..applies.len().saturating_sub(later)], &state);
     let liveness = replica.liveness();
@@ -41,6 +43,7 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
     })?;
     let mut plan = plan.with_changes_by_hand((&past, &applies), &state, &context, rng);
     plan.notes.extend(kept);
+    plan.warn_of(&left);
     Ok((plan.suspending_sources(&state, replica.now()), state))
 }
 
@@ -61,10 +64,12 @@ pub fn records(replica: &Replica) -> Result<Vec<Object>, ApiError> {
 
 /// The objects as they were before the applies after a revision.
 pub fn past(replica: &Replica, records: &[Object], revision: Revision) -> Result<PriorState, ApiError> {
+    later_applies(replica, records, revision).map(PriorState::before)
+}
+
+fn later_applies(replica: &Replica, records: &[Object], revision: Revision) -> Result<Vec<PriorObjects>, ApiError> {
     let later = applies_since(records, revision).ok_or_else(|| not_remembered(revision))?;
-    let applies: Vec<PriorObjects> =
-        later.into_iter().map(|record| before(replica, record)).collect::<Result<_, _>>()?;
-    Ok(PriorState::before(applies))
+    later.into_iter().map(|record| before(replica, record)).collect()
 }
 
 /// What each apply did to which objects, in order, as far as that is kept. The objects themselves are left out.

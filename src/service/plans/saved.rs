@@ -106,7 +106,7 @@ async fn submit_once(
     write.expect.push(records::unchanged(record));
     write.changes.push(records::record(record.key.clone(), records::spec_of(&spent)?));
     host_check::check(server, &write.changes).await?;
-    match submit(server, write).await? {
+    match submit(server, write, &plan.losses(&state)).await? {
         Submitted::Applied(revision) => Ok(ApplyReply { revision: Some(revision), notes: Vec::new(), confirm_until }),
         Submitted::Refused(faults) if faults.iter().any(|fault| fault.expected.key == record.key) => {
             Err(ApiError::conflict(format!("the saved plan {} was used or deleted just now", record.key.name)))

@@ -1,17 +1,20 @@
 //! Opens the [trial](seedbed_kinds::records::trial) of an apply.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::commit::level_check;
 use crate::error::store_failed;
 use crate::objects::records;
+use crate::objects::retirements::retires;
 use crate::replica::Replica;
 use seedbed_api::ApiError;
-use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_kinds::data::DataId;
+use seedbed_kinds::records::confirmation::{AppliedObject, Content};
+use seedbed_kinds::records::history::{ApplyRecord, PriorObject, PriorObjects};
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::tables::level;
-use seedbed_model::{Key, Object, Write};
+use seedbed_model::{Change, Generation, Key, Object, Phase, Write};
 use seedbed_plan::Plan;
 
 /// The trial that an apply asks for.
@@ -51,10 +54,7 @@ pub fn add(
     terms: TrialTerms<'_>,
     reason: &str,
 ) -> Result<(), ApiError> {
-    if replica.store().level() < level::NEEDED {
-        let finding = level_check::refusal("an automatic rollback", &replica.members()?);
-        return Err(ApiError::bad_request(&finding.message).with_findings(vec![finding]));
-    }
+    level_check::require(replica, "an automatic rollback", level::NEEDED)?;
     let (key, last) = (Trial::key(terms.source), last(replica, terms.source)?);
     write.expect.push(last.as_ref().map_or_else(|| records::absent(&key), |(record, _)| records::unchanged(record)));
     let open = last.map(|(_, trial)| trial).filter(|trial| trial.verdict.is_none());
@@ -67,7 +67,12 @@ pub fn add(
     let mut trial =
         open.unwrap_or_else(|| Trial { source: terms.source.to_owned(), begun: write.at, ..Trial::default() });
     let keys: BTreeSet<Key> = plan.changes.iter().map(|change| change.key.clone()).chain(trial.keys).collect();
-    trial.applies.push(ApplyRecord::name(write.at, &write.request));
+    let name = ApplyRecord::name(write.at, &write.request);
+    if retires(replica) {
+        let objects = plan.changes.iter().map(|change| (change.key.clone(), PriorObject::WRITTEN.to_owned())).collect();
+        write.changes.push(Change::Remember { key: Trial::written_key(&name), objects });
+    }
+    trial.applies.push(name);
     let trial = Trial {
         keys: keys.into_iter().collect(),
         until: write.at.after(terms.time),
@@ -76,4 +81,21 @@ pub fn add(
     };
     write.changes.push(records::record(key, records::spec_of(&trial)?));
     Ok(())
+}
+
+/// The objects as an apply on trial has left them. Below level 3 they are not recorded.
+pub(super) fn written(replica: &Replica, apply: &str) -> Result<Vec<AppliedObject>, ApiError> {
+    let record: Option<PriorObjects> = records::read_large(&replica.store(), &Trial::written_key(apply))?;
+    let content = |object: Object| {
+        // The members determine their own keys of a new object.
+        let is_new = object.generation == Generation(1) && !DataId::applies_to(&object.key);
+        let placements = if is_new { BTreeMap::new() } else { object.member_configs() };
+        (object.phase != Phase::Deleting).then_some(Content {
+            spec: object.spec,
+            management: object.management,
+            placements,
+        })
+    };
+    let wrote = |it: PriorObject| AppliedObject { key: it.key, content: it.object.and_then(content) };
+    Ok(record.unwrap_or_default().objects.into_iter().map(wrote).collect())
 }

@@ -13,14 +13,15 @@ use crate::objects::records;
 use crate::rng::SystemRng;
 use seedbed_api::ApiError;
 use seedbed_kinds::profile::is_heritable;
-use seedbed_kinds::records::confirmation::{AppliedObjects, CLUSTER, RemainingChange};
-use seedbed_kinds::records::history::PriorObjects;
+use seedbed_kinds::records::confirmation::{CLUSTER, RemainingChange};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{Resource as _, is_input_everywhere};
 use seedbed_model::{Change, Key, Object, Write};
-use seedbed_plan::trial::{TrialProgress, progress, restorable};
-use seedbed_plan::{Context, Mode, Occasion, PriorState, expect_no_pending, read_set, roll_back, users};
+use seedbed_plan::trial::{TrialProgress, progress};
+use seedbed_plan::{
+    AcceptedLosses, Context, Mode, Occasion, RecordedApply, Undo, UndoTerms, expect_no_pending, read_set, users,
+};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_store::TopicSubscription;
 
@@ -42,8 +43,8 @@ impl BackgroundLoop for TrialLoop {
             let trial: Trial = records::typed(&record)?;
             if trial.verdict.is_none() {
                 next = NextRound::After(POLL_INTERVAL);
-                if let Some(write) = block_in_place(|| self.decide(&record, trial))? {
-                    submit(&self.0.server, write).await?;
+                if let Some((write, losses)) = block_in_place(|| self.decide(&record, trial))? {
+                    submit(&self.0.server, write, &losses).await?;
                 }
             } else if !trial.source.is_empty()
                 && self.0.node.store.get(&SourceKind::key(&trial.source)).map_err(store_failed)?.is_none()
@@ -58,22 +59,25 @@ impl BackgroundLoop for TrialLoop {
 
 impl TrialLoop {
     /// The entry that ends a trial; `None` while it goes on.
-    fn decide(&self, record: &Object, trial: Trial) -> Result<Option<Write>, ApiError> {
+    fn decide(&self, record: &Object, trial: Trial) -> Result<Option<(Write, AcceptedLosses)>, ApiError> {
         let replica = &self.0.server.replica;
         let applies = history::records(replica)?;
         let superseded = self.superseded(&trial, &applies)?;
-        let (mut write, verdict) = match self.progress(&trial, &superseded)? {
-            TrialProgress::Done => (entry(replica, CLUSTER, Default::default()), TrialVerdict::Passed),
+        let (mut write, losses, verdict) = match self.progress(&trial, &superseded)? {
+            TrialProgress::Done => {
+                (entry(replica, CLUSTER, Default::default()), AcceptedLosses::Nothing, TrialVerdict::Passed)
+            }
             TrialProgress::Failed(cause) => self.roll_back(&trial, cause, (&applies, &superseded))?,
             TrialProgress::Queued(_) | TrialProgress::Pending(_) if replica.now() < trial.until => return Ok(None),
             TrialProgress::Queued(cause) | TrialProgress::Pending(cause) => {
                 self.roll_back(&trial, format!("it was not healthy in time: {cause}"), (&applies, &superseded))?
             }
         };
+        write.changes.extend(trial.applies.iter().map(|apply| Change::Forget { key: Trial::written_key(apply) }));
         let ended = Trial { verdict: Some(verdict), keys: Vec::new(), ..trial };
         write.expect.push(records::unchanged(record));
         write.changes.push(records::record(record.key.clone(), records::spec_of(&ended)?));
-        Ok(Some(write))
+        Ok(Some((write, losses)))
     }
 
     /// The objects that other applies have changed since the trial began. Whoever applied last answers for them.
@@ -112,25 +116,27 @@ impl TrialLoop {
         trial: &Trial,
         cause: String,
         (applies, superseded): (&[Object], &BTreeSet<Key>),
-    ) -> Result<(Write, TrialVerdict), ApiError> {
+    ) -> Result<(Write, AcceptedLosses, TrialVerdict), ApiError> {
         let replica = &self.0.server.replica;
         let own = trial.applies.iter().filter_map(|name| applies.iter().find(|apply| apply.key.name == *name));
-        let prior: Vec<PriorObjects> = own.map(|apply| history::before(replica, apply)).collect::<Result<_, _>>()?;
-        let is_forgotten = prior.len() < trial.applies.len();
-        let (before, mut left) = restorable(prior, superseded);
-        let unknown = trial.keys.iter().filter(|key| is_forgotten && before.objects.iter().all(|was| was.key != **key));
-        left.extend(
-            unknown.map(|key| RemainingChange { key: key.clone(), why: "the history no longer has it".to_owned() }),
-        );
-        let past = PriorState::before([before.clone()]);
-        let state = self.0.node.store.part(&|known| past.read_set(known)).map_err(store_failed)?;
+        let mut recorded = Vec::new();
+        for apply in own {
+            let (before, after) = (history::before(replica, apply)?, super::trial::written(replica, &apply.key.name)?);
+            recorded.push(RecordedApply { before, after });
+        }
+        let is_known = |key: &Key| recorded.iter().flat_map(|it| &it.before.objects).any(|was| was.key == *key);
+        let unknown = trial.keys.iter().filter(|key| recorded.len() < trial.applies.len() && !is_known(key));
+        let mut left: Vec<_> = unknown
+            .map(|key| RemainingChange { key: key.clone(), why: "the history no longer has it".to_owned() })
+            .collect();
+        let (undo, terms) = (Undo::of(recorded), UndoTerms { recreates_empty: false, superseded: superseded.clone() });
+        let state = self.0.node.store.part(&|known| undo.read_set(known)).map_err(store_failed)?;
         let liveness = replica.liveness();
         let context =
             Context { here: &self.0.node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
-        let rollback =
-            roll_back(before, &AppliedObjects::default(), &state, &context, &mut SystemRng).map_err(|findings| {
-                ApiError::failed("cannot plan the rollback of an unhealthy apply").with_findings(findings)
-            })?;
+        let rollback = undo.as_far_as_possible(&terms, &state, &context, &mut SystemRng).map_err(|findings| {
+            ApiError::failed("cannot plan the rollback of an unhealthy apply").with_findings(findings)
+        })?;
         tracing::warn!(reason = trial.reason, cause, "an apply is rolled back");
         let occasion = Occasion { why: "rolled back, because it was not healthy", reason: &trial.reason };
         let mut write = match rollback.plan.is_empty() {
@@ -138,7 +144,8 @@ impl TrialLoop {
             false => rollback.plan.write_remembered(stamp(replica, CLUSTER), occasion, &state, applies),
         };
         expect_no_pending(&mut write);
+        rollback.keep_unrestored(&mut write, &trial.applies, &state);
         left.extend(rollback.left);
-        Ok((write, TrialVerdict::RolledBack { cause, left }))
+        Ok((write, rollback.plan.losses(&state), TrialVerdict::RolledBack { cause, left }))
     }
 }

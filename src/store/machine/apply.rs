@@ -194,7 +194,8 @@ impl WriteSet<'_> {
     /// write it.
     fn remember(&mut self, key: &Key, objects: &[(Key, String)], at: Timestamp) {
         let was = |(key, action): &(Key, String)| {
-            let object = self.view.object(key).map(PackedObject::unpacked);
+            let object = if action == PriorObject::WRITTEN { self.object(key) } else { self.view.object(key) };
+            let object = object.map(PackedObject::unpacked);
             // A value has its fields in the order of their names. It cannot fail: the structure consists of texts and numbers.
             let value = serde_json::to_value(PriorObject { key: key.clone(), action: action.clone(), object });
             SpecText::of(&value.unwrap_or_default())

@@ -11,7 +11,7 @@ use super::random::{aimed, report, write};
 use crate::machine::apply::{Transition, transition};
 use crate::raft::codec;
 use crate::{MemoryState, StoreError};
-use seedbed_model::{Command, Level, MemberId, Revision};
+use seedbed_model::{Change, Command, Key, Level, MemberId, PriorObject, Revision};
 
 /// The level that a later version of this program would speak.
 const NEXT: Level = Level(Level::NEWEST.0 + 1);
@@ -82,10 +82,12 @@ fn apply(state: &mut MemoryState, revision: Revision, command: &Command) -> Stri
 }
 
 /// The histories of all levels, as they were written when each of them was the newest.
-const HISTORIES: [(Level, &str); 2] = [
+const HISTORIES: [(Level, &str); 3] = [
     (Level(1), include_str!("../golden/history-1.jsonl")),
     // Level 2 adds settings, and has the commands of level 1.
     (Level(2), include_str!("../golden/history-1.jsonl")),
+    // Level 3 adds records, and `PriorObject::WRITTEN`, which has a test of its own.
+    (Level(3), include_str!("../golden/history-1.jsonl")),
 ];
 
 #[test]
@@ -134,4 +136,20 @@ fn every_entry_says_at_which_level_it_was_written() {
         assert_eq!(codec::read_command(&bytes, level), Ok(command.clone()));
         assert_eq!(codec::read_command(&bytes, Level::NEWEST).is_ok(), level == Level::NEWEST);
     }
+}
+
+#[test]
+fn a_record_has_an_object_as_it_was_before_its_entry_or_as_the_entry_leaves_it() {
+    use seedbed_model::{Change, Key, PriorObject};
+    let (mut state, key, record) = (MemoryState::default(), Key::new("profile", "web"), Key::new("record", "one"));
+    state.apply(Revision(1), &super::kit::write("1", key.clone(), "old", None));
+    let before = state.state.objects[&key].clone();
+    let Command::Write(mut second) = super::kit::write("2", key.clone(), "new", None) else { panic!("a write") };
+    let objects = ["update", PriorObject::WRITTEN].map(|action| (key.clone(), action.to_owned())).into();
+    second.expect.clear();
+    second.changes.push(Change::Remember { key: record.clone(), objects });
+    state.apply(Revision(2), &Command::Write(second));
+    let (stored, after) = (&state.state.objects[&record].spec.0["objects"], &state.state.objects[&key]);
+    assert_ne!(before.spec, after.spec);
+    assert_eq!([&stored[0]["object"], &stored[1]["object"]], [&serde_json::json!(before), &serde_json::json!(after)]);
 }

@@ -10,13 +10,17 @@ use crate::images::pull::{Pull, remote_of};
 use crate::images::remote::{OnProgress, progress_text};
 use seedbed_api::{ApiError, InstanceSource, InstancesPost};
 use seedbed_host::{RemoteImage, RemoteImageError};
+use seedbed_kinds::data::{DataId, KeptData, KeptRecord, KeptStage};
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{keys_of_image, rebuilt_config};
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_kinds::snapshots::RestoreRequest;
-use seedbed_model::{Key, MemberName, Object, Phase, ProjectName, ReadSet, Revision, Spec};
+use seedbed_model::{
+    Change, ClusterState, Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Revision, Spec,
+};
+use seedbed_plan::AcceptedLosses;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::commit::{self, commit_changes};
+use seedbed_service::commit::{self, Changes, commit_losing};
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::records;
@@ -107,6 +111,8 @@ pub async fn resolve(
     progress: OnProgress<'_>,
 ) -> Result<(), ApiError> {
     let store = server.replica.store();
+    // The plan has listed the loss when it gave the instance its turn.
+    let losses = AcceptedLosses::Listed(store.get(key).map_err(store_failed)?.iter().filter_map(DataId::of).collect());
     let local = if RemoteImage::is_meant_by(name) {
         let remote = name.parse().map_err(|cause: RemoteImageError| ApiError::bad_request(cause.to_string()))?;
         let remote = RemoteImage { architecture: std::env::consts::ARCH.to_owned(), ..remote };
@@ -117,14 +123,16 @@ pub async fn resolve(
         name.to_owned()
     };
     let decide = || {
-        let state =
-            store.part(&|_| ReadSet { keys: [key.clone()].into(), ..ReadSet::default() }).map_err(store_failed)?;
+        let state = store.part(&|known| with_kept_root(key, known)).map_err(store_failed)?;
         let Some(instance) = state.get(key).filter(|it| it.phase != Phase::Deleting) else {
             return Ok(Default::default());
         };
         let turn = InstanceTurn::of(&instance.spec).filter(|turn| turn.is_due && turn.rebuild.as_deref() == Some(name));
         if turn.is_none() && instance.spec.text("image") != name {
             return Ok(Default::default());
+        }
+        if let Some(changes) = turn.clone().and_then(|turn| kept_root(instance, turn, &state)) {
+            return Ok(changes);
         }
         let image = create::image(server, &key.project, &local).map_err(|error| ApiError {
             message: format!("{}; import it with this alias, or declare it under `images`", error.message),
@@ -136,7 +144,22 @@ pub async fn resolve(
         };
         Ok((vec![records::unchanged(instance)], vec![records::revised(instance, spec, instance.member_configs())]))
     };
-    commit_changes(server, by, decide).await.map(drop)
+    commit_losing(server, by, losses, decide).await.map(drop)
+}
+
+/// The read set of an instance, and of the kept root that its turn names.
+fn with_kept_root(key: &Key, known: &PartialState) -> ReadSet {
+    let id = known.state.get(key).and_then(|instance| InstanceTurn::of(&instance.spec)?.kept);
+    let records = id.iter().flat_map(|id| [KeptData::KIND, KeptRecord::OBJECTS_KIND].map(|kind| Key::new(kind, id)));
+    ReadSet { keys: records.chain([key.clone()]).collect(), ..ReadSet::default() }
+}
+
+/// The request to restore the root that a turn names; `None` unless that is kept on the member of the instance.
+fn kept_root(instance: &Object, turn: InstanceTurn, state: &ClusterState) -> Option<Changes> {
+    let record = KeptRecord::all(state).find(|it| it.kept.stage == KeptStage::Restoring)?;
+    let mut put = seedbed_plan::kept::restore::in_place(&record, instance, state)?;
+    InstanceTurn { rebuild: None, kept: None, ..turn }.write(&mut put.spec);
+    Some((vec![records::unchanged(instance), records::unchanged(record.record)], vec![Change::Put(put)]))
 }
 
 /// The spec of an instance whose root is still to be made of this image.
@@ -152,7 +175,7 @@ fn resolved(instance: &Object, image: &Object) -> Spec {
 fn rebuilt(instance: &Object, image: &Object, turn: InstanceTurn, request: Revision) -> Result<Spec, ApiError> {
     must_fit(image, instance.spec.text("architecture"))?;
     let mut spec = instance.spec.clone();
-    InstanceTurn { rebuild: None, ..turn }.write(&mut spec);
+    InstanceTurn { rebuild: None, kept: None, ..turn }.write(&mut spec);
     if spec.text("image") != image.key.name {
         spec.0.insert("image".to_owned(), json!(image.key.name));
         spec.0.insert("restore".to_owned(), json!(RestoreRequest { snapshot: RestoreRequest::IMAGE, request }));

@@ -9,8 +9,9 @@ use seedbed_host::{Power, RemoteImage};
 use seedbed_kinds::instance::{IMAGE_KEYS, InstanceSpec, rebuilt_config};
 use seedbed_kinds::snapshots::RestoreRequest;
 use seedbed_model::{Config, Object, Phase, ReadSet, ReasonCode};
+use seedbed_plan::AcceptedLosses;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::commit::{Changes, commit_changes};
+use seedbed_service::commit::{Changes, commit_changes, commit_losing};
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::records::{self, typed};
 use seedbed_service::operations::handle::OperationHandle;
@@ -56,7 +57,7 @@ pub async fn rebuild(
         let fingerprint = image.as_ref().map_or("", |image| &image.key.name);
         with_root(now, fingerprint, rebuilt_config(now, image.as_ref()), restore)
     };
-    commit_changes(server, &caller.audit(), decide).await?;
+    commit_losing(server, &caller.audit(), AcceptedLosses::Requested(vec![key.clone()]), decide).await?;
     let Err(error) = progress::follow(server, key, handle).await else { return Ok(()) };
     // Otherwise the instance could not start, and might lose its files at any later time.
     let take_back = || match store.get(key).map_err(store_failed)? {

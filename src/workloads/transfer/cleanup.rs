@@ -12,9 +12,10 @@ use crate::state::Workloads;
 use seedbed_api::ApiError;
 use seedbed_host::transfer::{BackupFiles, Transfer};
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::data::{DataId, KeptRecord};
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_model::{Generation, Object};
+use seedbed_model::{Generation, Object, ReadSet};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::failed;
@@ -46,8 +47,11 @@ async fn remove_unused(workloads: &Workloads) -> Result<(), ApiError> {
     let store = server.replica.store();
     store.read_index().await.map_err(store_failed)?;
     let lost = LostRevisions::read(&store).map_err(store_failed)?;
-    let mut objects = store.list(Instance::KIND).map_err(store_failed)?;
-    objects.extend(store.list(StorageVolume::KIND).map_err(store_failed)?);
+    let kinds = [Instance::KIND, StorageVolume::KIND, KeptRecord::OBJECTS_KIND].map(Into::into);
+    let state = store.part(&|_| ReadSet { kinds: kinds.clone().into(), ..ReadSet::default() }).map_err(store_failed)?;
+    // A pruned object may return with its kept data.
+    let mut objects: Vec<Object> = state.of_kind(KeptRecord::OBJECTS_KIND).flat_map(KeptRecord::objects_in).collect();
+    objects.extend(state.objects.into_values().filter(|object| DataId::applies_to(&object.key)));
     for record in backups::all(workloads).await? {
         let owner = objects.iter().find(|object| object.uid == record.uid && record.is_of(object));
         let has_owner = owner.is_some() || objects.iter().any(|object| record.is_of(object));

@@ -13,7 +13,8 @@ use crate::duration;
 use crate::session::{Session, failure};
 use seedbed_api::joining::JoinTokenPost;
 use seedbed_api::{Operation, paths};
-use seedbed_kinds::replication::{KeptData, Replication, ReplicationPhase};
+use seedbed_kinds::data::KeptData;
+use seedbed_kinds::replication::{Replication, ReplicationPhase};
 use seedbed_model::{MemberName, millis};
 use seedbed_plan::membership::has_only_copy;
 use seedbed_terminal::exit::Exit;
@@ -109,9 +110,7 @@ async fn replace(member: &str, yes: bool, session: &Session) -> Result<Exit, Fai
         }
     }
     for kept in objects.iter().filter_map(KeptData::of).filter(|it| it.member.as_str() == member) {
-        session
-            .screen
-            .say(&format!("The last writes of {} before its failover are lost with {member}.", kept.instance));
+        session.screen.say(&format!("With {member}, {} are lost.", kept.description()));
     }
     session.screen.say(&format!("{member} must be switched off: its containers keep running without their daemon."));
     consent::ask(yes, session)?;

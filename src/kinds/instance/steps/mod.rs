@@ -213,9 +213,13 @@ fn snapshot_steps(
         steps.push(Step::Container(ContainerStep::Unfreeze));
         power = Power::Running;
     }
-    if let Some(from) = open_restore(local).filter(|from| !from.is_fulfilled_by(root)) {
+    let others = [local.spec.restore.map(|it| it.request), local.spec.from_backup.as_ref().map(|it| it.request)];
+    let kept =
+        local.spec.from_kept.clone().filter(|it| it.is_due(root, others)).map(|it| Step::FromKept(wanted.clone(), it));
+    let backup = open_restore(local).filter(|it| !it.is_fulfilled_by(root)).map(|it| Step::Recover(wanted.clone(), it));
+    if let Some(restore) = kept.or(backup) {
         // The kill also resets the count of its crashes.
-        steps.extend([Step::ShutDown, Step::Container(ContainerStep::Kill), Step::Recover(wanted.clone(), from)]);
+        steps.extend([Step::ShutDown, Step::Container(ContainerStep::Kill), restore]);
         return Ok((Power::Stopped, Some(Ending::Halt)));
     }
     for step in snapshots::steps(&local.spec, root, &doing(local))? {
@@ -261,6 +265,11 @@ fn root_steps(
         have.medium.refuse(doing(local))?;
         let is_resized = have.size != wanted.size;
         return Ok(is_resized.then_some(Step::Root(wanted, VolumeStep::Resize)).into_iter().collect());
+    }
+    let is_new =
+        !local.known && !local.inputs.is_moving() && local.spec.origin.is_none() && local.spec.transfer.is_none();
+    if let Some(from) = local.spec.from_kept.clone().filter(|it| is_new && it.request().is_none()) {
+        return Ok(vec![Step::FromKept(wanted, from)]);
     }
     if let Some(from) = open_restore(local) {
         return Ok(vec![Step::Recover(wanted, from)]);
@@ -312,14 +321,14 @@ pub fn absent(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> R
     if container.is_some_and(|container| container.power != Power::Stopped) {
         steps.push(Step::Container(ContainerStep::Kill));
     }
-    steps.extend(root.map(|_| Step::Root(have.volume.clone(), VolumeStep::Remove)));
+    steps.extend(root.map(|_| Step::Release(have.volume.clone())));
     let is_reserved = have.reserved != ServiceState::Absent;
     steps.extend(container.filter(|_| is_reserved).map(|_| Step::Reserve(Vec::new())));
     steps.extend(container.map(|_| Step::Container(ContainerStep::Remove)));
     if let (Some(earlier), Some(origin)) = (earlier, &local.spec.origin) {
         steps.extend((earlier.power != Power::Stopped).then_some(Step::ShutDownEarlier));
         let volume = earlier.root.clone().map(|id| DesiredVolume { id, uid: origin.other().uid, size: None });
-        steps.extend(volume.map(|volume| Step::Root(volume, VolumeStep::Remove)));
+        steps.extend(volume.map(Step::Release));
         steps.push(Step::RemoveEarlier);
     }
     Ok(steps)

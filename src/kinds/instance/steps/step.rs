@@ -4,6 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::backups::BackupRestore;
+use crate::data::KeptRestore;
 use crate::replication::Takeover;
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{ContainerStep, DesiredVolume, Fingerprint, Reservation, VolumeSource, VolumeStep};
@@ -21,6 +22,10 @@ pub enum Step {
     Recover(DesiredVolume, BackupRestore),
     /// Makes the root of the replica on this member.
     Promote(DesiredVolume, Takeover),
+    /// Gives kept data to the root.
+    FromKept(DesiredVolume, KeptRestore),
+    /// Gives up the root.
+    Release(DesiredVolume),
     /// Changes the root.
     Root(DesiredVolume, VolumeStep),
     /// The same while the container is frozen.
@@ -55,6 +60,8 @@ impl fmt::Display for Step {
             Self::Receive(_, transfer) => write!(f, "root: {transfer}"),
             Self::Recover(_, from) => write!(f, "root: restore the backup {}", from.backup),
             Self::Promote(..) => f.write_str("root: create it from its replica"),
+            Self::FromKept(_, from) => write!(f, "root: {from}"),
+            Self::Release(_) => f.write_str("root: remove it"),
             Self::Root(_, step) => write!(f, "root: {step}"),
             Self::StillRoot(_, step) => write!(f, "root: {step} while it is frozen"),
             Self::Reserve(all) if all.is_empty() => f.write_str("release its addresses"),

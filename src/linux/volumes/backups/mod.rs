@@ -14,7 +14,8 @@ use serde::Deserialize;
 use super::LinuxVolumes;
 use restic::{Restic, ResticCall};
 use seedbed_host::backups::{
-    BackupRepository, BackupTree, BackupUpload, Backups, CapturedVolumes, RepositoryTask, StoredBackup, UploadSummary,
+    BackupRepository, BackupTree, BackupUpload, Backups, CapturedVolumes, RepositoryTask, RestoredVolume, StoredBackup,
+    UploadSummary,
 };
 use seedbed_host::{ByteStream, DesiredVolume, HostError, HostFuture, StepContext, VolumeId};
 use seedbed_model::{ReasonCode, Revision, Timestamp, decode};
@@ -119,14 +120,19 @@ impl Backups for LinuxBackups {
 
     fn restore<'a>(
         &'a self,
-        from: &'a BackupTree,
-        volume: &'a DesiredVolume,
+        parts: &'a [RestoredVolume],
         request: Revision,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
         Box::pin(async move {
-            let restic = self.restic(&from.repository)?;
-            restore::restore(&self.0.site(volume, context).await?, &restic, from, request).await
+            let (mut parts, mut sites) = (Vec::from_iter(parts), Vec::new());
+            // The actuator of each part makes this call, so all take the locks in one order.
+            parts.sort_by_key(|part| &part.volume.id);
+            for part in parts {
+                let (restic, site) = (self.restic(&part.from.repository)?, self.0.site(&part.volume, context).await?);
+                sites.push(restore::LockedPart { part, site, restic });
+            }
+            restore::restore(&sites, request).await
         })
     }
 

@@ -7,43 +7,59 @@ use super::restic::{Restic, ResticCall};
 use crate::Doing;
 use crate::background::in_background;
 use crate::storage::mark::Mark;
-use crate::volumes::VolumeContext;
 use crate::volumes::make::must_be_free;
 use crate::volumes::place::files;
+use crate::volumes::{VolumeContext, overwrite};
 use seedbed_host::HostError;
-use seedbed_host::backups::BackupTree;
+use seedbed_host::backups::{BackupTree, RestoredVolume};
 use seedbed_model::{ReasonCode, Revision};
 
 /// The directory of the staging slot that restic writes to.
 const DOWNLOAD: &str = ".download";
 
-/// Creates the volume, or replaces its files. Its snapshots stay.
-pub async fn restore(
-    site: &VolumeContext<'_>,
-    restic: &Restic<'_>,
-    from: &BackupTree,
-    request: Revision,
-) -> Result<(), HostError> {
-    let doing = format!("restore the volume `{}`", site.desired.id);
-    let exists = must_be_free(site, &doing).await?;
-    site.driver.must_limit(site.desired, &doing)?;
-    let restored = async {
-        let tree = download(site, restic, from, false).await?;
+/// One volume of a restore, with its lock.
+pub struct LockedPart<'a> {
+    pub part: &'a RestoredVolume,
+    pub site: VolumeContext<'a>,
+    pub restic: Restic<'a>,
+}
+
+/// Creates the volumes, or replaces their files. Their snapshots stay.
+pub async fn restore(parts: &[LockedPart<'_>], request: Revision) -> Result<(), HostError> {
+    let restored = download_and_swap(parts, request).await;
+    for LockedPart { site, .. } in parts {
+        site.driver.discard(&site.place.staging(), &site.guard).await;
+    }
+    restored
+}
+
+async fn download_and_swap(parts: &[LockedPart<'_>], request: Revision) -> Result<(), HostError> {
+    let doing = |site: &VolumeContext<'_>| format!("restore the volume `{}`", site.desired.id);
+    let mut staged = Vec::new();
+    for LockedPart { part, site, restic } in parts {
+        let exists = must_be_free(site, &doing(site)).await?;
+        if overwrite::has_fulfilled(site, request).await? {
+            continue;
+        }
+        site.driver.must_limit(site.desired, &doing(site))?;
+        let tree = download(site, restic, &part.from, false).await?;
         // It says which owners the files have.
         let mark = Mark::read(&tree).filter(|_| tree.join(files(site.desired.id.kind)).is_dir());
-        let mark = mark.ok_or_else(|| not_in_backup(from))?;
+        let mark = mark.ok_or_else(|| not_in_backup(&part.from))?;
         move_up(&tree, &site.place.staging().path)?;
         site.finish_staging(Mark { fulfilled: request, ..mark }).await?;
-        if !exists {
-            return site.driver.rename(&site.place.staging(), &site.place.main()).await;
+        staged.push((part, site, exists));
+    }
+    for (_, site, exists) in &staged {
+        exists.then(|| site.refuse_user(&site.desired.id, doing(site))).transpose()?;
+    }
+    for (part, site, exists) in staged {
+        match exists {
+            true => overwrite::swap(site, part.keep_as.as_ref()).await?,
+            false => site.driver.rename(&site.place.staging(), &site.place.main()).await?,
         }
-        site.refuse_user(&site.desired.id, doing)?;
-        site.driver.close_snapshots(&site.place).await?;
-        site.driver.replace(&site.place, &site.guard).await
-    };
-    let restored = restored.await;
-    site.driver.discard(&site.place.staging(), &site.guard).await;
-    restored
+    }
+    Ok(())
 }
 
 /// Restores into the staging slot, lets restic compare every file with the backup, and empties the slot.

@@ -63,6 +63,11 @@ impl Driver {
         !matches!(&self.backend, PoolBackend::Lvm(pool) if !pool.abilities().is_copy_on_write)
     }
 
+    /// Whether its volumes are directories of one file system.
+    pub fn has_directories(&self) -> bool {
+        matches!(&self.backend, PoolBackend::Tree(_))
+    }
+
     /// Whether the pool is one of btrfs.
     pub fn is_btrfs(&self) -> bool {
         matches!(&self.backend, PoolBackend::Tree(pool) if pool.is_btrfs)

@@ -12,5 +12,5 @@ mod zfs;
 
 pub use driver::Driver;
 pub use pools::Drivers;
-pub use tree::sync_parent;
+pub use tree::{exchange, sync_parent};
 pub use zfs::ZfsReplica;

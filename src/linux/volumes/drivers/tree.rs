@@ -90,9 +90,7 @@ impl TreePool {
     }
 
     pub async fn replace(&self, place: &VolumePaths) -> Result<(), HostError> {
-        let at = place.volume();
-        renameat_with(CWD, place.staging().path, CWD, &at, RenameFlags::EXCHANGE).doing("replace", &at)?;
-        sync_parent(&at).await
+        exchange(&place.staging().path, &place.volume()).await
     }
 
     pub async fn remove(&self, slot: &VolumeSlot, guard: &StepGuard<'_>) -> Result<(), HostError> {
@@ -166,4 +164,10 @@ pub async fn sync_parent(path: &Path) -> Result<(), HostError> {
 fn referenced(shown: &str) -> Option<u64> {
     let line = shown.lines().find(|line| line.trim_start().starts_with("0/"))?;
     line.split_whitespace().nth(1)?.parse().ok()
+}
+
+/// Lets two directories of one parent trade their names, in one step.
+pub async fn exchange(other: &Path, at: &Path) -> Result<(), HostError> {
+    renameat_with(CWD, other, CWD, at, RenameFlags::EXCHANGE).doing("replace", at)?;
+    sync_parent(at).await
 }

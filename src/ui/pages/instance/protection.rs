@@ -51,6 +51,7 @@ impl Protection {
             let key = object.key.to_string();
             overview.replicas.retain(|it| it.instance == key);
             overview.kept.retain(|it| it.instance == key);
+            overview.retired.retain(|it| it.instance == key);
         }
         Self {
             snapshots: snapshots.as_deref().map(newest_first),

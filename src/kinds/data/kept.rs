@@ -1,0 +1,246 @@
+//! The records of kept data: files that no object has any more, and that their member has set aside.
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+use crate::data::DataId;
+use crate::instance::machine_name;
+use crate::records::history::PriorObjects;
+use crate::replication::ReplicatedPart;
+use crate::storage_pool::StoragePool;
+use data_encoding::HEXLOWER;
+use seedbed_host::{DesiredVolume, VolumeId};
+use seedbed_model::{
+    Change, ClusterState, Expect, Key, MemberName, Object, PlacementPolicy, Put, Revision, Spec, Stage, Timestamp,
+    Version,
+};
+
+use crate::registry::Resource;
+
+/// Files that an object has given up. Those from before a failover may be newer than the replica that took their place.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeptData {
+    /// The instance or the volume.
+    #[serde(rename = "instance")]
+    pub object: Key,
+    /// The uid that it had.
+    pub uid: Revision,
+    /// The member.
+    pub member: MemberName,
+    /// Its own files, and after a failover those of its volumes, under the names that they had in use.
+    pub parts: Vec<ReplicatedPart>,
+    /// When it was retired, or when the replica of the failover was taken.
+    #[serde(rename = "replica_at")]
+    pub at: Timestamp,
+    /// How far the member is.
+    pub stage: KeptStage,
+    /// The size of the files, once the member has measured it.
+    pub bytes: Option<u64>,
+    /// `None` for a failover.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retirement: Option<Retirement>,
+}
+
+/// Why data was retired, and how long it stays.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retirement {
+    /// The data.
+    pub data: DataId,
+    /// What the entry did to it.
+    pub cause: LossCause,
+    /// The request that overwrites the files; `None` when their object is deleted.
+    pub request: Option<Revision>,
+    /// The version of the object before the entry.
+    pub version: Version,
+    /// When it may be destroyed; `None` leaves that to a person.
+    pub until: Option<Timestamp>,
+    /// It also stays while one of these [applies is open](super::open_applies).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub held_by: Vec<String>,
+}
+
+/// How an object gives up its files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LossCause {
+    /// It is deleted.
+    Deleted,
+    /// Its root is replaced by that of an image.
+    Rebuilt,
+    /// Earlier files take their place.
+    Overwritten,
+}
+
+/// How far a member is with data that it keeps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum KeptStage {
+    /// It has yet to set the files aside.
+    Pending,
+    /// It has done so.
+    Kept,
+    /// It gives them to an object.
+    Restoring,
+    /// It is to destroy them.
+    Deleting,
+}
+
+impl Retirement {
+    /// Distinguishes the retirements of all data. It is short, because ZFS and LVM limit the length of names.
+    fn tag(&self) -> String {
+        let Version { uid, generation } = self.version;
+        HEXLOWER.encode(&Sha256::digest(format!("{} {uid} {generation}", self.data))[..6])
+    }
+}
+
+impl KeptData {
+    /// The kind of these records.
+    pub const KIND: &'static str = "kept-data";
+
+    /// The key of the record for the failover that has ended one tenure of an instance.
+    pub fn key(instance: &Key, uid: Revision) -> Key {
+        Key::new(Self::KIND, &format!("{}-{uid}", machine_name(instance)))
+    }
+
+    /// The content of a record; `None` for any other object.
+    pub fn of(record: &Object) -> Option<Self> {
+        (record.key.kind.as_str() == Self::KIND).then(|| record.spec.read().ok()).flatten()
+    }
+
+    /// Its name in commands, and that of its record.
+    pub fn id(&self) -> String {
+        let Some(retirement) = &self.retirement else { return Self::key(&self.object, self.uid).name };
+        let name = self.object.name.rsplit('/').next().unwrap_or_default().chars().take(32);
+        let name: String = name.map(|it| if it.is_ascii_alphanumeric() || it == '-' { it } else { '_' }).collect();
+        format!("{name}-{}", retirement.tag())
+    }
+
+    /// What it is, as the plural subject of a sentence.
+    pub fn description(&self) -> String {
+        match self.retirement {
+            Some(_) => format!("the kept files of {}", self.object),
+            None => format!("the last writes of {} before its failover", self.object),
+        }
+    }
+
+    /// Why it was retired; `None` for a failover.
+    pub fn cause(&self) -> Option<LossCause> {
+        self.retirement.as_ref().map(|it| it.cause)
+    }
+
+    /// The volume of a part after it was set aside.
+    pub fn volume(&self, part: &ReplicatedPart) -> DesiredVolume {
+        const NAME_BYTES_MAX: usize = 200;
+        let mut name = match &self.retirement {
+            Some(retirement) => format!("kept.{}", retirement.tag()),
+            None => format!("kept.{}.{}", self.uid, part.volume.id.name),
+        };
+        while name.len() > NAME_BYTES_MAX {
+            name.pop();
+        }
+        DesiredVolume { id: VolumeId { name, ..part.volume.id.clone() }, ..part.volume.clone() }
+    }
+
+    /// Whether its time is over, and no rollback can want it.
+    pub fn is_expired(&self, now: Timestamp, open_applies: &[String]) -> bool {
+        self.retirement.as_ref().is_some_and(|it| {
+            it.until.is_some_and(|until| until <= now) && !it.held_by.iter().any(|apply| open_applies.contains(apply))
+        })
+    }
+
+    /// The same in another stage.
+    #[must_use]
+    pub fn in_stage(&self, stage: KeptStage) -> Self {
+        Self { stage, ..self.clone() }
+    }
+
+    /// The same, kept until a person deletes it.
+    #[must_use]
+    pub fn pinned(&self) -> Self {
+        Self { retirement: self.retirement.clone().map(|it| Retirement { until: None, ..it }), ..self.clone() }
+    }
+
+    /// The stored form.
+    pub fn spec(&self) -> Spec {
+        // It consists of texts and numbers, which always serialise.
+        Spec::of(self).unwrap_or_default()
+    }
+
+    /// The change that stores it.
+    pub fn put(&self) -> Change {
+        let (key, placement_policy) = (Key::new(Self::KIND, &self.id()), PlacementPolicy::Record);
+        let (applied, management, references, placements) = Default::default();
+        Change::Put(Put {
+            key,
+            placement_policy,
+            stage: Stage::Live,
+            spec: self.spec(),
+            applied,
+            management,
+            references,
+            placements,
+        })
+    }
+}
+
+/// A stored record of kept data.
+#[derive(Clone, Debug)]
+pub struct KeptRecord<'a> {
+    /// The record.
+    pub record: &'a Object,
+    /// Its content.
+    pub kept: KeptData,
+}
+
+impl<'a> KeptRecord<'a> {
+    /// The kind of the records with the objects that had the data. They have secrets, so they are records of their own.
+    pub const OBJECTS_KIND: &'static str = "kept-objects";
+
+    /// All records.
+    pub fn all(state: &'a ClusterState) -> impl Iterator<Item = Self> {
+        state.of_kind(KeptData::KIND).filter_map(|record| Some(Self { record, kept: KeptData::of(record)? }))
+    }
+
+    /// The records whose files can be given to an object.
+    pub fn available(state: &'a ClusterState) -> impl Iterator<Item = Self> {
+        Self::all(state).filter(|it| matches!(it.kept.stage, KeptStage::Pending | KeptStage::Kept))
+    }
+
+    /// One of the records with files in a storage pool.
+    pub fn in_pool(pool: &Key, state: &'a ClusterState) -> Option<Self> {
+        let mut all = (pool.kind.as_str() == StoragePool::KIND).then(|| Self::all(state))?;
+        all.find(|it| it.kept.parts.iter().any(|part| part.volume.id.pool == pool.name))
+    }
+
+    /// See [`KeptData::id`].
+    pub fn id(&self) -> &'a str {
+        &self.record.key.name
+    }
+
+    /// Whether it has this data, for this cause.
+    pub fn has(&self, data: &DataId, cause: LossCause) -> bool {
+        self.kept.retirement.as_ref().is_some_and(|it| (&it.data, it.cause) == (data, cause))
+    }
+
+    /// The objects that had the data, in the order of the parts. A failover below level 3 has stored none.
+    pub fn objects(&self, state: &ClusterState) -> Vec<Object> {
+        state.get(&Key::new(Self::OBJECTS_KIND, self.id())).map(Self::objects_in).unwrap_or_default()
+    }
+
+    /// The objects in a record of [`Self::OBJECTS_KIND`].
+    pub fn objects_in(record: &Object) -> Vec<Object> {
+        let prior: PriorObjects = record.spec.read().unwrap_or_default();
+        prior.objects.into_iter().filter_map(|it| it.object).collect()
+    }
+
+    /// The change to other content, with its precondition.
+    pub fn change_to(&self, next: &KeptData) -> (Expect, Change) {
+        (Expect::unchanged(self.record), next.put())
+    }
+
+    /// The changes that drop both records, each with its precondition.
+    pub fn forget(&self) -> [(Expect, Change); 2] {
+        [KeptData::KIND, Self::OBJECTS_KIND]
+            .map(|kind| (Expect::unchanged(self.record), Change::Forget { key: Key::new(kind, self.id()) }))
+    }
+}

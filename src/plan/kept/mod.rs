@@ -1,0 +1,13 @@
+//! What happens to data that an object gives up.
+//!
+//! Every entry passes [`admit`]. It refuses a loss that the author has not accepted, and retires the data that is to be kept.
+//! A plan or [a request](restore) gives such data back, and [the collector](collect) decides when it is destroyed.
+
+pub mod collect;
+mod copies;
+pub(crate) mod losses;
+pub mod restore;
+mod retire;
+pub(crate) mod returning;
+
+pub use retire::{admit, may_concern, read_set};

@@ -1,0 +1,147 @@
+//! Admits an entry that changes instances or volumes, and adds the records of the data that it retires.
+
+use super::losses::{self, DataLoss, subject};
+use crate::AcceptedLosses;
+use crate::Overlay;
+use crate::rollback::history::record;
+use crate::rules::references::add_references;
+use seedbed_kinds::data::{DataId, KeptData, KeptRecord, KeptStage, LossCause, Retirement};
+use seedbed_kinds::hold::{self, Hold};
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::replication::ReplicatedPart;
+use seedbed_kinds::tables::level::RETIRING;
+use seedbed_kinds::{Resource, data};
+use seedbed_model::{Assignment, Change, ClusterState, Expect, Key, Level, PartialState, ReadSet, Timestamp, Write};
+
+/// Whether [`admit`] has anything to do with these changes.
+pub fn may_concern(changes: &[Change]) -> bool {
+    changes.iter().filter_map(subject).any(DataId::applies_to)
+}
+
+/// The read set of [`admit`].
+pub fn read_set(changes: &[Change], known: &PartialState) -> ReadSet {
+    let keys = changes.iter().filter_map(subject).filter(|key| DataId::applies_to(key));
+    let mut reads = ReadSet { keys: keys.cloned().collect(), ..ReadSet::default() };
+    reads.keys.extend(forgotten(changes).map(hold_key));
+    for DataLoss { object, .. } in losses::of_entry(changes, &known.state).unwrap_or_default() {
+        reads.keys.extend([Key::server(), PendingConfirmation::key()]);
+        reads.kinds.insert(Trial::KIND.into());
+        add_references(&mut reads, &object.key, &object.spec);
+    }
+    reads
+}
+
+/// Checks the losses of an entry for a cluster at `level`, and completes the entry.
+///
+/// # Errors
+/// The first loss that is not accepted, or that protection forbids.
+pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState, level: Level) -> Result<(), String> {
+    // The log refuses such an entry, and its author decides again.
+    let is_stale = |it: &Expect| it.version.zip(state.get(&it.key)).is_some_and(|(read, now)| read < now.version());
+    if write.expect.iter().any(is_stale) || matches!(accepted, AcceptedLosses::Unchecked) {
+        return Ok(());
+    }
+    let losses = losses::of_entry(&write.changes, state)?;
+    losses.iter().try_for_each(|loss| accepted.allow(loss))?;
+    pass_holds_on(write, state);
+    if level < RETIRING {
+        return Ok(());
+    }
+    let is_term =
+        |key: &Key| *key == Key::server() || [Trial::KIND, PendingConfirmation::KIND].contains(&key.kind.as_str());
+    let after = Overlay::after(state, write.changes.iter().filter(|it| subject(it).is_some_and(is_term)));
+    let terms = RetirementTerms { accepted, before: state, after: &after, at: write.at };
+    let retired: Vec<KeptData> = losses.iter().filter_map(|loss| terms.record(loss)).collect();
+    let remembered: Vec<Change> = retired.iter().chain(&failovers(&write.changes)).map(remember).collect();
+    write.changes.extend(retired.iter().map(KeptData::put).chain(remembered));
+    Ok(())
+}
+
+/// What decides whether the losses of one entry are kept.
+struct RetirementTerms<'a> {
+    accepted: &'a AcceptedLosses,
+    before: &'a ClusterState,
+    after: &'a Overlay<'a>,
+    at: Timestamp,
+}
+
+impl RetirementTerms<'_> {
+    /// The record of a loss; `None` if its files are not kept.
+    fn record(&self, loss: &DataLoss<'_>) -> Option<KeptData> {
+        let DataLoss { object, cause, request, .. } = *loss;
+        let is_planned = matches!(self.accepted, AcceptedLosses::Listed(_));
+        // A rebuild is retired by the entry that requests it, in its turn.
+        if request.is_none() && !(cause == LossCause::Deleted && is_planned) {
+            return None;
+        }
+        let held_by = if is_planned { data::open_applies(self.after.state(), Some(&object.key)) } else { Vec::new() };
+        let servers =
+            self.before.get(&Key::server()).map(|it| &it.spec).into_iter().chain(self.after.spec(&Key::server()));
+        let until = match data::retention(servers) {
+            Some((time, _)) => Some(self.at.after(time)),
+            None if matches!(self.accepted, AcceptedLosses::Exchanged(_)) => None,
+            None if held_by.is_empty() => return None,
+            None => Some(self.at),
+        };
+        let mut members = object.placements.iter().filter(|(_, it)| it.assignment != Assignment::Lost);
+        let (member, _) = members.find(|(member, _)| crate::membership::has_only_copy(member, object))?;
+        Some(KeptData {
+            object: object.key.clone(),
+            uid: object.uid,
+            member: member.clone(),
+            parts: vec![ReplicatedPart { key: object.key.clone(), volume: data::volume_of(object, self.before)? }],
+            at: self.at,
+            stage: KeptStage::Pending,
+            bytes: None,
+            retirement: Some(Retirement {
+                data: loss.id.clone(),
+                cause,
+                request,
+                version: object.version(),
+                until,
+                held_by,
+            }),
+        })
+    }
+}
+
+/// The data that a failover among the changes leaves on the earlier member.
+fn failovers(changes: &[Change]) -> Vec<KeptData> {
+    let records = changes.iter().filter_map(|change| match change {
+        Change::Put(put) if put.key.kind.as_str() == KeptData::KIND => put.spec.read::<KeptData>().ok(),
+        _ => None,
+    });
+    records.filter(|kept| kept.retirement.is_none() && forgotten(changes).any(|key| *key == kept.object)).collect()
+}
+
+fn remember(kept: &KeptData) -> Change {
+    let objects = kept.parts.iter().map(|part| (part.key.clone(), "retire".to_owned())).collect();
+    Change::Remember { key: Key::new(KeptRecord::OBJECTS_KIND, &kept.id()), objects }
+}
+
+/// Lets the hold on an instance or a volume follow its data to another key.
+fn pass_holds_on(write: &mut Write, state: &ClusterState) {
+    let held =
+        |old: &Key| Some((state.get(&hold_key(old))?, losses::heir(state.get(old)?, &write.changes)?.key.clone()));
+    let moved: Vec<_> =
+        forgotten(&write.changes).filter_map(held).filter(|(it, new)| it.key != hold_key(new)).collect();
+    for (hold, new) in moved {
+        let mut spec = hold.spec.clone();
+        spec.0.insert("key".to_owned(), new.to_string().into());
+        write.expect.push(Expect::unchanged(hold));
+        write.changes.extend([Change::Forget { key: hold.key.clone() }, record(hold_key(&new), spec)]);
+    }
+}
+
+fn forgotten(changes: &[Change]) -> impl Iterator<Item = &Key> {
+    changes
+        .iter()
+        .filter(|it| matches!(it, Change::Forget { .. }))
+        .filter_map(subject)
+        .filter(|key| DataId::applies_to(key))
+}
+
+fn hold_key(held: &Key) -> Key {
+    Hold::key(&hold::name_of(held))
+}

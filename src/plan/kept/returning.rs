@@ -1,0 +1,208 @@
+//! Objects that a plan would create empty, although the data that they had is kept. The plan is made again on a state in which
+//! they are stored, so their declarations are compared with what they were.
+
+use super::restore::reattached;
+use crate::context::Context;
+use crate::succession::namesakes::named;
+use crate::{Action, FieldChange, MemberRow, Plan, PlannedChange, PriorState};
+use seedbed_kinds::data::{DataId, FROM_KEPT, KeptData, KeptRecord, KeptStage, LossCause};
+use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::replication::Takeover;
+use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::{Resource, data};
+use seedbed_model::{
+    Change, ClusterState, Code, Declared, Desired, Finding, Key, Object, PartialState, Phase, ReadSet, Severity,
+};
+
+/// An object that gets its kept data back.
+pub struct Returning<'a> {
+    record: KeptRecord<'a>,
+    /// The object as it is assumed to be stored.
+    pub object: Object,
+}
+
+/// Adds what the return of the declared objects needs to a read set. That is rare, so it reads whole kinds.
+pub fn read(reads: &mut ReadSet, desired: &Desired, known: &PartialState) {
+    reads.kinds.extend(desired.objects.keys().any(DataId::applies_to).then(|| KeptData::KIND.into()));
+    let is_declared =
+        |it: &KeptRecord<'_>| desired.objects.iter().any(|(key, declared)| names(key, declared, &it.kept.object));
+    for record in pruned(&known.state).filter(is_declared) {
+        reads.keys.extend([Key::new(KeptRecord::OBJECTS_KIND, record.id()), PendingConfirmation::key()]);
+        let kinds = [Instance::KIND, Project::KIND, SourceKind::KIND, Trial::KIND];
+        reads.kinds.extend(kinds.iter().chain(Instance::NAMES).chain(Instance::READS).map(|kind| (*kind).into()));
+    }
+}
+
+fn pruned(state: &ClusterState) -> impl Iterator<Item = KeptRecord<'_>> {
+    KeptRecord::available(state).filter(|it| it.kept.cause() == Some(LossCause::Deleted))
+}
+
+/// The changes that create an instance or a volume, or are refused because one is still being deleted.
+fn creations<'a>(plan: &'a Plan, state: &'a ClusterState) -> impl Iterator<Item = &'a Key> {
+    let is_new =
+        |it: &&PlannedChange| state.get(&it.key).map_or(it.precondition.is_none(), |it| it.phase == Phase::Deleting);
+    plan.changes.iter().filter(|it| DataId::applies_to(&it.key)).filter(is_new).map(|it| &it.key)
+}
+
+/// Whether a declaration has the name of an `earlier` object, or is renamed from it. An empty `renamed_from` asks for a new one.
+fn names(key: &Key, declared: &Declared, earlier: &Key) -> bool {
+    let last_word = |name: &str| name.split('@').next().and_then(|it| it.rsplit('/').next()).map(str::to_owned);
+    key.kind == earlier.kind
+        && match named(key, declared) {
+            Some("") => false,
+            named => key.name == earlier.name || named.is_some_and(|name| last_word(name) == last_word(&earlier.name)),
+        }
+}
+
+impl<'a> Returning<'a> {
+    fn new(record: KeptRecord<'a>, key: Option<&Key>, state: &ClusterState) -> Option<Self> {
+        let mut object = reattached(&record, state)?;
+        object.key = key.cloned().unwrap_or(object.key);
+        let is_free = state.get(&object.key).is_none_or(|it| it.phase == Phase::Deleting && it.uid == object.uid);
+        is_free.then_some(Self { record, object })
+    }
+
+    /// Those of a rollback, by the ids that the objects had.
+    pub fn of_rollback(plan: &Plan, past: &PriorState, state: &'a ClusterState) -> Vec<Self> {
+        let returning = |key: &Key| {
+            let id = DataId::of(past.object(key)??)?;
+            Self::new(pruned(state).find(|it| it.has(&id, LossCause::Deleted))?, Some(key), state)
+        };
+        creations(plan, state).filter_map(returning).collect()
+    }
+
+    /// Those of a manifest: the latest data of each name, if it is declared where it was. Any other declaration of it is an error.
+    pub fn of_manifest(
+        plan: &Plan,
+        desired: &Desired,
+        state: &'a ClusterState,
+        context: &Context<'_>,
+    ) -> (Vec<Self>, Vec<Finding>) {
+        let (mut all, mut errors) = (Vec::new(), Vec::new());
+        let open = data::open_applies(state, None);
+        let records: Vec<_> = pruned(state).filter(|it| !it.kept.is_expired(context.liveness.at, &open)).collect();
+        let new: Vec<&Key> = creations(plan, state).filter(|_| !records.is_empty()).collect();
+        for key in &new {
+            let Some(declared) = declaration(key, desired) else { continue };
+            let is_meant = |earlier: &Key| {
+                let is_taken = earlier != *key && (new.contains(&earlier) || state.get(earlier).is_some());
+                earlier.project == key.project && names(key, declared, earlier) && !is_taken
+            };
+            let meant = records.iter().filter(|it| is_meant(&it.kept.object));
+            let latest = meant.max_by_key(|it| (it.kept.object == **key, it.record.uid));
+            let Some(it) = latest.and_then(|record| Self::new(record.clone(), None, state)) else { continue };
+            let obstacle = it.obstacle(key, declared, context);
+            errors.extend(obstacle.as_ref().map(|why| it.refusal(key, why).at(declared.at.clone())));
+            all.extend(obstacle.is_none().then_some(it));
+        }
+        (all, errors)
+    }
+
+    fn obstacle(&self, key: &Key, declared: &Declared, context: &Context<'_>) -> Option<String> {
+        let (earlier, owner) = (&self.object.key, self.object.management.source.as_deref());
+        let has_failed_over =
+            Takeover::of(&self.object).zip(key.location.as_ref()).is_some_and(|(it, from)| it.came_from.contains(from));
+        if earlier.name != key.name || earlier != key && !declared.members.is_empty() && !has_failed_over {
+            return Some(format!("it was {earlier}"));
+        }
+        let is_foreign = context.source().is_some() && context.source() != owner;
+        is_foreign.then(|| "it belonged to another source".to_owned())
+    }
+
+    fn refusal(&self, key: &Key, why: &str) -> Finding {
+        let id = self.record.id();
+        Code::LikelyRename
+            .error(format!("{key} cannot get the kept data {id} back in this apply: {why}"))
+            .helping(format!("to keep the data, first: seedbed kept restore {id}"))
+            .helping(format!("to begin without the data, declare {key} with: renamed_from: \"\""))
+    }
+
+    /// The object to compare the declaration with. Whoever declares it becomes its owner.
+    pub fn assumed(&self, context: &Context<'_>) -> Object {
+        let mut object = self.object.clone();
+        object.management.source = context.source().map(str::to_owned);
+        object
+    }
+
+    /// The note in the plan of a manifest.
+    pub fn note(&self) -> Finding {
+        let text = format!(
+            "{} gets the kept data {} back; to begin without it: renamed_from: \"\"",
+            self.object.key,
+            self.record.id()
+        );
+        Finding { severity: Severity::Note, ..Code::LikelyRename.warning(text) }
+    }
+
+    /// Turns the change of the `assumed` object into its creation, and returns the change of the record.
+    pub fn complete(
+        &self,
+        assumed: &ClusterState,
+        changes: &mut Vec<(PlannedChange, Change)>,
+    ) -> Result<Change, Box<Finding>> {
+        let (key, member) = (&self.object.key, &self.record.kept.member);
+        let elsewhere = || Box::new(self.refusal(key, &format!("it returns on {member}, with the image that it had")));
+        let object = assumed.get(key).ok_or_else(elsewhere)?;
+        let (planned, put) = PlannedChange::update_in(changes, object).ok_or_else(elsewhere)?;
+        if !put.placements.keys().eq([member]) || FollowUp::of(&put.spec).is_some() {
+            return Err(elsewhere());
+        }
+        put.applied = put.applied.take().or_else(|| object.applied.clone());
+        put.management = put.management.take().or_else(|| Some(object.management.clone()));
+        (planned.action, planned.precondition) = (Action::Create, None);
+        planned.fields.insert(0, FieldChange::new(FROM_KEPT, None, Some(self.record.id().to_owned())));
+        planned.members =
+            vec![MemberRow { member: member.clone(), fields: Vec::new(), offline: !planned.waits_for.is_empty() }];
+        Ok(self.record.kept.in_stage(KeptStage::Restoring).put())
+    }
+}
+
+/// The declaration that a stored key stands for. A volume may be declared without a member, and in a project that has none.
+fn declaration<'a>(key: &Key, desired: &'a Desired) -> Option<&'a Declared> {
+    let namesake =
+        || desired.objects.iter().find(|(it, _)| (&it.kind, &it.name) == (&key.kind, &key.name)).map(|(_, it)| it);
+    desired.objects.get(key).or_else(|| desired.objects.get(&key.unlocated())).or_else(namesake)
+}
+
+impl PlannedChange {
+    /// The id of the kept data that the object gets back.
+    #[doc(hidden)]
+    pub fn kept_data(&self) -> Option<&str> {
+        self.fields.iter().find(|field| field.path == FROM_KEPT)?.after.as_deref()
+    }
+}
+
+impl Plan {
+    /// Lets each rebuild of a rollback restore the root that the instance had in the `past`, where that is kept.
+    pub(crate) fn restore_roots(&mut self, past: &PriorState, state: &ClusterState) {
+        let mut records = Vec::new();
+        for (planned, change) in
+            self.changes.iter_mut().zip(&mut self.planned_write.changes).filter(|(it, _)| it.is_rebuild())
+        {
+            let (Change::Put(put), Some(Some(was))) = (change, past.object(&planned.key)) else { continue };
+            let Some((id, turn)) = DataId::of(was).zip(InstanceTurn::of(&put.spec)) else { continue };
+            let is_it = |it: &KeptRecord<'_>| {
+                let is_that_root =
+                    |then: &Object| then.version() >= was.version() && then.spec.text(IMAGE) == was.spec.text(IMAGE);
+                it.has(&id, LossCause::Rebuilt)
+                    && put.placements.contains_key(&it.kept.member)
+                    && it.objects(state).iter().any(is_that_root)
+            };
+            let Some(record) = KeptRecord::available(state).filter(is_it).min_by_key(|it| it.record.uid) else {
+                continue;
+            };
+            InstanceTurn { kept: Some(record.id().to_owned()), ..turn }.write(&mut put.spec);
+            planned.fields.push(FieldChange::new(FROM_KEPT, None, Some(record.id().to_owned())));
+            records.push(record.change_to(&record.kept.in_stage(KeptStage::Restoring)));
+        }
+        for (expect, change) in records {
+            self.planned_write.expect.push(expect);
+            self.planned_write.changes.push(change);
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! The undo of applies: a three-way merge, by id and field, of the objects before them, after them and now.
+//!
+//! A deadline, a failed trial and a command all come here. Their differences are the [`UndoTerms`], and whether the objects after
+//! the applies are known.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::commit_confirm::Rollback;
+use super::history::renames;
+use super::prior_state::PriorState;
+use super::revert::{revert, revert_with_subjects};
+use super::three_way::merged;
+use super::{follow_data, groups, remainder};
+use crate::context::Context;
+use crate::diff::subject::PlanFindings;
+use crate::kept::restore::reattached;
+use crate::report::Plan;
+use seedbed_kinds::data::{DataId, KeptRecord, LossCause};
+use seedbed_kinds::records::confirmation::{AppliedObject, RemainingChange};
+use seedbed_kinds::records::history::PriorObjects;
+use seedbed_kinds::{Rng, data};
+use seedbed_model::{ClusterState, CollectMap, Finding, Key, Object, PartialState, Phase, ReadSet};
+
+/// One apply.
+pub struct RecordedApply {
+    /// The objects before it.
+    pub before: PriorObjects,
+    /// The objects as it wrote them. Without them, later edits of its objects are undone too.
+    pub after: Vec<AppliedObject>,
+}
+
+/// What depends on the trigger of an undo.
+#[derive(Default)]
+pub struct UndoTerms {
+    /// Whether an object whose data is destroyed returns without it.
+    pub recreates_empty: bool,
+    /// The objects that other applies have changed since. They stay as they are.
+    pub superseded: BTreeSet<Key>,
+}
+
+/// What tells an object from the others through all applies: its data, or else its first key.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum UndoSubject {
+    Data(DataId),
+    Named(Key),
+}
+
+/// The change of one object by one apply.
+struct RecordedChange {
+    was: Option<Object>,
+    wrote: AppliedObject,
+}
+
+/// The undo of some applies.
+pub struct Undo {
+    past: PriorState,
+    /// The changes whose results are known, the oldest first.
+    changes: BTreeMap<UndoSubject, Vec<RecordedChange>>,
+}
+
+impl Undo {
+    /// The undo of these applies, which are in chronological order.
+    pub fn of(applies: Vec<RecordedApply>) -> Self {
+        let (mut known, mut befores) = (Vec::new(), Vec::new());
+        for RecordedApply { before, after } in applies {
+            let earlier: BTreeMap<&Key, &Key> = renames(&before).map(|(earlier, new)| (new, earlier)).collect_map();
+            let objects: BTreeMap<_, _> = before.objects.iter().map(|it| (&it.key, &it.object)).collect_map();
+            for wrote in after {
+                let key = earlier.get(&wrote.key).copied().unwrap_or(&wrote.key).clone();
+                known.extend(objects.get(&key).map(|was| (key.clone(), RecordedChange { was: (*was).clone(), wrote })));
+            }
+            befores.push(before);
+        }
+        let mut undo = Self { past: PriorState::before(befores), changes: BTreeMap::new() };
+        for (key, change) in known {
+            undo.changes.entry(undo.subject(&key, change.was.as_ref())).or_default().push(change);
+        }
+        undo
+    }
+
+    /// Its read set.
+    pub fn read_set(&self, known: &PartialState) -> ReadSet {
+        self.past.read_set(known)
+    }
+
+    /// The objects as they are to be, and the changes of the applies that remain.
+    pub fn target(mut self, terms: &UndoTerms, state: &ClusterState) -> (PriorState, Vec<RemainingChange>) {
+        for key in &terms.superseded {
+            let first = self.past.earlier_keys.get(key).unwrap_or(key).clone();
+            self.past.take(&first);
+        }
+        let mut holders = data::holders(state);
+        let keys: Vec<Key> = self.past.objects.keys().filter(|_| !self.changes.is_empty()).cloned().collect();
+        let mut left: Vec<_> = keys.iter().filter_map(|key| self.keep_later_changes(key, &holders, state)).collect();
+        let pruned = KeptRecord::available(state).filter(|it| it.kept.cause() == Some(LossCause::Deleted));
+        let returning: Vec<Object> = pruned.filter_map(|record| reattached(&record, state)).collect();
+        for (id, object) in returning.iter().filter_map(|object| Some((DataId::of(object)?, object))) {
+            holders.entry(id).or_insert(object);
+        }
+        left.extend(follow_data::follow(&mut self.past, &holders, state));
+        // An empty volume in the place of a destroyed one would hide the loss.
+        let is_destroyed =
+            |was: &&Object| data::holds_data(was) && DataId::of(was).is_some_and(|id| !holders.contains_key(&id));
+        let destroyed = self.past.objects.values().flatten().filter(|_| !terms.recreates_empty).filter(is_destroyed);
+        for key in destroyed.map(|was| was.key.clone()).collect::<Vec<_>>() {
+            self.past.take(&key);
+            left.push(RemainingChange { key, why: "it was deleted with its data".to_owned() });
+        }
+        (self.past, left)
+    }
+
+    /// The plan for as much of the [target](Self::target) as can be reached.
+    ///
+    /// # Errors
+    /// When not even an empty plan can be made.
+    pub fn as_far_as_possible(
+        self,
+        terms: &UndoTerms,
+        state: &ClusterState,
+        context: &Context<'_>,
+        rng: &mut dyn Rng,
+    ) -> Result<Rollback, Vec<Finding>> {
+        let (mut past, mut left) = self.target(terms, state);
+        loop {
+            let plan = revert(&PriorState::default(), state, context, rng)?;
+            let mut builder = RollbackBuilder { past: &past, state, context, rng, keys: BTreeSet::new(), plan };
+            let barred = builder.add_all(groups::of(&past, state));
+            let (plan, keys) = (builder.plan, builder.keys);
+            let remaining = |key: Key, findings: &PlanFindings| RemainingChange { why: findings.error_text(&key), key };
+            let known = left.len();
+            for (group, findings) in &barred {
+                left.extend(
+                    groups::keep_names(&mut past, group, state).into_iter().map(|key| remaining(key, findings)),
+                );
+            }
+            if left.len() == known {
+                for (group, findings) in barred {
+                    left.extend(group.into_iter().map(|key| remaining(key, &findings)));
+                }
+                left.extend(remainder::of(&plan, &past.only(&keys), state));
+                return Ok(Rollback { plan, left });
+            }
+        }
+    }
+
+    fn subject(&self, key: &Key, was: Option<&Object>) -> UndoSubject {
+        let named = || UndoSubject::Named(self.past.earlier_keys.get(key).unwrap_or(key).clone());
+        was.and_then(DataId::of).map_or_else(named, UndoSubject::Data)
+    }
+
+    /// Merges what others have changed of an object into its target. Returns the change of the applies that remains because of it.
+    fn keep_later_changes(
+        &mut self,
+        key: &Key,
+        holders: &BTreeMap<DataId, &Object>,
+        state: &ClusterState,
+    ) -> Option<RemainingChange> {
+        let was = self.past.object(key)?;
+        let changes = self.changes.get(&self.subject(key, was))?;
+        let last = &changes.last()?.wrote;
+        let holder = was.and_then(DataId::of).and_then(|id| holders.get(&id).copied());
+        let now = holder.or_else(|| state.get(&last.key)).filter(|now| now.phase != Phase::Deleting);
+        let touched = last.touched(now);
+        let why = match (was, now.filter(|_| last.content.is_some())) {
+            // Members change new instances, and no rollback deletes one that has data.
+            (None, now) if now.is_none() || !self.past.is_created_since(key) || DataId::applies_to(key) => return None,
+            (Some(_), Some(now)) if touched.is_some() || changes.len() > 1 => {
+                let (mut target, mut both) = (now.clone(), Vec::new());
+                for (was, wrote) in changes.iter().rev().filter_map(|it| Some((it.was.as_ref()?, &it.wrote.content))) {
+                    let (earlier, paths) =
+                        wrote.as_ref().map_or_else(|| (was.clone(), Vec::new()), |it| merged(was, it, &target));
+                    (target, both) = (earlier, [both, paths].concat());
+                }
+                self.past.set(target);
+                (!both.is_empty()).then(|| format!("it was changed since then: {} stays", both.join(", ")))?
+            }
+            _ => {
+                let why = touched?.to_owned();
+                self.past.take(key);
+                why
+            }
+        };
+        Some(RemainingChange { key: key.clone(), why })
+    }
+}
+
+/// A rollback that grows step by step.
+struct RollbackBuilder<'a> {
+    past: &'a PriorState,
+    state: &'a ClusterState,
+    context: &'a Context<'a>,
+    rng: &'a mut dyn Rng,
+    keys: BTreeSet<Key>,
+    plan: Plan,
+}
+
+impl RollbackBuilder<'_> {
+    /// Adds as many steps as possible, and returns the others with their errors.
+    fn add_all(&mut self, mut steps: Vec<Vec<Key>>) -> Vec<(Vec<Key>, PlanFindings)> {
+        loop {
+            let (found, mut barred) = (self.keys.len(), Vec::new());
+            self.add(&steps, &mut barred);
+            // An object that could not be deleted because of its user can be deleted together with the user.
+            if barred.is_empty() || self.keys.len() == found {
+                return barred;
+            }
+            steps = barred.into_iter().map(|(group, _)| group).collect();
+        }
+    }
+
+    /// Adds all steps if they can be planned together, and two parts one after the other if they cannot: the steps with errors
+    /// last, so that the others stay together, or else the halves.
+    fn add(&mut self, steps: &[Vec<Key>], barred: &mut Vec<(Vec<Key>, PlanFindings)>) {
+        let mut keys = self.keys.clone();
+        keys.extend(steps.iter().flatten().cloned());
+        match (revert_with_subjects(&self.past.only(&keys), self.state, self.context, self.rng), steps) {
+            (Ok(plan), _) => (self.keys, self.plan) = (keys, plan),
+            (Err(_), []) => {}
+            (Err(findings), [only]) => barred.push((only.clone(), findings)),
+            (Err(findings), steps) => {
+                let subjects = findings.error_subjects();
+                let (failed, others): (Vec<_>, Vec<_>) =
+                    steps.iter().cloned().partition(|group| group.iter().any(|key| subjects.contains(key)));
+                let (first, second) = match failed.is_empty() || others.is_empty() {
+                    true => steps.split_at(steps.len() / 2),
+                    false => (&others[..], &failed[..]),
+                };
+                self.add(first, barred);
+                self.add(second, barred);
+            }
+        }
+    }
+}

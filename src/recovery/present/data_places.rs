@@ -1,0 +1,99 @@
+//! Leaves roots and volumes where their data is now, which their ids tell. Pure.
+
+use seedbed_kinds::backups::BackupStatus;
+use seedbed_kinds::data::{FROM_KEPT, KeptData, KeptRecord, KeptStage, LossCause};
+use seedbed_kinds::follow_up::FOLLOW_UP;
+use seedbed_kinds::instance::InstanceIdentity;
+use seedbed_kinds::replication::{Replication, TAKEOVER};
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::{Resource, data};
+use seedbed_model::{Assignment, ClusterState, Generation, Key, MemberName, Object, Phase};
+use seedbed_plan::kept::restore::reattached;
+use serde_json::Value;
+
+use seedbed_kinds::custom_volume::VolumeName;
+
+/// The kinds that describe data on the members' disks and in backup targets.
+const OF_DATA: [&str; 4] = [Replication::KIND, KeptData::KIND, KeptRecord::OBJECTS_KIND, BackupStatus::KIND];
+/// The fields that tell a member where the files of an object come from.
+const OF_PLACE: [&str; 7] =
+    [data::LINEAGE, InstanceIdentity::FIELD, "origin", "transfer", TAKEOVER, FROM_KEPT, FOLLOW_UP];
+
+/// Gives the objects of an old `state` the names and members that their data has in the `present` one. Those that were pruned
+/// since get their kept data back.
+pub fn follow(state: &mut ClusterState, present: &ClusterState) {
+    let is_of_data = |key: &Key| OF_DATA.contains(&key.kind.as_str());
+    // The backups of an object that was deleted since are still in their target.
+    state.objects.retain(|key, _| !is_of_data(key) || key.kind.as_str() == BackupStatus::KIND);
+    state
+        .objects
+        .extend(present.objects.iter().filter(|(key, _)| is_of_data(key)).map(|(key, it)| (key.clone(), it.clone())));
+    let (holders, mut moved) = (data::holders(present), Vec::new());
+    for (id, old) in data::holders(state) {
+        let pruned = KeptRecord::available(present).find(|it| it.has(&id, LossCause::Deleted));
+        let pruned = pruned.filter(|it| present.get(&it.kept.object).is_none_or(|it| it.phase == Phase::Deleting));
+        let same = present.get(&old.key).filter(|it| it.uid == old.uid);
+        let returning = || unmade(reattached(pruned.as_ref()?, present)?);
+        let now = holders.get(&id).map(|it| (*it).clone()).or_else(returning).or_else(|| same.cloned());
+        let has_pool = |key: &Key| VolumeName::of(key).is_none_or(|it| state.get(&StoragePool::key(it.pool)).is_some());
+        let Some(now) = now.filter(|now| now.key.project == old.key.project && has_pool(&now.key)) else { continue };
+        let pruned = pruned.filter(|_| !holders.contains_key(&id));
+        if now.uid != old.uid || places(&now) != places(old) || pruned.is_some() {
+            moved.push((old.key.clone(), in_place_of(old, now), pruned));
+        }
+    }
+    let names = moved
+        .iter()
+        .filter(|(old, new, _)| old.name != new.key.name)
+        .map(|(old, new, _)| (old.clone(), new.key.clone()));
+    let renamed: Vec<(Key, Key)> = names.collect();
+    moved.iter().for_each(|(old, ..)| drop(state.objects.remove(old)));
+    for (_, object, pruned) in moved {
+        state.objects.insert(object.key.clone(), object);
+        let restoring =
+            pruned.map(|it| Object { spec: it.kept.in_stage(KeptStage::Restoring).spec(), ..it.record.clone() });
+        state.objects.extend(restoring.map(|record| (record.key.clone(), record)));
+    }
+    state.objects.values_mut().for_each(|user| rename_volumes(user, &renamed));
+}
+
+/// The object as one that its member has yet to create.
+fn unmade(mut object: Object) -> Option<Object> {
+    object.placements.values_mut().next()?.applied_generation = Generation(0);
+    // Its deletion has taken the next generation.
+    Some(Object { generation: object.generation.next(), phase: Phase::Creating, ..object })
+}
+
+/// The settings of `old` at the place of `now`.
+fn in_place_of(old: &Object, now: Object) -> Object {
+    let mut spec = old.spec.clone();
+    // The turn of an instance is about its settings.
+    for field in OF_PLACE.into_iter().filter(|field| *field != FOLLOW_UP || now.key.location.is_some()) {
+        spec.0.remove(field);
+        spec.0.extend(now.spec.0.get(field).map(|value| (field.to_owned(), value.clone())));
+    }
+    let Object { key, uid, phase, placements, generation, .. } = now;
+    let (references, generation) = (seedbed_kinds::references(&key, &spec), old.generation.max(generation).next());
+    Object { key, uid, phase, placements, generation, spec, references, ..old.clone() }
+}
+
+fn places(object: &Object) -> Vec<(&MemberName, Assignment)> {
+    object.placements.iter().map(|(member, placement)| (member, placement.assignment)).collect()
+}
+
+/// Gives the disks of an instance or a profile the present names of their volumes.
+fn rename_volumes(user: &mut Object, renamed: &[(Key, Key)]) {
+    let Some(Value::Object(devices)) = user.spec.0.get_mut("devices").filter(|_| !renamed.is_empty()) else { return };
+    for device in devices.values_mut() {
+        let Some(attached) = VolumeName::attached(|key| device.get(key)?.as_str()) else { continue };
+        let is_there =
+            |new: &Key| user.placements.is_empty() || new.location.iter().all(|it| user.placements.contains_key(it));
+        let found =
+            renamed.iter().find(|(old, new)| old.unlocated() == attached.key(&user.key.project) && is_there(new));
+        if let Some(VolumeName { pool, name }) = found.and_then(|(_, new)| VolumeName::of(new)) {
+            device["pool"] = pool.into();
+            device["source"] = name.into();
+        }
+    }
+    user.references = seedbed_kinds::references(&user.key, &user.spec);
+}

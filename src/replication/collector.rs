@@ -1,0 +1,173 @@
+//! The collector: the loop of each member that attends to its kept data, and destroys it when nothing can want it back.
+//!
+//! The stage `Deleting` is committed first. A restore changes the same record, so the log takes only one of both.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::records::{self, CheckedChange};
+use crate::state::ReplicationService;
+use seedbed_api::ApiError;
+use seedbed_host::{ContainerMedium, ContainerStep, DesiredContainer, Host, HostError, ObservedVolume};
+use seedbed_kinds::data::{KeptData, KeptRecord, KeptStage, disposal};
+use seedbed_kinds::instance::{Instance, machine_name};
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_kinds::{Resource, data};
+use seedbed_model::{ClusterState, Key, MemberName, Timestamp};
+use seedbed_plan::AcceptedLosses;
+use seedbed_plan::kept::collect::{self, KeptUsers};
+use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
+use seedbed_service::machine::failed;
+use seedbed_service::{ServerCore, store_failed};
+use seedbed_store::TopicSubscription;
+
+/// The pause between two rounds, in which a burst of changes ends.
+const SETTLE: Duration = Duration::from_millis(100);
+/// The clock may be set while the loop waits for an expiry.
+const RECHECK: Duration = Duration::from_secs(600);
+/// The kinds that decide whether a record needs work.
+const RECORDS: [&str; 4] = [KeptData::KIND, Trial::KIND, PendingConfirmation::KIND, Key::MEMBER];
+/// The kinds that such work waits for.
+const USERS: [&str; 3] = [Instance::KIND, StorageVolume::KIND, StoragePool::KIND];
+
+/// The loop.
+pub struct Collector {
+    service: Arc<ReplicationService>,
+    /// Objects wake the loop only while a record waits for one.
+    users: Option<TopicSubscription>,
+}
+
+impl Collector {
+    pub fn new(service: Arc<ReplicationService>) -> Self {
+        Self { service, users: None }
+    }
+
+    /// Does what is due for a record, and returns its changes.
+    async fn advance(
+        &self,
+        record: &KeptRecord<'_>,
+        is_expired: bool,
+        state: &ClusterState,
+    ) -> Result<Vec<CheckedChange>, HostError> {
+        let (host, kept) = (&self.service.server.host, &record.kept);
+        if kept.parts.iter().all(|part| state.get(&StoragePool::key(&part.volume.id.pool)).is_none()) {
+            return Ok(record.forget().into());
+        }
+        let users = KeptUsers::of(kept, state);
+        let has_files = set_aside(host, kept, users).await?;
+        if kept.stage == KeptStage::Deleting && (has_files || !users.is_leaving) {
+            return disposal::destroy(host, kept).await.map(|()| record.forget().into());
+        }
+        let Some(mut next) = collect::next(kept, users, has_files, is_expired) else { return Ok(Vec::new()) };
+        if next.stage == KeptStage::Kept && next.bytes.is_none() {
+            next.bytes = measure(host, kept).await;
+        }
+        Ok(vec![record.change_to(&next)])
+    }
+}
+
+impl BackgroundLoop for Collector {
+    const SCHEDULE: Schedule =
+        Schedule { settle: SETTLE, follows_leadership: true, is_cancellable: true, ..Schedule::named("kept-data") };
+
+    fn changes(&self) -> Option<TopicSubscription> {
+        Some(self.service.server.replica.store().changes(&RECORDS))
+    }
+
+    async fn woken(&mut self) {
+        let changed = async { self.users.as_mut()?.changed().await.ok() };
+        if changed.await.is_none() {
+            std::future::pending().await
+        }
+    }
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let (server, me) = (Arc::clone(&self.service.server), self.service.me());
+        let (store, now) = (server.replica.store(), server.replica.now());
+        self.users = None;
+        if store.keys(KeptData::KIND, None).map_err(store_failed)?.is_empty() {
+            return Ok(NextRound::OnChange);
+        }
+        let mut state = records::read(&server.replica, &RECORDS)?;
+        if !due(&state, &me, now).is_empty() {
+            self.users.insert(store.changes(&USERS)).mark_seen();
+            state = records::read(&server.replica, &[RECORDS.as_slice(), &USERS].concat())?;
+        }
+        let (due, mut outcome) = (due(&state, &me, now), Ok(()));
+        // No container waits for the volumes of another one.
+        for (record, _) in due.iter().filter(|(it, _)| it.kept.retirement.is_none()) {
+            outcome = outcome.and(end_container(&server.host, &record.kept).await.map_err(failed));
+        }
+        for (record, is_expired) in &due {
+            let advanced =
+                async { commit(&server, self.advance(record, *is_expired, &state).await.map_err(failed)?).await };
+            outcome = outcome.and(advanced.await);
+        }
+        let is_leader = store.leadership().borrow().is_me;
+        let lost = KeptRecord::all(&state).filter(|it| is_leader && state.get(&Key::member(&it.kept.member)).is_none());
+        let forgotten = lost.flat_map(|it| it.forget()).take(records::CHANGES_MAX).collect();
+        outcome.and(commit(&server, forgotten).await)?;
+        let expiry =
+            KeptRecord::all(&state).filter_map(|it| it.kept.retirement?.until).filter(|until| *until > now).min();
+        Ok(expiry
+            .map_or(NextRound::OnChange, |at| NextRound::After(Duration::from_millis(at.since_ms(now)).min(RECHECK))))
+    }
+}
+
+/// The records of a member that need work, each with whether it has expired.
+fn due<'a>(state: &'a ClusterState, me: &MemberName, now: Timestamp) -> Vec<(KeptRecord<'a>, bool)> {
+    let open = data::open_applies(state, None);
+    let own = KeptRecord::all(state).filter(|it| it.kept.member == *me).map(|it| (it.kept.is_expired(now, &open), it));
+    own.filter(|(is_expired, it)| *is_expired || it.kept.stage != KeptStage::Kept)
+        .map(|(is_expired, it)| (it, is_expired))
+        .collect()
+}
+
+/// A record that has changed meanwhile starts another round.
+async fn commit(server: &ServerCore, changes: Vec<CheckedChange>) -> Result<(), ApiError> {
+    if changes.is_empty() {
+        return Ok(());
+    }
+    let write = seedbed_service::commit::entry(&server.replica, "collector", changes.into_iter().unzip());
+    seedbed_service::commit::submit(server, write, &AcceptedLosses::Nothing).await.map(drop)
+}
+
+/// Kills the container and removes its configuration, unless a later instance has the name by now.
+async fn end_container(host: &Host, kept: &KeptData) -> Result<(), HostError> {
+    let container = DesiredContainer::bare(machine_name(&kept.object), kept.uid);
+    if host.containers.observe(&container).await?.is_some_and(|it| it.medium == ContainerMedium::Ours) {
+        host.containers.act(&container, &ContainerStep::Kill).await?;
+        host.network.reserve(&container.name, &[]).await?;
+        host.containers.act(&container, &ContainerStep::Remove).await?;
+    }
+    Ok(())
+}
+
+/// Returns whether the files are set aside. After a failover no object is left on this member to do that, so it is done here.
+async fn set_aside(host: &Host, kept: &KeptData, users: KeptUsers) -> Result<bool, HostError> {
+    let Some((retirement, part)) = kept.retirement.as_ref().zip(kept.parts.first()) else {
+        end_container(host, kept).await?;
+        for part in &kept.parts {
+            disposal::set_aside(host, &part.volume, &kept.volume(part)).await?;
+        }
+        return Ok(true);
+    };
+    let has_them = |it: ObservedVolume| match retirement.request {
+        // The new files pass through the same place.
+        Some(request) => it.is_made && it.fulfilled < request,
+        // Snapshots are renamed first, and count by themselves once nothing will follow.
+        None => it.is_made || !users.is_leaving,
+    };
+    Ok(host.volumes.observe(&kept.volume(part)).await?.is_some_and(has_them))
+}
+
+async fn measure(host: &Host, kept: &KeptData) -> Option<u64> {
+    let mut bytes = 0;
+    for part in &kept.parts {
+        bytes += host.volumes.measure(&kept.volume(part).id).await.ok()??;
+    }
+    Some(bytes)
+}
