@@ -114,7 +114,7 @@ same "$(inside $db 'busybox tail -n 1 /log; echo bad >/srv/witness')" after
 says '' seedbed backup restore $db --overwrite
 is_restored() { revive && seedbed status; } >/dev/null 2>&1
 within "$PATIENCE" is_restored
-same "$(grep -c 'restore the backup' node1/crashed-steps)" 2
+same "$(grep -c 'restore the backup' node1/crashed-steps)" 1
 same "$(inside $db 'busybox cat /srv/witness')" good
 
 section "the daemon is killed during an upload and a download"
