@@ -15,6 +15,10 @@ class LabError(Exception):
     """A command has failed that the generator relies on."""
 
 
+class EndlessCommand(Exception):
+    """The command with this text has not ended within the limit."""
+
+
 @dataclass
 class Result:
     code: int
@@ -69,9 +73,12 @@ class Lab:
         return text in json.dumps(self._files.get(owner, {}))
 
     def _run(self, command, label):
-        done = subprocess.run(
-            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=COMMAND_LIMIT_S
-        )
+        try:
+            done = subprocess.run(
+                command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=COMMAND_LIMIT_S
+            )
+        except subprocess.TimeoutExpired:
+            raise EndlessCommand(label) from None
         self.outputs.append((label, done.stdout + done.stderr))
         return Result(done.returncode, done.stdout, done.stderr)
 

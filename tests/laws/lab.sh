@@ -33,5 +33,16 @@ publish() {
     git -C repo -c user.name=laws -c user.email=laws@example.invalid commit -q --allow-empty -m Edit
 }
 
+# begin COMMAND…: runs a command in the background. `finish` waits for it, and has its output and exit code.
+begin() {
+    rm -f begun.exit
+    { "$@"; echo $? >begun.exit; } >begun.out 2>&1 &
+}
+finish() {
+    until [ -s begun.exit ]; do sleep 0.2; done
+    cat begun.out
+    return "$(cat begun.exit)"
+}
+
 # crash MEMBER CONTAINER: kills the init of a real container.
 crash() { kill -9 "$(nsenter --net="/run/netns/$1" lxc-info -P "$LAB/$1/containers" -n "$2" -pH)"; }

@@ -20,6 +20,9 @@ class Promise:
     rewritten: set = field(default_factory=set)  # Any field of these may change.
     fields: set = field(default_factory=set)  # Pairs of a key and a path that may change.
     kept: dict = field(default_factory=dict)  # The old and new keys of the data that the manifests keep.
+    retired: set = field(default_factory=set)  # With `storage.keep_deleted`, what these lose is kept.
+    returns: dict = field(default_factory=dict)  # The witnesses that a way back gives to each object.
+    discarded: set = field(default_factory=set)  # The ids of the kept data that the operator has deleted.
     remarks: list = field(default_factory=list)
 
     def keys(self, key):
@@ -44,6 +47,7 @@ class Promise:
         self.remarks += plan.remarks()
         self.deleted |= plan.marked("data_deleted")
         self.emptied |= plan.marked("root_replaced")
+        self.retired |= plan.losses()
         self.must_restart = {}
         for change in plan.changes:
             key = key_of(change["key"])

@@ -12,6 +12,7 @@ SOURCES = ("red", "blue")
 OWNERS = ("hand", *SOURCES)
 SERVERS = ("lxd", "incus")
 RENAMEABLE = ("instances", "storage_volumes", "profiles", "networks")
+KEEP_DELETED, LONG_RETENTION = "storage.keep_deleted", "7d"
 REFERENCE = re.compile(r"(\w+/)?<([\w-]+)\.(\w+)>")
 
 

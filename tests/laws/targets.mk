@@ -26,9 +26,10 @@ LAWS_NEED_ROOT = [ "$$(id -u)" = 0 ] || [ -n "$$SEEDBED_REQUIRE_ROOT" ] || { ech
 laws-quick-members:
 	PROGRAM=$(TEST_PROGRAM) python3 -m unittest discover --start-directory tests/laws/unit --top-level-directory tests
 	@$(LAWS_NEED_ROOT); \
-	    $(LAWS) --shrink 60 --host fake $(addprefix --seed ,38 49 78 198 57) && \
-	    $(LAWS) --shrink 60 --host linux $(addprefix --seed ,441 358) && \
-	    $(LAWS) --shrink 0 --host linux --length 3 --seed 444
+	    $(LAWS) --shrink 60 --host fake --detours 0 $(addprefix --seed ,38 49 78 198 57) && \
+	    $(LAWS) --shrink 60 --host linux --detours 0 $(addprefix --seed ,441 358) && \
+	    $(LAWS) --shrink 0 --host linux --detours 0 --length 3 --seed 444 && \
+	    $(LAWS) --shrink 0 --host linux --detours 1 --length 0 $(addprefix --seed ,138 32)
 
 laws-quick-lxd: lxd
 	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host lxd --seed 14

@@ -1,1 +1,1 @@
-"""The nine laws, one in each module. A check is a pure function that yields violations."""
+"""The ten laws, one in each module. A check is a pure function that yields violations."""

@@ -65,11 +65,19 @@ def late_writes_are_kept(late, after):
             yield broken(f"the last write to {key} is neither in the live nor in the kept data")
 
 
-def kept_data_stays(before, after):
-    found = {it.path: it.witnesses for it in after.hosts.kept}
-    for store in before.hosts.kept:
-        for kind in kinds(store.witnesses - found.get(store.path, set())):
-            yield broken(f"the kept data of {store.key} has lost a {kind}")
+def kept_data_stays(before, after, promise):
+    """Retired data may return to its object, and be retired again. That of a failover is only ever copied."""
+    anywhere = after.hosts.witnesses().union(*(it.witnesses for it in after.hosts.kept))
+    for record in before.kept:
+        found = anywhere if record.get("retired_at") else after.witnesses_of(record)
+        for kind in [] if record["id"] in promise.discarded else kinds(before.witnesses_of(record) - found):
+            yield broken(f"the kept data of {record['key']} has lost a {kind}")
+
+
+def copy_is_complete(key, witnesses, view):
+    for kind in kinds(witnesses - view.hosts.witnesses(key)):
+        if kind != "backup":
+            yield broken(f"the copy {key} lacks a {kind}")
 
 
 def empty_starts_are_announced(before, after, promise):

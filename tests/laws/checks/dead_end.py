@@ -56,9 +56,18 @@ def standbys_take_over(before, after, moves):
 def is_possible(what, refusals):
     for refusal in refusals:
         if not DOCUMENTED.search(" ".join([refusal["message"], *refusal.get("help", [])])):
-            yield broken(f"{what} is refused: {refusal['code']} {refusal['message']}")
+            yield from is_refused(what, [refusal])
+
+
+def is_refused(what, refusals):
+    for refusal in refusals:
+        yield broken(f"{what} is refused: {refusal['code']} {refusal['message']}")
+
+
+def does_not_end(command):
+    yield broken(f"`{command}` does not end")
 
 
 def succeeds(command, result):
     if result.code != 0:
-        yield broken(f"`{command}` fails: {result.text.strip().splitlines()[-1]}")
+        yield broken(f"`{command}` fails: {(result.text.strip().splitlines() or [result.code])[-1]}")

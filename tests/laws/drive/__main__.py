@@ -5,7 +5,9 @@ import os
 import sys
 import traceback
 
-from . import acts, closing, editing, failovers, faults, undoing
+from ..checks import dead_end
+from ..lab import EndlessCommand
+from . import acts, closing, detours, editing, failovers, faults, kept, ownership, undoing
 from .world import Derailed, World
 
 STEPS = {
@@ -23,6 +25,7 @@ STEPS = {
         *(faults.kill_member, faults.remove_member, faults.evacuate, faults.fill_pool, faults.crash),
         *(faults.lose_device, faults.linger, faults.mend, closing.restore_snapshots, closing.rebuild_from_export),
         *(failovers.switch_over, failovers.test_failover, failovers.move_by_hand, failovers.lose_member),
+        *(detours.detour, ownership.adopt_file, kept.copy_kept, kept.delete_kept, kept.rebuild_and_restore),
     )
 }
 
@@ -38,6 +41,9 @@ def play(history, patience):
             try:
                 undoing.remember(world)
                 STEPS[step["do"]](world, **{name: value for name, value in step.items() if name != "do"})
+            except EndlessCommand as command:
+                world.report(dead_end.does_not_end(command))
+                break
             finally:
                 found_at = dict.fromkeys(world.violations, number) | found_at
     except Derailed:

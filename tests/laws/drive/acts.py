@@ -44,7 +44,7 @@ def restore(world, key, stored, client):
         result = world.lab.do(command("restore", stored, name, client))
         world.report(data.restores(key, result, key in world.warned))
         promise = world.promise
-        for allowed in (promise.emptied, promise.rewritten, promise.may_restart, promise.rewired):
+        for allowed in (promise.emptied, promise.retired, promise.rewritten, promise.may_restart, promise.rewired):
             allowed.add(key)
 
 
@@ -102,7 +102,7 @@ def tamper(world, key, stored, client):
 
 def borrow(world, _key, stored, client):
     """Launches an undeclared instance that uses a declared profile."""
-    name = f"{stored['name'].partition('-')[0]}-{900 + next(world.numbers)}"
+    name = world.new_name(stored["name"])
     world.lab.do(f"{client} launch box {name} -p default -p {stored['name']}{scope(stored)}")
 
 

@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from ..checks import converged, dead_end, hints, verdict
+from ..checks import converged, dead_end, hints, undo, verdict
 from ..checks.bystanders import settings
 from ..observe.plans import Plan, refusals_in
 from ..site import OWNERS, SOURCES
@@ -105,6 +105,9 @@ def accept(world, owner, site, plan):
         world.promise.kept = kept_data(world.site, site)
     else:
         world.promise.kept = {}
+    if world.is_calm:
+        world.promise.returns = undo.of_declaration(bodies.keys() - plan.renames().values(), before)
+        world.report(undo.retention_is_announced(plan, before, world.keeps_data))
     world.promise.add(plan)
     world.site = site
     world.declared = {(plan.renames().get(key, key), path) for key, path in world.declared} | world.declared

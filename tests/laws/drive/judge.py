@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from ..checks import bystanders, converged, data, dead_end, export, interruptions, secrets, verdict
+from ..checks import bystanders, converged, data, dead_end, export, interruptions, secrets, undo, verdict
 from ..observe import api, view
 from ..observe.plans import Plan
 from ..promise import Promise
@@ -50,7 +50,11 @@ def at_rest(world, previous):
     step = world.baseline, world.look(), world.promise
     yield from dead_end.converges(world.latest)
     yield from data.survives(*step)
-    yield from data.kept_data_stays(world.baseline, world.latest)
+    yield from data.kept_data_stays(*step)
+    yield from undo.witnesses_return(world.promise.returns, world.latest)
+    yield from undo.losses_are_kept(*step) if world.keeps_data else undo.nothing_is_retired(world.latest)
+    yield from undo.records_match_disks(world.latest)
+    yield from converged.kept_data_rests(world.latest.kept)
     yield from data.empty_starts_are_announced(*step)
     yield from interruptions.only_the_named(*step)
     yield from interruptions.all_the_named(previous, world.latest, world.promise)

@@ -1,6 +1,7 @@
 """Steps that go back to an earlier site."""
 
-from ..checks import dead_end
+from ..checks import dead_end, undo
+from ..observe import view
 from ..observe.plans import Plan, key_of
 from ..site import OWNERS, SOURCES
 from . import ways
@@ -13,7 +14,9 @@ def remember(world):
     if world.is_calm and world.site.of("instances", "storage_volumes", "networks", "profiles"):
         world.past = [it for it in world.past if it[0].owners == world.site.owners]
         if not world.past or world.past[-1][0] != world.site:
-            world.past.append((world.site, max(it["revision"] for it in world.history())))
+            world.past.append((world.site, world.revision()))
+            witnesses = {it: world.latest.hosts.witnesses(world.site.key(it)) for it in world.site.declared()}
+            world.past_witnesses[world.past[-1][1]] = witnesses
 
 
 def earlier(world, back):
@@ -52,11 +55,17 @@ def rollback(world, back):
         return world.verdict(lambda: Plan.of(world.lab.do(f"seedbed apply --revision {revision} {world.wait} -f json")))
 
     plan = obey(world, attempt(), site, attempt)
+    before = world.latest
     world.report(dead_end.is_possible("a rollback", plan.refusals))
     if not plan.refusals:
         world.promise.add(plan)
         world.promise.kept = kept_data(world.site, site)
         world.promise.fields |= {(key_of(it["key"]), f["path"]) for it in plan.changes for f in it.get("fields", [])}
+        then = {site.key(it): witnesses for it, witnesses in world.past_witnesses[revision].items()}
+        world.promise.returns = undo.of_rollback(then, plan, before)
+        now = view.View(exported=world.read(lambda: view.exported(world.lab)))
+        protected = [plan.renames().get(it, it) for it in before.exported if before.is_protected(it)]
+        world.report(undo.protection_stays(protected, now))
         world.eventually(lambda: ready_sources(world))
         catch_up(world, site)
     judge(world)

@@ -7,7 +7,7 @@ from ..lab import Lab, LabError, attempts
 from ..observe import view
 from ..observe.plans import Plan, without_project
 from ..promise import Promise
-from ..site import SERVERS, SOURCES, Site
+from ..site import KEEP_DELETED, LONG_RETENTION, SERVERS, SOURCES, Site
 
 SILENT_MEMBER = "SB066"
 
@@ -24,6 +24,7 @@ class World:
     lab: Lab = field(default_factory=Lab)
     site: Site = field(default_factory=Site)
     past: list = field(default_factory=list)  # Each earlier site that converged, with the revision of its apply.
+    past_witnesses: dict = field(default_factory=dict)  # For each of these revisions, those of each identity.
     faults: dict = field(default_factory=dict)  # Each lasting fault, with the command that ends it.
     down: set = field(default_factory=set)
     baseline: view.View = field(default_factory=view.View)  # The latest view without a fault.
@@ -41,6 +42,11 @@ class World:
     @property
     def is_remote(self):
         return self.host in SERVERS
+
+    @property
+    def keeps_data(self):
+        """Whether retired data stays for longer than a history takes."""
+        return (self.site.body("server") or {}).get("config", {}).get(KEEP_DELETED) == LONG_RETENTION
 
     @property
     def client(self):
@@ -96,6 +102,18 @@ class World:
 
     def history(self):
         return self.read(lambda: view.answer(self.lab, "history"))
+
+    def revision(self):
+        return max(it["revision"] for it in self.history())
+
+    def new_name(self, like):
+        """A name that no manifest has, with the prefix of another."""
+        return f"{like.partition('-')[0]}-{900 + next(self.numbers)}"
+
+    def require(self, check):
+        """Ends the history unless a check holds in time."""
+        if self.eventually(check):
+            raise Derailed
 
     def report(self, violations):
         """Records violations, and returns whether there were any."""

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from ..site import volume_key
 
-KEPT = re.compile(r"^kept\.\d+\.")
+KEPT = re.compile(r"^kept\.([0-9a-f]+)\.?")
 
 
 @dataclass
@@ -35,7 +35,7 @@ class Store:
     path: Path | None = None
     crashes: int = 0
     starts: int = 0
-    is_kept: bool = False
+    kept_tag: str | None = None  # For kept data, the end of its id.
 
     @property
     def is_staged(self):
@@ -48,7 +48,7 @@ class Hosts:
     containers: list[Container] = field(default_factory=list)
     stores: list[Store] = field(default_factory=list)
     bridges: dict[str, set] = field(default_factory=dict)
-    kept: list[Store] = field(default_factory=list)  # What members have set aside after failovers.
+    kept: list[Store] = field(default_factory=list)  # What members have set aside.
 
     def container(self, key):
         return next((it for it in self.containers if it.key == key), None)
@@ -64,7 +64,7 @@ def read(host, members):
         machine = reader(member)
         hosts.containers += machine.containers()
         for store in machine.stores():
-            (hosts.kept if store.is_kept else hosts.stores).append(store)
+            (hosts.kept if store.kept_tag else hosts.stores).append(store)
         hosts.bridges[member] = machine.bridges()
     return hosts
 
@@ -77,6 +77,10 @@ def staged_backups(member):
 
 def without_project(name):
     return name.rpartition("_")[2]
+
+
+def kept_tag(name):
+    return found[1] if (found := KEPT.match(name)) else None
 
 
 def store_key(member, pool, directory, name):
@@ -108,7 +112,8 @@ class FakeMachine:
         for place, volume in self._table("volumes").items():
             if volume["id"]["kind"] != "image":
                 witnesses = {f"snapshot {it}" for it in volume["snapshots"]}
-                yield Store(store_key(self.member, *place.split("/")), self.member, witnesses)
+                key = store_key(self.member, *place.split("/"))
+                yield Store(key, self.member, witnesses, kept_tag=kept_tag(volume["id"]["name"]))
 
     def bridges(self):
         return {name for name, it in self._table("network").get("bridges", {}).items() if it["interface"]}
@@ -159,7 +164,7 @@ class RealMachine:
                 boots = (path / "boots").read_text().split() if (path / "boots").exists() else []
                 crashes = len(list(takewhile("crash".__eq__, reversed(boots))))
                 key = store_key(self.member, pool.name, directory, KEPT.sub("", name))
-                yield Store(key, self.member, witnesses, path, crashes, len(boots), bool(KEPT.match(name)))
+                yield Store(key, self.member, witnesses, path, crashes, len(boots), kept_tag(name))
 
     def bridges(self):
         links = subprocess.check_output(["ip", "-n", self.member, "-json", "link", "show", "type", "bridge"])

@@ -50,6 +50,9 @@ class Plan:
     def marked(self, kind):
         return {key_of(it["key"]) for it in self.consequences if it["kind"] == kind}
 
+    def losses(self):
+        return self.marked("data_deleted") | self.marked("root_replaced")
+
     def remarks(self):
         lines = [f"{key_of(it['key'])} {it['message']}" for it in self.consequences]
         return [without_project(it) for it in lines + [note["message"] for note in self.notes]]

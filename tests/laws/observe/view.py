@@ -13,6 +13,17 @@ class View:
     stored: dict = field(default_factory=dict)
     exported: dict = field(default_factory=dict)
     status: dict = field(default_factory=dict)
+    kept: list = field(default_factory=list)  # The records of kept data, each with the `key` of its object.
+
+    def stores_of(self, record):
+        tag = record["id"].rpartition("-")[2]
+        return [it for it in self.hosts.kept if (it.kept_tag, it.member) == (tag, record["member"])]
+
+    def witnesses_of(self, record):
+        return {witness for store in self.stores_of(record) for witness in store.witnesses}
+
+    def latest_kept(self, key, *causes):
+        return next((it for it in reversed(self.kept) if it["key"] == key and it.get("cause") in causes), None)
 
     def of(self, kind):
         return {key: it for key, it in self.stored.items() if key.startswith(f"{kind}/")}
@@ -40,7 +51,16 @@ def answer(lab, *arguments):
 
 
 def status(lab):
-    return {without_project(it["key"]): it for it in answer(lab, "status")["objects"]}
+    return objects_in(answer(lab, "status"))
+
+
+def objects_in(said):
+    return {without_project(it["key"]): it for it in said["objects"]}
+
+
+def kept_in(said):
+    lists = said.get("replication") or {}
+    return [it | {"key": without_project(it["instance"])} for name in ("kept", "retired") for it in lists.get(name, [])]
 
 
 def exported(lab):
@@ -48,8 +68,8 @@ def exported(lab):
 
 
 def look(lab, host, members, faults):
-    said = status(lab)
-    view = View(hosts.read(host, members), api.objects(), exported(lab), said)
+    said = answer(lab, "status")
+    view = View(hosts.read(host, members), api.objects(), exported(lab), objects_in(said), kept_in(said))
     for store in view.hosts.stores:
         backups, stored = hosts.staged_backups(store.member), view.stored.get(store.key)
         if host in SERVERS and stored:
