@@ -29,7 +29,7 @@ laws-quick-members:
 	    $(LAWS) --shrink 60 --host fake --detours 0 $(addprefix --seed ,38 49 78 198 57) && \
 	    $(LAWS) --shrink 60 --host linux --detours 0 $(addprefix --seed ,441 358) && \
 	    $(LAWS) --shrink 0 --host linux --detours 0 --length 3 --seed 444 && \
-	    $(LAWS) --shrink 0 --host linux --detours 1 --length 0 $(addprefix --seed ,138 32)
+	    $(LAWS) --shrink 0 --host linux --detours 1 --length 0 $(addprefix --seed ,138 55 49)
 
 laws-quick-lxd: lxd
 	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host lxd --seed 14

@@ -65,7 +65,7 @@ def act_stays(what, key, wanted, found):
 
 def ends_as_due(what, is_due, history):
     """`history` has the entries since the change began."""
-    if is_due != any(it["by"] == "cluster" and "rolled back" in it["why"] for it in history):
+    if is_due != any(it["by"] == "cluster" for it in history):
         yield broken(f"{what} is {'not ' if is_due else ''}rolled back")
 
 

@@ -76,7 +76,7 @@ def planned(world, opening, ending, edits, sentinel):
         return None
     if ending in routes.UNHEALTHY:
         edits = [*edits, ["set", sentinel, "health", routes.UNHEALTHY[ending]], ["set", sentinel, "state", "running"]]
-    owner, target = world.site.owner(sentinel), world.site.edited(edits)
+    owner, target = world.site.owner(sentinel), world.site.edited([*pins(world.site, edits), *edits])
     world.lab.write(owner, target.manifests(owner, target.origins(world.site)))
     plan = world.plan(owner)
     if plan.refusals or not plan.effects() or (opening == "apply" and plan.losses() and not world.keeps_data):
@@ -84,6 +84,14 @@ def planned(world, opening, ending, edits, sentinel):
         world.lab.write(owner, world.site.manifests(owner))
         return None
     return Detour(opening, ending, owner, target, plan, world.latest, world.revision(), in_force=target)
+
+
+def pins(site, edits):
+    """An instance that has its member from a volume would be left out with that volume."""
+    removed = [f"<{it[1]}.member>" for it in edits if it[0] == "remove"]
+    for identity in site.of("instances"):
+        if site.body(identity) and site.entries[identity].body["member"] in removed:
+            yield ["set", identity, "member", next(iter(site.body(identity)["members"]))]
 
 
 def act_meanwhile(world, it, by_hand):

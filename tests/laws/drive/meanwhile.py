@@ -106,7 +106,7 @@ def rename(world, detour, identity, _member):
         detour.undeclared.add(key)
     yield lambda: undo.act_stays("the name", key, is_renamed, key not in world.latest.stored)
     if is_renamed:
-        if detour.ending == "restore database":  # It has brought the earlier owner back.
+        if detour.opening == "apply":  # A way back by command may have brought the earlier owner back.
             world.lab.do(f"seedbed adopt {full_key.replace(stored['name'], renamed['name'])} --release")
         world.lab.do(command("stop", renamed, "--force"))
         succeed(world, command("rename", renamed, stored["name"]))
