@@ -5,10 +5,10 @@ PACKAGES += restic acl libcap2-bin openssh-sftp-server
 backups-quick: test-program
 	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts $(addprefix backups/,faults losses round-trip leader) 'backups/stores sftp'
 
-# A real S3 server, and the runbook of docs/backups.md with real nginx and PostgreSQL.
+# A real S3 server, restores that fail or follow a switchover, and the runbook of docs/backups.md with real nginx and PostgreSQL.
 backups: test-program service-image
 	test -x target/minio/bin/minio || command -v minio || micromamba create -y -p target/minio -c conda-forge minio-server
-	PATH="$(CURDIR)/target/minio/bin:$$PATH" PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts 'backups/stores s3'
+	PATH="$(CURDIR)/target/minio/bin:$$PATH" PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts 'backups/stores s3' backups/recovery
 	PATH="$(CURDIR)/target/sops/bin:$$PATH" tests/cargo test --test cluster drill:: -- --ignored --nocapture
 
 # One backup beside `lxc export` of a real LXD. About six minutes.
