@@ -2,7 +2,7 @@
 # PROGRAM=FILE packages another program than that of the tests, and ONLY=PATTERN selects tests by name.
 
 MACHINE_TESTS = cd tests/machine && MACHINE_DEB="$(CURDIR)/$(TEST_DEB)" python3 -m unittest --verbose
-STORAGE_MODULES := test_volumes test_pools
+STORAGE_MODULES := test_volumes test_pools test_kept
 
 .PHONY: test-machine test-machine-system test-machine-storage test-machine-smoke bench-machine machine-packages machine-smoke-guest machine-guest
 
