@@ -44,7 +44,7 @@ def added(seed, draw, count):
         widened.append(step)
         stream.site = stream.site.edited(step.get("edits", []))
         if step.get("ending") == "return":
-            widened += stream.uses_of_kept_data()
+            widened += stream.uses_of_kept_data(of_failover=True)
         if step["do"] in ("switch_over", "lose_member") and "identity" in step:
             widened += stream.detour(step["identity"].partition("-")[0])
         for _ in range(positions.count(position)):
@@ -76,8 +76,9 @@ class DetourDraw(random.Random):
         else:
             yield from self.detour(file)
 
-    def uses_of_kept_data(self):
-        return [{"do": do} for do, chance in (("copy_kept", 0.7), ("delete_kept", 0.3)) if self.random() < chance]
+    def uses_of_kept_data(self, of_failover=False):
+        chances = {"copy_kept": 0.7, "delete_kept": 0.3}
+        return [{"do": do, "of_failover": of_failover} for do, chance in chances.items() if self.random() < chance]
 
     def detour(self, file):
         routes = {it: weight for it, weight in ROUTES.items() if self.keeps_data or it[1] != "restore kept"}

@@ -9,17 +9,18 @@ from .ownership import resume_all, suspend
 MISSING_REFERENCE = "which no longer exists: create that first"
 
 
-def latest(world):
-    return world.latest.kept[-1] if world.is_calm and world.latest.kept else None
+def latest(world, of_failover):
+    records = [it for it in world.latest.kept if bool(it["replica_at"]) == of_failover]
+    return records[-1] if world.is_calm and records else None
 
 
 def settle(world):
     world.require(lambda: [*dead_end.converges(world.look()), *converged.kept_data_rests(world.latest.kept)])
 
 
-def copy_kept(world):
+def copy_kept(world, of_failover):
     """The copies are deleted again, so that each witness has one place."""
-    if not (record := latest(world)):
+    if not (record := latest(world, of_failover)):
         return
     before, name = world.latest, world.new_name(record["key"].rpartition("/")[2])
     result = world.lab.do(f"seedbed kept restore {record['id']} --as {name}")
@@ -37,8 +38,8 @@ def copy_kept(world):
     judge(world)
 
 
-def delete_kept(world):
-    if record := latest(world):
+def delete_kept(world, of_failover):
+    if record := latest(world, of_failover):
         succeed(world, f"seedbed kept delete {record['id']} --yes")
         world.promise.discarded.add(record["id"])
         world.eventually(lambda: undo.is_destroyed(record, world.look()))

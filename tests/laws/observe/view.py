@@ -16,8 +16,12 @@ class View:
     kept: list = field(default_factory=list)  # The records of kept data, each with the `key` of its object.
 
     def stores_of(self, record):
-        tag = record["id"].rpartition("-")[2]
-        return [it for it in self.hosts.kept if (it.kept_tag, it.member) == (tag, record["member"])]
+        """After a failover the tag is a uid, which the instances of one apply share."""
+        tag, member = record["id"].rpartition("-")[2], record["member"]
+        volumes = [it.split("/") for it in record["volumes"]]
+        keys = [record["key"], *(hosts.store_key(member, pool, "custom", name) for pool, name in volumes)]
+        tagged = [it for it in self.hosts.kept if (it.kept_tag, it.member) == (tag, member)]
+        return [it for it in tagged if record.get("retired_at") or it.key in keys]
 
     def witnesses_of(self, record):
         return {witness for store in self.stores_of(record) for witness in store.witnesses}

@@ -18,7 +18,9 @@ from .test_checks import KEY, marking, promise_of, view
 
 def keeping(cause="pruned", member="node1"):
     record = {"id": "db-3f9a", "key": KEY, "member": member, "cause": cause, "retired_at": cause != "failover"}
-    return View(Hosts(kept=[Store("", member, {"file a"}, kept_tag=kept_tag("kept.3f9a"))]), kept=[record])
+    return View(
+        Hosts(kept=[Store(KEY, member, {"file a"}, kept_tag=kept_tag("kept.3f9a"))]), kept=[record | {"volumes": []}]
+    )
 
 
 class Undo(unittest.TestCase):
