@@ -113,6 +113,7 @@ soak: simulations hostile soak-clusters
 # New seeds for the simulations, and for the property tests of manifests and plans.
 simulations: packages toolchain
 	SEEDBED_FIRST_SEED=$(SEED) SEEDBED_SIM_SEEDS=$(SIM_SEEDS) tests/cargo test --test simulation every_seed -- --nocapture
+	SEEDBED_FIRST_SEED=$(SEED) SEEDBED_SIM_SEEDS=$(SIM_SEEDS) tests/cargo test --test plan kept::histories
 	PROPTEST_RNG_SEED=$(SEED) tests/cargo test --test manifests --test plan
 
 # Hostile inputs of their full size.

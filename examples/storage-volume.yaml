@@ -1,5 +1,8 @@
 # Custom volumes. Each lives on one member, and an instance that attaches one is placed there.
 # yaml-language-server: $schema=../schemas/seedbed.schema.json
+config:
+  storage.keep_deleted: 7d   # pruned, rebuilt and overwritten data can be restored for a week
+
 storage_pools:
 - name: data
   driver: dir

@@ -1,6 +1,9 @@
 # A shop in three tiers on three members. It needs an image with the alias `debian`.
 # To change it one member after the other: seedbed apply examples/three-tier.yaml --canary
 # yaml-language-server: $schema=../schemas/seedbed.schema.json
+config:
+  storage.keep_deleted: 7d   # pruned, rebuilt and overwritten data can be restored for a week
+
 storage_pools:
 - name: data
   driver: dir

@@ -20,6 +20,8 @@ mod commits;
 mod crates;
 #[path = "architecture/decoders.rs"]
 mod decoders;
+#[path = "architecture/disposal.rs"]
+mod disposal;
 #[path = "architecture/lessons.rs"]
 mod lessons;
 #[path = "architecture/literals.rs"]
@@ -503,6 +505,7 @@ const OF_SOURCES: &[Rule] =
 /// Rules for what is shipped: `src` without its tests.
 const OF_PRODUCT: &[Rule] = &[
     decoders::json_has_two_decoders,
+    disposal::only_one_module_destroys_data,
     files_are_short,
     nothing_unwraps_outside_tests,
     private_words::names_are_standard_terms,

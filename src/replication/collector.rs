@@ -2,15 +2,16 @@
 //!
 //! The stage `Deleting` is committed first. A restore changes the same record, so the log takes only one of both.
 
+mod step;
+
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::records::{self, CheckedChange};
+use crate::records::{ CheckedChange};
 use crate::state::ReplicationService;
 use seedbed_api::ApiError;
-use seedbed_host::{ContainerMedium, ContainerStep, DesiredContainer, Host, HostError, ObservedVolume};
-use seedbed_kinds::data::{KeptData, KeptRecord, KeptStage, disposal};
-use seedbed_kinds::instance::{Instance, machine_name};
+use seedbed_kinds::data::{KeptData, KeptRecord, KeptStage, };
+use seedbed_kinds::instance::{Instance, };
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::storage_pool::StoragePool;
@@ -18,11 +19,13 @@ use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{ClusterState, Key, MemberName, Timestamp};
 use seedbed_plan::AcceptedLosses;
-use seedbed_plan::kept::collect::{self, KeptUsers};
+use seedbed_plan::kept::collect::{self, };
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::machine::failed;
 use seedbed_service::{ServerCore, store_failed};
 use seedbed_store::TopicSubscription;
+
+pub use step::advance;
 
 /// The pause between two rounds, in which a burst of changes ends.
 const SETTLE: Duration = Duration::from_millis(100);
@@ -43,29 +46,6 @@ pub struct Collector {
 impl Collector {
     pub fn new(service: Arc<ReplicationService>) -> Self {
         Self { service, users: None }
-    }
-
-    /// Does what is due for a record, and returns its changes.
-    async fn advance(
-        &self,
-        record: &KeptRecord<'_>,
-        is_expired: bool,
-        state: &ClusterState,
-    ) -> Result<Vec<CheckedChange>, HostError> {
-        let (host, kept) = (&self.service.server.host, &record.kept);
-        if kept.parts.iter().all(|part| state.get(&StoragePool::key(&part.volume.id.pool)).is_none()) {
-            return Ok(record.forget().into());
-        }
-        let users = KeptUsers::of(kept, state);
-        let has_files = set_aside(host, kept, users).await?;
-        if kept.stage == KeptStage::Deleting && (has_files || !users.is_leaving) {
-            return disposal::destroy(host, kept).await.map(|()| record.forget().into());
-        }
-        let Some(mut next) = collect::next(kept, users, has_files, is_expired) else { return Ok(Vec::new()) };
-        if next.stage == KeptStage::Kept && next.bytes.is_none() {
-            next.bytes = measure(host, kept).await;
-        }
-        Ok(vec![record.change_to(&next)])
     }
 }
 
@@ -99,11 +79,12 @@ impl BackgroundLoop for Collector {
         let (due, mut outcome) = (due(&state, &me, now), Ok(()));
         // No container waits for the volumes of another one.
         for (record, _) in due.iter().filter(|(it, _)| it.kept.retirement.is_none()) {
-            outcome = outcome.and(end_container(&server.host, &record.kept).await.map_err(failed));
+            outcome = outcome.and(step::end_container(&server.host, &record.kept).await.map_err(failed));
         }
         for (record, is_expired) in &due {
-            let advanced =
-                async { commit(&server, self.advance(record, *is_expired, &state).await.map_err(failed)?).await };
+            let advanced = async {
+                commit(&server, advance(&server.host, record, *is_expired, &state).await.map_err(failed)?).await
+            };
             outcome = outcome.and(advanced.await);
         }
         let is_leader = store.leadership().borrow().is_me;
@@ -133,41 +114,4 @@ async fn commit(server: &ServerCore, changes: Vec<CheckedChange>) -> Result<(), 
     }
     let write = seedbed_service::commit::entry(&server.replica, "collector", changes.into_iter().unzip());
     seedbed_service::commit::submit(server, write, &AcceptedLosses::Nothing).await.map(drop)
-}
-
-/// Kills the container and removes its configuration, unless a later instance has the name by now.
-async fn end_container(host: &Host, kept: &KeptData) -> Result<(), HostError> {
-    let container = DesiredContainer::bare(machine_name(&kept.object), kept.uid);
-    if host.containers.observe(&container).await?.is_some_and(|it| it.medium == ContainerMedium::Ours) {
-        host.containers.act(&container, &ContainerStep::Kill).await?;
-        host.network.reserve(&container.name, &[]).await?;
-        host.containers.act(&container, &ContainerStep::Remove).await?;
-    }
-    Ok(())
-}
-
-/// Returns whether the files are set aside. After a failover no object is left on this member to do that, so it is done here.
-async fn set_aside(host: &Host, kept: &KeptData, users: KeptUsers) -> Result<bool, HostError> {
-    let Some((retirement, part)) = kept.retirement.as_ref().zip(kept.parts.first()) else {
-        end_container(host, kept).await?;
-        for part in &kept.parts {
-            disposal::set_aside(host, &part.volume, &kept.volume(part)).await?;
-        }
-        return Ok(true);
-    };
-    let has_them = |it: ObservedVolume| match retirement.request {
-        // The new files pass through the same place.
-        Some(request) => it.is_made && it.fulfilled < request,
-        // Snapshots are renamed first, and count by themselves once nothing will follow.
-        None => it.is_made || !users.is_leaving,
-    };
-    Ok(host.volumes.observe(&kept.volume(part)).await?.is_some_and(has_them))
-}
-
-async fn measure(host: &Host, kept: &KeptData) -> Option<u64> {
-    let mut bytes = 0;
-    for part in &kept.parts {
-        bytes += host.volumes.measure(&kept.volume(part).id).await.ok()??;
-    }
-    Some(bytes)
 }

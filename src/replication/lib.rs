@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use seedbed_reconcile::background::LoopDriver;
 
+pub use collector::advance as collect;
 pub use moves::MemberReplication;
 pub use overview::metrics;
 pub use routes::routes;

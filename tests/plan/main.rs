@@ -13,6 +13,7 @@ mod history;
 mod impacts;
 mod instances;
 mod joins;
+mod kept;
 mod laws;
 mod overlay;
 mod ownership;

@@ -206,6 +206,21 @@ impl<'a> KeptRecord<'a> {
         Self::all(state).filter(|it| matches!(it.kept.stage, KeptStage::Pending | KeptStage::Kept))
     }
 
+    /// The record for the files that an object gives up with a request, or without one with its removal.
+    pub fn awaiting(key: &Key, uid: Revision, request: Option<Revision>, state: &'a ClusterState) -> Option<Self> {
+        let id = state.get(key).filter(|it| it.uid == uid).and_then(DataId::of);
+        let is_meant = |Self { kept, .. }: &Self| {
+            // The object may have been renamed since the request, or since its actuator has read it.
+            let is_own = |it: &Retirement| match kept.uid == uid {
+                true => kept.object == *key,
+                false => request.is_some() && id.as_ref() == Some(&it.data),
+            };
+            let is_open = kept.stage != KeptStage::Deleting && (request.is_some() || kept.stage != KeptStage::Kept);
+            is_open && kept.retirement.as_ref().is_some_and(|it| it.request == request && is_own(it))
+        };
+        Self::all(state).filter(is_meant).max_by_key(|it| it.record.uid)
+    }
+
     /// One of the records with files in a storage pool.
     pub fn in_pool(pool: &Key, state: &'a ClusterState) -> Option<Self> {
         let mut all = (pool.kind.as_str() == StoragePool::KIND).then(|| Self::all(state))?;

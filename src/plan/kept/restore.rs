@@ -93,8 +93,18 @@ pub fn reattached(record: &KeptRecord<'_>, state: &ClusterState) -> Option<Objec
     })
 }
 
+/// The request to restore the root that the turn of an instance names; `None` unless that is kept on its member.
+pub fn kept_root(instance: &Object, state: &ClusterState) -> Option<(Vec<Expect>, Vec<Change>)> {
+    let turn = InstanceTurn::of(&instance.spec)?;
+    let record = KeptRecord::all(state)
+        .find(|it| Some(it.id()) == turn.kept.as_deref() && it.kept.stage == KeptStage::Restoring)?;
+    let mut put = in_place(&record, instance, state)?;
+    InstanceTurn { rebuild: None, kept: None, ..turn }.write(&mut put.spec);
+    Some((vec![Expect::unchanged(instance), Expect::unchanged(record.record)], vec![Change::Put(put)]))
+}
+
 /// The change that gives rebuilt or overwritten files back to their `holder`; `None` if that is on another member by now.
-pub fn in_place(record: &KeptRecord<'_>, holder: &Object, state: &ClusterState) -> Option<Put> {
+fn in_place(record: &KeptRecord<'_>, holder: &Object, state: &ClusterState) -> Option<Put> {
     let (then, undoes) = (record.objects(state).pop()?, record.kept.retirement.as_ref()?.request?);
     let mut put = unchanged(holder);
     put.spec.0.remove("restore");

@@ -10,17 +10,17 @@ use crate::images::pull::{Pull, remote_of};
 use crate::images::remote::{OnProgress, progress_text};
 use seedbed_api::{ApiError, InstanceSource, InstancesPost};
 use seedbed_host::{RemoteImage, RemoteImageError};
-use seedbed_kinds::data::{DataId, KeptData, KeptRecord, KeptStage};
+use seedbed_kinds::data::{DataId, KeptData, KeptRecord, };
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{keys_of_image, rebuilt_config};
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_kinds::snapshots::RestoreRequest;
 use seedbed_model::{
-    Change, ClusterState, Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Revision, Spec,
+      Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Revision, Spec,
 };
 use seedbed_plan::AcceptedLosses;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::commit::{self, Changes, commit_losing};
+use seedbed_service::commit::{self,  commit_losing};
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::records;
@@ -131,7 +131,7 @@ pub async fn resolve(
         if turn.is_none() && instance.spec.text("image") != name {
             return Ok(Default::default());
         }
-        if let Some(changes) = turn.clone().and_then(|turn| kept_root(instance, turn, &state)) {
+        if let Some(changes) = turn.as_ref().and_then(|_| seedbed_plan::kept::restore::kept_root(instance, &state)) {
             return Ok(changes);
         }
         let image = create::image(server, &key.project, &local).map_err(|error| ApiError {
@@ -152,14 +152,6 @@ fn with_kept_root(key: &Key, known: &PartialState) -> ReadSet {
     let id = known.state.get(key).and_then(|instance| InstanceTurn::of(&instance.spec)?.kept);
     let records = id.iter().flat_map(|id| [KeptData::KIND, KeptRecord::OBJECTS_KIND].map(|kind| Key::new(kind, id)));
     ReadSet { keys: records.chain([key.clone()]).collect(), ..ReadSet::default() }
-}
-
-/// The request to restore the root that a turn names; `None` unless that is kept on the member of the instance.
-fn kept_root(instance: &Object, turn: InstanceTurn, state: &ClusterState) -> Option<Changes> {
-    let record = KeptRecord::all(state).find(|it| it.kept.stage == KeptStage::Restoring)?;
-    let mut put = seedbed_plan::kept::restore::in_place(&record, instance, state)?;
-    InstanceTurn { rebuild: None, kept: None, ..turn }.write(&mut put.spec);
-    Some((vec![records::unchanged(instance), records::unchanged(record.record)], vec![Change::Put(put)]))
 }
 
 /// The spec of an instance whose root is still to be made of this image.

@@ -45,7 +45,7 @@ fn restart_as(node: &mut Node, program: &str) {
     node.wait_ready();
 }
 
-fn roll_to(lab: &Lab, program: &str, version: &str) {
+fn roll_to(lab: &Lab, program: &str, version: &str, level: u64) {
     lab.nodes.iter().for_each(|node| install(node, program));
     for name in ["node1", "node2", "node3"] {
         lab.nodes[0].run_ok(&["cluster", "upgrade", name, "--no-evacuate"]);
@@ -56,23 +56,64 @@ fn roll_to(lab: &Lab, program: &str, version: &str) {
     }
     wait_for(&format!("{version} on all members"), TIMEOUT, || {
         let status = upgrade(&lab.nodes[0]);
-        status["level"] == 1 && (0..3_usize).all(|at| status["members"][at]["version"] == version)
+        status["level"] == level && (0..3_usize).all(|at| status["members"][at]["version"] == version)
     });
 }
 
 #[test]
 #[ignore = "make test-upgrade"]
 fn three_members_with_running_containers_roll_from_a5b9871b_and_back_under_load() {
-    roll_both_ways("a5b9871b", "0.1.0");
+    roll_both_ways("a5b9871b", "0.1.0", 1);
 }
 
 #[test]
 #[ignore = "make test-upgrade"]
 fn three_members_with_running_containers_roll_from_47866fb4_and_back_under_load() {
-    roll_both_ways("47866fb4", "0.2.0");
+    roll_both_ways("47866fb4", "0.2.0", 1);
 }
 
-fn roll_both_ways(commit: &str, old_version: &str) {
+#[test]
+#[ignore = "make test-upgrade"]
+fn three_members_with_running_containers_roll_from_6b3c8e9a_and_back_under_load() {
+    roll_both_ways("6b3c8e9a", "0.3.0", 2);
+}
+
+#[test]
+#[ignore = "make test-upgrade"]
+fn the_data_and_the_history_of_6b3c8e9a_have_their_ids_at_level_3() {
+    let old = release("6b3c8e9a");
+    with(&THREE, |lab| {
+        start_all_as(lab, &old);
+        let image = furnish(lab);
+        let push = |instances: &str| {
+            lab.write("site.yaml", &format!("profiles: [{{name: other}}]\ninstances: [{instances}]"));
+            lab.sh(0, "seedbed apply site.yaml --source site --prune", &[]);
+        };
+        lab.sh(
+            0,
+            &format!("seedbed image import {image} --alias busybox; mkdir none; seedbed source add site --path none"),
+            &[],
+        );
+        lab.sh(0, "seedbed source suspend site --for 1h", &[]);
+        push("{name: db, image: busybox, state: running, delete: allow}");
+        let first = crate::interplay::revision(lab);
+        lab.sh(0, "seedbed exec db -- sh -c 'echo mine >/root/witness'", &[]);
+        push("{name: orders, renamed_from: db, image: busybox, state: running, delete: allow}");
+        lab.nodes.iter().for_each(|node| install(node, PROGRAM));
+        for name in ["node1", "node2", "node3"] {
+            lab.nodes[0].run_ok(&["cluster", "upgrade", name, "--no-evacuate"]);
+            wait_whole(lab);
+            if name == "node1" {
+                lab.sh(1, "seedbed config set storage.keep_deleted=1h", &["needs level 3", "node2, node3"]);
+            }
+        }
+        lab.until("seedbed config set storage.keep_deleted=1h");
+        push("");
+        lab.sh(0, &format!("seedbed rollback {first}; seedbed exec db -- cat /root/witness"), &["from_kept", "mine"]);
+    });
+}
+
+fn roll_both_ways(commit: &str, old_version: &str, level: u64) {
     let old = release(commit);
     with(&THREE, |lab| {
         start_all_as(lab, &old);
@@ -92,7 +133,7 @@ fn roll_both_ways(commit: &str, old_version: &str) {
             let (running, stop) = channel::<()>();
             let writer = scope.spawn(move || write_until(lab, &stop));
             for (program, version) in [(PROGRAM, env!("CARGO_PKG_VERSION")), (old.as_str(), old_version)] {
-                roll_to(lab, program, version);
+                roll_to(lab, program, version, level);
                 wait_instances(one, "c1 Running node1, c2 Running node2, c3 Running node3");
                 assert_eq!(pids(), before, "a container was restarted on the way to {version}");
                 for name in names {
@@ -148,13 +189,13 @@ fn level_2_is_refused_until_the_upgrade_is_final_and_then_keeps_47866fb4_out() {
         lab.sh(0, "seedbed apply new.yaml --merge", &[]);
 
         install(&lab.nodes[2], &old);
-        lab.sh(1, "seedbed cluster upgrade node3", &["level 2 is finalized"]);
+        lab.sh(1, "seedbed cluster upgrade node3", &["level 3 is finalized"]);
         lab.nodes[2].stop();
         let dump = "python3 -c 'import sqlite3, sys; [print(*sqlite3.connect(f).iterdump()) for f in sys.argv[1:]]' node3/database/*.db";
         let before = lab.sh(0, dump, &["INSERT"]);
         lab.nodes[2].start();
         lab.nodes[2].wait_dead();
-        assert!(lab.nodes[2].log().contains("this cluster has switched to level 2"));
+        assert!(lab.nodes[2].log().contains("this cluster has switched to level 3"));
         assert!(lab.sh(0, dump, &[]) == before, "the old program has changed the databases");
         install(&lab.nodes[2], PROGRAM);
         lab.nodes[2].start();

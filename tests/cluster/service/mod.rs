@@ -3,6 +3,7 @@
 mod drill;
 mod files;
 mod health;
+mod kept;
 mod loading;
 mod order;
 mod rollback;

@@ -22,7 +22,7 @@ fn an_apply_that_fails_its_first_wave_is_rolled_back() {
             lab,
             (2, "plan --rollback"),
             &site(204).replace("box", "crate"),
-            &["web-1: a rollback would rebuild it"],
+            &["they are not kept once the apply is final"],
         );
     });
 }
