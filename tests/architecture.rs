@@ -320,7 +320,7 @@ fn kinds_refer_to_each_other_by_key_only(source: &Source) -> Vec<String> {
 }
 
 /// The rooms of `kinds` that belong to no kind.
-const SHARED_BY_KINDS: [&str; 3] = ["records", "registry", "tables"];
+const SHARED_BY_KINDS: [&str; 4] = ["data", "records", "registry", "tables"];
 
 /// The folder of the kind that a file belongs to.
 fn kind_folder(source: &Source) -> Option<String> {

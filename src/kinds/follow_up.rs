@@ -42,6 +42,12 @@ pub struct InstanceTurn {
     /// The kept root that this rebuild restores, instead of unpacking the image.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kept: Option<String>,
+    /// How long the plan has promised to keep the root that this rebuild replaces.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kept_for: Option<String>,
+    /// The name that the image of that root was declared with.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub earlier_image: Option<String>,
     /// Whether all earlier waves are done.
     pub is_due: bool,
     /// Whether it had an address before. It is not ready until it has one again.

@@ -94,14 +94,15 @@ pub(crate) fn compute(
     rng: &mut dyn Rng,
 ) -> (Plan, PlanFindings) {
     let (mut plan, mut findings) = with_returning(&goal, &[], state, context, rng);
-    let (returning, errors) = match goal.past {
+    let (returning, remarks) = match goal.past {
         Some(past) => (Returning::of_rollback(&plan, past, state), Vec::new()),
         None => Returning::of_manifest(&plan, goal.desired, state, context),
     };
     if !returning.is_empty() {
         (plan, findings) = with_returning(&goal, &returning, state, context, rng);
     }
-    findings.all.extend(errors);
+    plan.notes.extend(remarks.iter().filter(|it| !it.is_error()).cloned());
+    findings.all.extend(remarks);
     (plan, findings)
 }
 
@@ -121,7 +122,7 @@ fn with_returning(
     let assumed = successions.assumed(&wanted);
     let input = PlanInput { unchecked: goal.unchecked.clone(), ..input(desired, &wanted, &assumed, context, hosts) };
     findings.all.extend(check_declarations(desired, &input));
-    findings.all.extend(returning.iter().filter(|_| past.is_none()).map(Returning::note));
+
     let Compared { mut changes, unchanged, mut refused } = compare(&input, &mut findings, rng);
     let compared = changes.len();
     let mut completed = Completed::default();
@@ -167,8 +168,12 @@ fn with_returning(
     let is_added = |(planned, _): &&(PlannedChange, Change)| planned.at.is_none() && wanted.contains_key(&planned.key);
     let unchanged =
         unchanged.saturating_sub(if changes.len() > compared { changes.iter().filter(is_added).count() } else { 0 });
+    let is_refused = findings.has_error();
+    findings.all.extend(returning.iter().filter(|_| past.is_none()).map(|it| it.note(is_refused)));
     let input = PlanInput { state: stored, ..input };
     let mut plan = Plan { waves, ..assemble(&input, (changes, completed.changes), unchanged, findings.all.clone()) };
+    plan.promise_retention(stored);
+    plan.restore_roots(*past, stored);
     plan.planned_write.seed = rng.seed();
     plan.summary.barred = refused.len();
     for (at, planned) in refused.into_iter().rev() {

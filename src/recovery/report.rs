@@ -12,7 +12,9 @@ pub fn differences(present: &ClusterState, restored: &ClusterState) -> Vec<Strin
     let sentences = [
         sentence("Forgotten", present, |now| same(restored, now).is_none()),
         sentence("Set back", present, is_changed),
-        sentence("Restored, without files that were deleted", restored, |then| same(present, then).is_none()),
+        sentence("Restored, without files that were deleted and not kept", restored, |then| {
+            same(present, then).is_none()
+        }),
     ];
     sentences.into_iter().flatten().collect()
 }

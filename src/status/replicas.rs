@@ -54,7 +54,7 @@ fn mebibytes(bytes: u64) -> String {
 /// How long data is kept.
 pub fn until(kept: &KeptStatus) -> &str {
     match &kept.until {
-        None => "it is deleted",
+        None => "you delete it",
         Some(_) if kept.held && kept.until == kept.retired_at => "its apply is final",
         Some(until) => until,
     }
@@ -94,7 +94,10 @@ pub fn problems(overview: &ReplicationOverview) -> Vec<(String, String)> {
 fn pinned_problem(kept: &KeptStatus) -> (String, String) {
     let KeptStatus { id, instance, member, cause, .. } = kept;
     let problem = format!("{member} keeps the {cause} files of {instance} until you decide (size: {})", size(kept));
-    (problem, format!("To restore them: seedbed kept restore {id} · to delete them: seedbed kept delete {id}"))
+    (
+        problem,
+        format!("To restore them: seedbed kept restore {id} [--as NAME] · to delete them: seedbed kept delete {id}"),
+    )
 }
 
 fn kept_problem(kept: &KeptStatus) -> (String, String) {

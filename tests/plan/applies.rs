@@ -37,6 +37,15 @@ pub fn content(world: &World) -> String {
     objects.map(shown).collect()
 }
 
+/// The [`content`] of [`FIRST`] after the rollback of [`SECOND`], whose protection stays.
+pub fn still_protected(content: &str) -> String {
+    let line = |line: &str| match line.starts_with("profile/web ") {
+        true => line.replace("protect: false", "protect: true"),
+        false => line.to_owned(),
+    };
+    content.split_inclusive('\n').map(line).collect()
+}
+
 /// A manifest, and what becomes of it in [`SECOND`].
 pub const FIRST: &str = "
 storage_pools: [{name: data, driver: dir, members: {node1: {source: /srv/one}}}]

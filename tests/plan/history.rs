@@ -7,7 +7,7 @@ use seedbed::plan::{
     Action, Context, Mode, Occasion, Plan, PriorState, RenderOptions, applied_changes, applies_since, revert,
 };
 
-use crate::applies::{FIRST, SECOND, content, records, stamp, typed};
+use crate::applies::{FIRST, SECOND, content, records, stamp, still_protected, typed};
 use crate::world::{Lcg, World, manifest};
 
 fn before(world: &World, record: &Object) -> PriorObjects {
@@ -77,7 +77,7 @@ fn the_way_back_restores_what_was_declared_and_removes_what_was_not_there() {
       - storage-pool/fast  dir     did not exist before
     ");
     go_back(&mut world, first);
-    assert_eq!(content(&world), was);
+    assert_eq!(content(&world), still_protected(&was));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use seedbed::model::{Command, Desired, Key, Reply, Revision, Timestamp};
 use seedbed::plan::lxd::Stamp;
 use seedbed::plan::{Action, Confirm, Context, Mode, Occasion, PriorState, Rollback, expect_no_pending, roll_back};
 
-use crate::applies::{FIRST, SECOND, content, records, stamp, typed};
+use crate::applies::{FIRST, SECOND, content, records, stamp, still_protected, typed};
 use crate::world::{Lcg, World, manifest};
 
 /// Applies, to be confirmed where that is said.
@@ -69,7 +69,7 @@ fn what_nobody_confirms_goes_back_to_exactly_what_was() {
     assert_eq!(waiting.back_to, Some(records(&world)[0].uid));
     let taken = go_back(&mut world);
     assert_eq!(left(&taken), [""; 0]);
-    assert_eq!(content(&world), was);
+    assert_eq!(content(&world), still_protected(&was));
     assert!(
         world.state().get(&PendingConfirmation::key()).is_none() && world.state().get(&AppliedObjects::key()).is_none()
     );

@@ -8,6 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::fields::{LINEAGE, Predecessor};
 use crate::custom_volume::VolumeName;
 use crate::instance::{Instance, InstanceIdentity, machine_name};
 use sha2::{Digest, Sha256};
@@ -19,22 +20,10 @@ use seedbed_model::{ClusterState, Key, Object, Phase, Revision, Spec};
 use crate::registry::Resource;
 use serde_json::json;
 
-/// The field of the stored spec with the [predecessors]. No manifest or request can write it.
-pub const LINEAGE: &str = "lineage";
-
 /// Renames, moves, failovers, rebuilds and restores in place keep it. A copy gets a new one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct DataId(String);
-
-/// An earlier holder of the data.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Predecessor {
-    /// Its key.
-    pub key: Key,
-    /// Distinguishes it from other objects that had this key.
-    pub uid: Revision,
-}
 
 impl DataId {
     /// The id of an instance or a volume; `None` for any other object.

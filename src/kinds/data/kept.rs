@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::data::DataId;
+use crate::data::{DataId, KeptRestore, KeptUse};
 use crate::instance::machine_name;
 use crate::records::history::PriorObjects;
 use crate::replication::ReplicatedPart;
@@ -57,6 +57,9 @@ pub struct Retirement {
     /// It also stays while one of these [applies is open](super::open_applies).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub held_by: Vec<String>,
+    /// The names that the object had before its last one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_names: Vec<String>,
 }
 
 /// How an object gives up its files.
@@ -246,6 +249,11 @@ impl<'a> KeptRecord<'a> {
     pub fn objects_in(record: &Object) -> Vec<Object> {
         let prior: PriorObjects = record.spec.read().unwrap_or_default();
         prior.objects.into_iter().filter_map(|it| it.object).collect()
+    }
+
+    /// The request to give one of its parts to an object.
+    pub fn request(&self, part: usize, usage: KeptUse) -> Option<KeptRestore> {
+        Some(KeptRestore { record: self.id().to_owned(), volume: self.kept.volume(self.kept.parts.get(part)?), usage })
     }
 
     /// The change to other content, with its precondition.

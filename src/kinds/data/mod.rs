@@ -1,14 +1,16 @@
 //! The data of instances and volumes: its identity, and how it is retired, brought back and destroyed.
 
 pub mod disposal;
+mod fields;
 mod id;
 mod kept;
 mod restore;
 mod retention;
 mod volume;
 
-pub use id::{DataId, LINEAGE, Predecessor, holders, holds_data, includes, inherit, predecessors};
+pub use fields::{FROM_KEPT, LINEAGE, Predecessor};
+pub use id::{DataId, holders, holds_data, includes, inherit, predecessors};
 pub use kept::{KeptData, KeptRecord, KeptStage, LossCause, Retirement};
-pub use restore::{FROM_KEPT, KeptRestore, KeptUse, last_overwrite};
+pub use restore::{KeptRestore, KeptUse, last_overwrite};
 pub use retention::{KEEP_DELETED, open_applies, read_retention, retention};
 pub use volume::{attached_volumes, volume_of};

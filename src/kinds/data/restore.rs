@@ -4,15 +4,13 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::fields::FROM_KEPT;
 use crate::backups::FROM_BACKUP;
 use seedbed_host::{
     DesiredVolume, HostError, MemberServices, ObservedVolume, Overwrite, StepContext, VolumeSource, VolumeStep,
 };
 use seedbed_model::{Key, ReasonCode, Revision, Spec, Version};
 use serde_json::json;
-
-/// The field of the stored spec. No manifest or request can write it.
-pub const FROM_KEPT: &str = "from_kept";
 
 /// The latest such request of an object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -209,7 +209,6 @@ impl Actuator<MemberServices> for InstanceActuator {
                 | Step::AwaitReady
                 | Step::Fetch(_)
                 | Step::Receive(..)
-                | Step::Recover(..)
                 | Step::Root(_, VolumeStep::Make(_) | VolumeStep::Rebuild { .. })
                 | Step::Container(ContainerStep::Stop { .. })
         )

@@ -162,8 +162,12 @@ impl Actuator<MemberServices> for VolumeActuator {
     fn is_cancellable(&self, step: &StepOn) -> bool {
         match step {
             StepOn::Local(_, step) => matches!(step, VolumeStep::Make(source) if *source != VolumeSource::Empty),
-            StepOn::Receive(..) | StepOn::Recover(..) => true,
-            StepOn::Promote(..) | StepOn::FromKept(..) | StepOn::Release(_) | StepOn::ShutDownUsers(_) => false,
+            StepOn::Receive(..) => true,
+            StepOn::Recover(..)
+            | StepOn::Promote(..)
+            | StepOn::FromKept(..)
+            | StepOn::Release(_)
+            | StepOn::ShutDownUsers(_) => false,
         }
     }
 

@@ -38,7 +38,7 @@ pub async fn rename(site: &VolumeContext<'_>, from: &str) -> Result<(), HostErro
     if !driver.open(&earlier.main()).await? {
         return Err(HostError::permanent(doing, ReasonCode::VolumeMissing, format!("there is no volume `{from}`")));
     }
-    Mark { uid, ..Mark::read(&earlier.volume()).unwrap_or_default() }.save(&earlier.volume()).await?;
+    driver.save_mark(&earlier.main(), Mark { uid, ..Mark::read(&earlier.volume()).unwrap_or_default() }).await?;
     driver.rename(&earlier.main(), &place.main()).await
 }
 

@@ -44,9 +44,11 @@ pub async fn swap(site: &VolumeContext<'_>, keep_as: Option<&DesiredVolume>) -> 
         driver.rename(&place.staging(), &aside.main()).await?;
         return super::drivers::exchange(&aside.volume(), &place.volume()).await;
     }
-    driver.copy(&place.main(), &aside.staging(), mark.size, guard.context).await?;
+    // A full ZFS volume is a little larger than its quota.
+    let size = mark.size.filter(|_| driver.zfs().is_none());
+    driver.copy(&place.main(), &aside.staging(), size, guard.context).await?;
     let mark = Mark { uid: kept.uid, ..mark };
-    // The clone of a full volume takes no new mark.
+    // The copy of a full volume takes no new mark.
     if Mark::read(&aside.staging().path).as_ref() != Some(&mark) {
         mark.write(&aside.staging().path)?;
     }

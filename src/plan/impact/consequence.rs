@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::lost_files::{AWAITS_RESTORE, awaits_restore};
 use crate::change::{Action, FieldChange, PlannedChange};
 use crate::overlay::Overlay;
-use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::{LossCause, holds_data};
@@ -18,8 +17,8 @@ use seedbed_kinds::instance::power::is_up;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::value::read_size;
-use seedbed_kinds::{data, effective_key, host_access};
-use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy, ProjectName, millis};
+use seedbed_kinds::{effective_key, host_access};
+use seedbed_model::{ByteSize, ClusterState, Config, Key, MemberName, Object, PlacementPolicy, ProjectName};
 
 /// A consequence of a planned change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -100,28 +99,6 @@ impl Consequence {
             Some(quota) => format!("lowers the quota to {}; {used} are in use", ByteSize(quota)),
             None => format!("{} ({used})", self.message),
         };
-    }
-}
-
-impl Plan {
-    /// Says of each loss whether a cluster that retires data keeps it. `state` is what the plan was made on.
-    #[doc(hidden)]
-    pub fn show_retention(&mut self, state: &ClusterState) {
-        let (server, after) = (Key::server(), Overlay::after(state, &self.planned_write.changes));
-        let retention = data::retention(state.get(&server).map(|it| &it.spec).into_iter().chain(after.spec(&server)));
-        let is_loss =
-            |it: &&mut Consequence| matches!(it.kind, ConsequenceKind::DataDeleted | ConsequenceKind::RootReplaced);
-        for consequence in self.consequences.iter_mut().filter(is_loss) {
-            let change = self.changes.iter().find(|it| it.key == consequence.key);
-            let is_there = |it: &&PlannedChange| state.get(&it.stored_key()).is_some_and(|it| !it.is_lost());
-            let Some((id, _)) = change.filter(is_there).and_then(|it| it.loss(state)) else { continue };
-            consequence.data_id = Some(id.to_string());
-            consequence.kept_ms = Some(retention.map_or(0, |(time, _)| millis(time)));
-            consequence.message += &match retention {
-                Some((_, time)) => format!("; they are kept for {time}"),
-                None => "; they are not kept once the apply is final".to_owned(),
-            };
-        }
     }
 }
 

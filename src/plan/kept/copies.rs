@@ -1,16 +1,16 @@
 //! New objects that begin with a copy of kept data, beside those that had it.
 
-use super::restore::request;
 use seedbed_kinds::data::{KeptData, KeptRecord, KeptUse, LossCause};
 use seedbed_kinds::{self as kinds, data, secrets};
 use seedbed_model::{ClusterState, Code, Config, Key, Object, Put, Spec, Stage};
 use serde_json::{Value, json};
 
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::directives::IMAGE;
 
 /// The fields that a copy gets. It is stopped, and takes part in no service.
 const COPIED: [&str; 8] =
-    ["description", "architecture", "image", "profiles", "config", "devices", "snapshots", "root_volume"];
+    ["description", "architecture", IMAGE, "profiles", "config", "devices", "snapshots", "root_volume"];
 /// The keys of a device that two instances cannot share.
 const ADDRESSES: [&str; 3] = ["ipv4.address", "ipv6.address", "hwaddr"];
 
@@ -26,7 +26,7 @@ pub fn of(record: &KeptRecord<'_>, name: &str, state: &ClusterState) -> Result<V
         let mut put =
             copy(object, own.unwrap_or_else(|| Key { name: name.to_owned(), ..part.key.clone() }), &record.kept);
         must_be_new(&put, state)?;
-        request(record, index, KeptUse::Copy).ok_or_else(unknown)?.write(&mut put.spec);
+        record.request(index, KeptUse::Copy).ok_or_else(unknown)?.write(&mut put.spec);
         puts.push(put);
     }
     let (first, volumes) = puts.split_first_mut().ok_or_else(unknown)?;

@@ -1,16 +1,23 @@
 //! The data that a plan lists as lost, and the data that an entry really gives up. The second knows no planner.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
-use crate::{Action, Plan, PlannedChange};
+use crate::{Action, FieldChange, Overlay, Plan, PlannedChange};
 use seedbed_kinds::data::{DataId, LossCause};
 use seedbed_kinds::replication::TAKEOVER;
 use seedbed_kinds::snapshots::RestoreRequest;
-use seedbed_model::{Change, ClusterState, Key, Object, Phase, Put, Revision, Spec};
+use seedbed_model::{Change, ClusterState, Key, Object, Phase, Put, Revision, Spec, millis};
 use serde::Deserialize;
 
+use crate::impact::consequence::{Consequence, ConsequenceKind};
 use seedbed_kinds::data;
 use seedbed_kinds::follow_up::InstanceTurn;
+
+/// The field of a change that says how long its lost data is kept.
+const KEPT_FOR: &str = "kept_for";
+/// In the place of that time in a turn: the root is kept even without the server key.
+pub const ALWAYS: &str = "always";
 
 /// The losses that the author of an entry has accepted.
 #[derive(Clone, Debug, Default)]
@@ -18,11 +25,11 @@ pub enum AcceptedLosses {
     /// None.
     #[default]
     Nothing,
-    /// Those that a plan has listed.
-    Listed(BTreeSet<DataId>),
+    /// Those that a plan has listed, each with the time that it has promised to keep the data.
+    Listed(BTreeMap<DataId, Option<Duration>>),
     /// Those of the objects that a request names. What it deletes is destroyed at once.
     Requested(Vec<Key>),
-    /// The files of the object that gets kept data back. They are always kept in turn.
+    /// The files of an object that gets kept data back, or whose rebuild a rollback could not cancel. They are always kept.
     Exchanged(Key),
     /// Any: the released `commit_once` has no way to list them.
     Unchecked,
@@ -38,12 +45,25 @@ pub struct DataLoss<'a> {
 }
 
 impl AcceptedLosses {
+    /// The root of an instance, which a plan has listed when it gave the instance its turn.
+    pub fn of_turn(instance: &Object) -> Self {
+        let time = match InstanceTurn::of(&instance.spec).and_then(|turn| turn.kept_for).as_deref() {
+            Some(ALWAYS) => return Self::Exchanged(instance.key.clone()),
+            time => time.and_then(data::read_retention),
+        };
+        Self::Listed(DataId::of(instance).map(|id| (id, time)).into_iter().collect())
+    }
+
+    pub(super) fn promised_time(&self, id: &DataId) -> Option<Duration> {
+        if let Self::Listed(times) = self { *times.get(id)? } else { None }
+    }
+
     pub(super) fn allow(&self, DataLoss { object, id, cause, .. }: &DataLoss<'_>) -> Result<(), String> {
         let key = &object.key;
         let is_accepted = match self {
             Self::Unchecked => true,
             Self::Nothing => false,
-            Self::Listed(ids) => ids.contains(id),
+            Self::Listed(ids) => ids.contains_key(id),
             Self::Requested(keys) => keys.contains(key),
             Self::Exchanged(named) => named == key,
         };
@@ -62,6 +82,12 @@ impl AcceptedLosses {
 }
 
 impl PlannedChange {
+    /// How long the data that it gives up is kept, also as text.
+    pub(crate) fn retention(&self) -> Option<(Duration, &str)> {
+        let text = self.fields.iter().find(|field| field.path == KEPT_FOR)?.after.as_deref()?;
+        Some((data::read_retention(text)?, text))
+    }
+
     /// The data that this change is meant to give up.
     pub(crate) fn loss(&self, state: &ClusterState) -> Option<(DataId, LossCause)> {
         let cause = match self.action {
@@ -77,7 +103,46 @@ impl Plan {
     /// The losses that its [consequences](Self::consequences) show. `state` is what it was made on.
     #[doc(hidden)]
     pub fn losses(&self, state: &ClusterState) -> AcceptedLosses {
-        AcceptedLosses::Listed(self.changes.iter().filter_map(|change| Some(change.loss(state)?.0)).collect())
+        let listed = |it: &PlannedChange| Some((it.loss(state)?.0, it.retention().map(|(time, _)| time)));
+        AcceptedLosses::Listed(self.changes.iter().filter_map(listed).collect())
+    }
+
+    /// Says of each loss whether a cluster that retires data keeps it. `state` is what the plan was made on.
+    #[doc(hidden)]
+    pub fn show_retention(&mut self, state: &ClusterState) {
+        let is_loss =
+            |it: &&mut Consequence| matches!(it.kind, ConsequenceKind::DataDeleted | ConsequenceKind::RootReplaced);
+        for consequence in self.consequences.iter_mut().filter(is_loss) {
+            let change = self.changes.iter().find(|it| it.key == consequence.key);
+            let is_there = |it: &&PlannedChange| state.get(&it.stored_key()).is_some_and(|it| !it.is_lost());
+            let Some((id, _)) = change.filter(is_there).and_then(|it| it.loss(state)) else { continue };
+            let retention = change.and_then(PlannedChange::retention);
+            consequence.data_id = Some(id.to_string());
+            consequence.kept_ms = Some(retention.map_or(0, |(time, _)| millis(time)));
+            consequence.message += &match retention {
+                Some((_, time)) => format!("; they are kept for {time}"),
+                None => "; they are not kept once the apply is final".to_owned(),
+            };
+        }
+    }
+
+    /// Stores in each loss how long its data is kept. The key may change before the plan is applied, or before a rebuild has its turn.
+    pub(crate) fn promise_retention(&mut self, state: &ClusterState) {
+        let server = Key::server();
+        let after = Overlay::after(state, self.planned_write.changes.iter().filter(|it| subject(it) == Some(&server)));
+        let servers = state.get(&server).map(|it| &it.spec).into_iter().chain(after.spec(&server));
+        let Some(time) = data::retention(servers).map(|(_, text)| text.to_owned()) else { return };
+        for (planned, change) in self.changes.iter_mut().zip(&mut self.planned_write.changes) {
+            if planned.loss(state).is_none() {
+                continue;
+            }
+            planned.fields.push(FieldChange::new(KEPT_FOR, None, Some(time.clone())));
+            if let Change::Put(put) = change
+                && let Some(turn) = InstanceTurn::of(&put.spec)
+            {
+                InstanceTurn { kept_for: Some(time.clone()), ..turn }.write(&mut put.spec);
+            }
+        }
     }
 }
 

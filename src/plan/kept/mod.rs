@@ -9,5 +9,6 @@ pub(crate) mod losses;
 pub mod restore;
 mod retire;
 pub(crate) mod returning;
+pub(crate) mod roots;
 
 pub use retire::{admit, may_concern, read_set};

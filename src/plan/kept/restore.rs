@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::AcceptedLosses;
 use crate::change::unchanged;
 use crate::lxd::Refusal;
 use crate::rules::preconditions::Preconditions;
-use crate::rules::references;
+use crate::rules::{addresses, references};
+use crate::{AcceptedLosses, Action, PlannedChange};
 use seedbed_kinds::backups::BackupRestore;
-use seedbed_kinds::data::{KeptRecord, KeptRestore, KeptStage, KeptUse, LossCause, Retirement};
+use seedbed_kinds::data::{KeptRecord, KeptStage, KeptUse, LossCause, Retirement};
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
 use seedbed_kinds::instance::{IMAGE_KEYS, LAST_POWER, power, with_power};
@@ -16,7 +16,7 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource, Strength, data};
 use seedbed_model::{
-    Assignment, Change, ClusterState, Expect, Key, Management, MemberName, Object, Phase, Placement, Put,
+    Assignment, Change, ClusterState, Expect, Key, Management, MemberName, Object, Phase, Placement, Put, Spec,
 };
 
 /// The entry of `seedbed kept restore`.
@@ -45,7 +45,7 @@ pub fn entry(record: &KeptRecord<'_>, name: Option<&str>, state: &ClusterState) 
         (Some(name), _) => super::copies::of(record, name, state).map_err(refused)?,
         (None, None) => return Err(or_copy(format!("{} has failed over, and has other files now", kept.object))),
         (None, Some(Retirement { cause: LossCause::Deleted, .. })) => {
-            used.splice(0..0, volumes_pruned_with(record, state));
+            used.splice(0..0, volumes_pruned_with(record, state).map_err(or_copy)?);
             used.iter().map(|it| undeleted(it, state)).collect::<Result<_, _>>().map_err(or_copy)?
         }
         (None, Some(retirement)) => {
@@ -57,6 +57,12 @@ pub fn entry(record: &KeptRecord<'_>, name: Option<&str>, state: &ClusterState) 
             vec![in_place(record, holder, state).ok_or_else(elsewhere)?]
         }
     };
+    let planned = |put: &Put| {
+        (PlannedChange::new(put.key.clone(), Action::Update, kinds::variant(&put.spec)), Change::Put(put.clone()))
+    };
+    if let Some(clash) = addresses::clashes(&Vec::from_iter(puts.iter().map(planned)), state).pop() {
+        return Err(or_copy(clash.message));
+    }
     let mut preconditions = Preconditions::on(state);
     preconditions.unchanged(&Key::membership());
     for put in &puts {
@@ -79,7 +85,7 @@ pub fn reattached(record: &KeptRecord<'_>, state: &ClusterState) -> Option<Objec
     };
     spec.0.retain(|field, _| !["origin", "transfer", "restore", FOLLOW_UP].contains(&field.as_str()));
     data::inherit(&mut spec, &old);
-    request(record, 0, KeptUse::Reattach)?.write(&mut spec);
+    record.request(0, KeptUse::Reattach)?.write(&mut spec);
     let mut placement = Placement { assignment: Assignment::Assigned, ..old.placements.values().next()?.clone() };
     placement.config.remove(LAST_POWER);
     let source = old.management.source.clone().filter(|name| state.get(&SourceKind::key(name)).is_some());
@@ -106,27 +112,25 @@ pub fn kept_root(instance: &Object, state: &ClusterState) -> Option<(Vec<Expect>
 /// The change that gives rebuilt or overwritten files back to their `holder`; `None` if that is on another member by now.
 fn in_place(record: &KeptRecord<'_>, holder: &Object, state: &ClusterState) -> Option<Put> {
     let (then, undoes) = (record.objects(state).pop()?, record.kept.retirement.as_ref()?.request?);
-    let mut put = unchanged(holder);
+    let mut put = Put { spec: with_image_of(&then, holder), ..unchanged(holder) };
     put.spec.0.remove("restore");
-    request(record, 0, KeptUse::Overwrite { request: state.revision, undoes, over: holder.version() })?
+    record
+        .request(0, KeptUse::Overwrite { request: state.revision, undoes, over: holder.version() })?
         .write(&mut put.spec);
-    if then.spec.text(IMAGE) != holder.spec.text(IMAGE) {
-        let mut of_image = then.spec.config();
-        of_image.retain(|key, _| key.starts_with(IMAGE_KEYS));
-        put.spec.set_config(&of_image.overlaid(&kinds::instance::without_image_keys(holder)));
-        put.spec.0.insert(IMAGE.to_owned(), then.spec.text(IMAGE).into());
-    }
     power::start_again(&mut put);
     holder.placements.keys().eq([&record.kept.member]).then_some(put)
 }
 
-/// The request for one part of kept data.
-pub(super) fn request(record: &KeptRecord<'_>, part: usize, usage: KeptUse) -> Option<KeptRestore> {
-    Some(KeptRestore {
-        record: record.id().to_owned(),
-        volume: record.kept.volume(record.kept.parts.get(part)?),
-        usage,
-    })
+/// The spec of an instance whose root is that of an `other` version of it.
+pub fn with_image_of(other: &Object, instance: &Object) -> Spec {
+    let mut spec = instance.spec.clone();
+    if other.spec.text(IMAGE) != spec.text(IMAGE) {
+        let mut of_image = other.spec.config();
+        of_image.retain(|key, _| key.starts_with(IMAGE_KEYS));
+        spec.set_config(&of_image.overlaid(&kinds::instance::without_image_keys(instance)));
+        spec.0.insert(IMAGE.to_owned(), other.spec.text(IMAGE).into());
+    }
+    spec
 }
 
 fn undeleted(record: &KeptRecord<'_>, state: &ClusterState) -> Result<Put, String> {
@@ -135,18 +139,37 @@ fn undeleted(record: &KeptRecord<'_>, state: &ClusterState) -> Result<Put, Strin
     if state.get(key).is_some_and(|now| now.phase != Phase::Deleting || now.uid != object.uid) {
         return Err(format!("another {key} exists"));
     }
+    if !has_pool_of(record, &object, state) {
+        return Err(format!("the profiles of {key} name another pool for its root now"));
+    }
     // Its source does not declare it, and would prune it again.
     let management = Some(Management { may_delete: false, ..object.management.clone() });
     Ok(Put { applied: object.applied.clone(), management, ..unchanged(&object) })
 }
 
-/// The latest kept data of each volume that a pruned instance attaches, and that is gone too.
-fn volumes_pruned_with<'a>(record: &KeptRecord<'_>, state: &'a ClusterState) -> Vec<KeptRecord<'a>> {
+/// The kept data of the volumes that a pruned instance attaches, and that were pruned with it or later.
+fn volumes_pruned_with<'a>(record: &KeptRecord<'_>, state: &'a ClusterState) -> Result<Vec<KeptRecord<'a>>, String> {
     let objects = record.objects(state);
     let attached = objects.iter().flat_map(|it| data::attached_volumes(it, &record.kept.member, state));
-    let gone: BTreeSet<Key> = attached.map(|(key, _)| key).filter(|key| state.get(key).is_none()).collect();
-    let pruned = || KeptRecord::available(state).filter(|it| it.kept.cause() == Some(LossCause::Deleted));
-    gone.iter().filter_map(|key| pruned().filter(|it| it.kept.object == *key).max_by_key(|it| it.record.uid)).collect()
+    let is_pruned_since =
+        |it: &KeptRecord<'_>| it.kept.cause() == Some(LossCause::Deleted) && it.record.uid >= record.record.uid;
+    let mut all = Vec::new();
+    for key in attached.map(|(key, _)| key).collect::<BTreeSet<Key>>() {
+        let pruned = KeptRecord::available(state).filter(|it| it.kept.object == key).filter(is_pruned_since);
+        match pruned.min_by_key(|it| it.record.uid) {
+            None if state.get(&key).is_none() => {
+                return Err(format!("it attaches {key}, which was renamed, moved or deleted"));
+            }
+            pruned => all.extend(pruned),
+        }
+    }
+    Ok(all)
+}
+
+/// Whether an object would look for its files in the pool of the kept ones. A profile may name another pool by now.
+pub(super) fn has_pool_of(record: &KeptRecord<'_>, object: &Object, state: &ClusterState) -> bool {
+    data::volume_of(object, state)
+        .is_none_or(|volume| record.kept.parts.iter().all(|it| it.volume.id.pool == volume.id.pool))
 }
 
 fn must_be_idle(holder: &Object, member: &MemberName, state: &ClusterState) -> Result<(), String> {

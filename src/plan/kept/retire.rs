@@ -78,8 +78,8 @@ impl RetirementTerms<'_> {
         let held_by = if is_planned { data::open_applies(self.after.state(), Some(&object.key)) } else { Vec::new() };
         let servers =
             self.before.get(&Key::server()).map(|it| &it.spec).into_iter().chain(self.after.spec(&Key::server()));
-        let until = match data::retention(servers) {
-            Some((time, _)) => Some(self.at.after(time)),
+        let until = match data::retention(servers).map(|(time, _)| time).max(self.accepted.promised_time(&loss.id)) {
+            Some(time) => Some(self.at.after(time)),
             None if matches!(self.accepted, AcceptedLosses::Exchanged(_)) => None,
             None if held_by.is_empty() => return None,
             None => Some(self.at),
@@ -101,6 +101,7 @@ impl RetirementTerms<'_> {
                 version: object.version(),
                 until,
                 held_by,
+                earlier_names: data::predecessors(object).into_iter().map(|it| it.key.name).collect(),
             }),
         })
     }

@@ -1,12 +1,12 @@
 //! Objects that a plan would create empty, although the data that they had is kept. The plan is made again on a state in which
 //! they are stored, so their declarations are compared with what they were.
 
-use super::restore::reattached;
+use super::restore::{has_pool_of, reattached};
+use super::roots;
 use crate::context::Context;
 use crate::succession::namesakes::named;
-use crate::{Action, FieldChange, MemberRow, Plan, PlannedChange, PriorState};
+use crate::{Action, FieldChange, MemberRow, Overlay, Plan, PlannedChange, PriorState};
 use seedbed_kinds::data::{DataId, FROM_KEPT, KeptData, KeptRecord, KeptStage, LossCause};
-use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::project::Project;
@@ -28,7 +28,9 @@ pub struct Returning<'a> {
 
 /// Adds what the return of the declared objects needs to a read set. That is rare, so it reads whole kinds.
 pub fn read(reads: &mut ReadSet, desired: &Desired, known: &PartialState) {
+    reads.keys.insert(Key::server());
     reads.kinds.extend(desired.objects.keys().any(DataId::applies_to).then(|| KeptData::KIND.into()));
+    roots::read(reads, &known.state);
     let is_declared =
         |it: &KeptRecord<'_>| desired.objects.iter().any(|(key, declared)| names(key, declared, &it.kept.object));
     for record in pruned(&known.state).filter(is_declared) {
@@ -51,12 +53,28 @@ fn creations<'a>(plan: &'a Plan, state: &'a ClusterState) -> impl Iterator<Item 
 
 /// Whether a declaration has the name of an `earlier` object, or is renamed from it. An empty `renamed_from` asks for a new one.
 fn names(key: &Key, declared: &Declared, earlier: &Key) -> bool {
-    let last_word = |name: &str| name.split('@').next().and_then(|it| it.rsplit('/').next()).map(str::to_owned);
     key.kind == earlier.kind
         && match named(key, declared) {
             Some("") => false,
             named => key.name == earlier.name || named.is_some_and(|name| last_word(name) == last_word(&earlier.name)),
         }
+}
+
+/// A name without its pool and its member.
+fn last_word(name: &str) -> Option<&str> {
+    name.split('@').next()?.rsplit('/').next()
+}
+
+/// The warning for a new object that begins empty, although kept data has had its name.
+fn begins_empty(key: &Key, record: &KeptRecord<'_>) -> Option<Finding> {
+    let (earlier, id) = (&record.kept.object, record.id());
+    let mut names = record.kept.retirement.as_ref()?.earlier_names.iter().chain([&earlier.name]);
+    let is_alike = (&key.kind, &key.project) == (&earlier.kind, &earlier.project)
+        && names.any(|name| last_word(name) == last_word(&key.name));
+    is_alike.then(|| {
+        Code::LikelyRename
+            .warning(format!("{key} begins empty, without the kept data {id} of {earlier}; see: seedbed kept list"))
+    })
 }
 
 impl<'a> Returning<'a> {
@@ -83,7 +101,7 @@ impl<'a> Returning<'a> {
         state: &'a ClusterState,
         context: &Context<'_>,
     ) -> (Vec<Self>, Vec<Finding>) {
-        let (mut all, mut errors) = (Vec::new(), Vec::new());
+        let (mut all, mut findings) = (Vec::new(), Vec::new());
         let open = data::open_applies(state, None);
         let records: Vec<_> = pruned(state).filter(|it| !it.kept.is_expired(context.liveness.at, &open)).collect();
         let new: Vec<&Key> = creations(plan, state).filter(|_| !records.is_empty()).collect();
@@ -95,12 +113,16 @@ impl<'a> Returning<'a> {
             };
             let meant = records.iter().filter(|it| is_meant(&it.kept.object));
             let latest = meant.max_by_key(|it| (it.kept.object == **key, it.record.uid));
-            let Some(it) = latest.and_then(|record| Self::new(record.clone(), None, state)) else { continue };
+            let Some(it) = latest.and_then(|record| Self::new(record.clone(), None, state)) else {
+                let unclaimed = records.iter().filter(|it| it.kept.object == **key || !new.contains(&&it.kept.object));
+                findings.extend(unclaimed.filter_map(|record| begins_empty(key, record)));
+                continue;
+            };
             let obstacle = it.obstacle(key, declared, context);
-            errors.extend(obstacle.as_ref().map(|why| it.refusal(key, why).at(declared.at.clone())));
+            findings.extend(obstacle.as_ref().map(|why| it.refusal(key, why).at(declared.at.clone())));
             all.extend(obstacle.is_none().then_some(it));
         }
-        (all, errors)
+        (all, findings)
     }
 
     fn obstacle(&self, key: &Key, declared: &Declared, context: &Context<'_>) -> Option<String> {
@@ -130,12 +152,12 @@ impl<'a> Returning<'a> {
     }
 
     /// The note in the plan of a manifest.
-    pub fn note(&self) -> Finding {
-        let text = format!(
-            "{} gets the kept data {} back; to begin without it: renamed_from: \"\"",
-            self.object.key,
-            self.record.id()
-        );
+    pub fn note(&self, is_refused: bool) -> Finding {
+        let (key, id) = (&self.object.key, self.record.id());
+        let text = match is_refused {
+            true => format!("{key} is compared with the pruned one; to create that again: seedbed kept restore {id}"),
+            false => format!("{key} gets the kept data {id} back"),
+        } + "; to begin without the data: renamed_from: \"\"";
         Finding { severity: Severity::Note, ..Code::LikelyRename.warning(text) }
     }
 
@@ -146,8 +168,13 @@ impl<'a> Returning<'a> {
         changes: &mut Vec<(PlannedChange, Change)>,
     ) -> Result<Change, Box<Finding>> {
         let (key, member) = (&self.object.key, &self.record.kept.member);
-        let elsewhere = || Box::new(self.refusal(key, &format!("it returns on {member}, with the image that it had")));
+        let elsewhere =
+            || Box::new(self.refusal(key, &format!("it returns on {member}, with the pool and the image that it had")));
         let object = assumed.get(key).ok_or_else(elsewhere)?;
+        let after = Overlay::before_removals(assumed, changes.iter().map(|(_, change)| change)).into_state();
+        if !after.get(key).is_some_and(|it| has_pool_of(&self.record, it, &after)) {
+            return Err(elsewhere());
+        }
         let (planned, put) = PlannedChange::update_in(changes, object).ok_or_else(elsewhere)?;
         if !put.placements.keys().eq([member]) || FollowUp::of(&put.spec).is_some() {
             return Err(elsewhere());
@@ -178,24 +205,19 @@ impl PlannedChange {
 }
 
 impl Plan {
-    /// Lets each rebuild of a rollback restore the root that the instance had in the `past`, where that is kept.
-    pub(crate) fn restore_roots(&mut self, past: &PriorState, state: &ClusterState) {
+    /// Lets each rebuild that undoes another one name its kept root. A rollback returns to the `past`.
+    pub(crate) fn restore_roots(&mut self, past: Option<&PriorState>, state: &ClusterState) {
         let mut records = Vec::new();
         for (planned, change) in
             self.changes.iter_mut().zip(&mut self.planned_write.changes).filter(|(it, _)| it.is_rebuild())
         {
-            let (Change::Put(put), Some(Some(was))) = (change, past.object(&planned.key)) else { continue };
-            let Some((id, turn)) = DataId::of(was).zip(InstanceTurn::of(&put.spec)) else { continue };
-            let is_it = |it: &KeptRecord<'_>| {
-                let is_that_root =
-                    |then: &Object| then.version() >= was.version() && then.spec.text(IMAGE) == was.spec.text(IMAGE);
-                it.has(&id, LossCause::Rebuilt)
-                    && put.placements.contains_key(&it.kept.member)
-                    && it.objects(state).iter().any(is_that_root)
+            let Change::Put(put) = change else { continue };
+            let Some(turn) = InstanceTurn::of(&put.spec) else { continue };
+            let root = || match past {
+                Some(past) => roots::of_version(past.object(&planned.key)??, state),
+                None => roots::of_open_apply(state.get(&planned.stored_key())?, turn.rebuild.as_deref()?, state),
             };
-            let Some(record) = KeptRecord::available(state).filter(is_it).min_by_key(|it| it.record.uid) else {
-                continue;
-            };
+            let Some(record) = root().filter(|it| put.placements.contains_key(&it.kept.member)) else { continue };
             InstanceTurn { kept: Some(record.id().to_owned()), ..turn }.write(&mut put.spec);
             planned.fields.push(FieldChange::new(FROM_KEPT, None, Some(record.id().to_owned())));
             records.push(record.change_to(&record.kept.in_stage(KeptStage::Restoring)));

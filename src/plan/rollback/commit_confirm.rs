@@ -1,20 +1,25 @@
 //! Commit-confirm: an apply that is rolled back automatically unless it is confirmed in time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{Occasion, record, spec_of};
+use super::remainder::Rollback;
 use super::undo::{RecordedApply, Undo, UndoTerms};
-use crate::change::Action;
+use crate::change::{Action, unchanged};
 use crate::context::Context;
+use crate::kept::losses::ALWAYS;
 use crate::lxd::Stamp;
 use crate::report::Plan;
 use seedbed_kinds::Rng;
 use seedbed_kinds::data::{KeptRecord, Retirement};
+use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::records::confirmation::{
-    AppliedObject, AppliedObjects, CLUSTER, Content, IncompleteRollback, PendingConfirmation, RemainingChange,
+    AppliedObject, AppliedObjects, CLUSTER, Content, IncompleteRollback, PendingConfirmation,
 };
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects};
-use seedbed_model::{Change, ClusterState, CollectMap as _, Expect, Finding, Key, Object, Put, Timestamp, Write};
+use seedbed_model::{
+    Change, ClusterState, CollectMap as _, Expect, Finding, Key, Object, Phase, Put, Timestamp, Write,
+};
 
 /// The terms of a confirmation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,15 +78,6 @@ impl Plan {
     }
 }
 
-/// The rollback of an unconfirmed apply.
-#[derive(Clone, Debug)]
-pub struct Rollback {
-    /// The changes of the rollback.
-    pub plan: Plan,
-    /// The changes of the apply that remain.
-    pub left: Vec<RemainingChange>,
-}
-
 /// Computes the rollback of an apply, as far as possible: keys that were changed after the apply keep their values, and
 /// objects that cannot be deleted stay.
 ///
@@ -108,6 +104,17 @@ impl Rollback {
                 let (expect, change) = record.change_to(&record.kept.pinned());
                 write.expect.push(expect);
                 write.changes.push(change);
+            }
+        }
+        // An instance that is not rolled back is still rebuilt in its turn.
+        let left: BTreeSet<&Key> = self.left.iter().map(|it| &it.key).collect();
+        for instance in left.into_iter().filter_map(|key| state.get(key)).filter(|it| it.phase != Phase::Deleting) {
+            let Some(turn) = InstanceTurn::of(&instance.spec).filter(|turn| turn.rebuild.is_some()) else { continue };
+            if self.plan.changes.iter().all(|change| change.stored_key() != instance.key) {
+                let mut put = unchanged(instance);
+                InstanceTurn { kept_for: Some(ALWAYS.to_owned()), ..turn }.write(&mut put.spec);
+                write.expect.push(Expect::unchanged(instance));
+                write.changes.push(Change::Put(put));
             }
         }
     }

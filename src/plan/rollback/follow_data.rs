@@ -85,6 +85,8 @@ impl DisplacedData<'_> {
         }
         if key.name != was.key.name && !self.is_kept {
             object.applied.clone_from(&holder.applied);
+            // Its earlier source does not declare this name, and would prune it.
+            object.management.clone_from(&holder.management);
         }
         past.set(object);
         if *key != holder.key && !self.is_kept {

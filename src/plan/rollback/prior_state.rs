@@ -3,18 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::renames;
-use crate::context::Mode;
 use crate::export::declare;
-use crate::read_set::of_plan;
+use crate::kept::roots::replacing_declaration;
 use crate::rules::order::order;
 use crate::succession::earlier_name;
-use seedbed_kinds::data::{DataId, KeptData, KeptRecord, holds_data};
+use seedbed_kinds::data::{DataId, holds_data};
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{
-    ClusterState, CollectMap as _, Declared, Desired, Key, Object, PartialState, Phase, ReadSet, SyncPolicy,
-};
+use seedbed_model::{ClusterState, CollectMap as _, Declared, Desired, Key, Object, Phase};
 
 /// The objects as they were before the first of some applies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -125,7 +122,12 @@ impl PriorState {
             // The present declaration decides, because the present root is deleted.
             let now = successor.or(state.get(&key)).and_then(|now| now.applied.as_ref());
             let rebuilt = now.filter(|now| object.applied.as_ref().is_none_or(|it| it.text(IMAGE) != now.text(IMAGE)));
-            declared.spec.0.extend(rebuilt.and_then(|now| Some((REBUILD.to_owned(), now.0.get(REBUILD)?.clone()))));
+            // A rename by hand drops the declaration.
+            let dropped =
+                now.is_none_or(|it| it.text(IMAGE).is_empty()).then(|| replacing_declaration(object, state)).flatten();
+            declared.spec.0.extend(
+                dropped.as_ref().or(rebuilt).and_then(|now| Some((REBUILD.to_owned(), now.0.get(REBUILD)?.clone()))),
+            );
             (key, declared)
         });
         Desired { objects: declared.collect_map() }
@@ -153,21 +155,6 @@ impl PriorState {
             .find(is_it)
     }
 
-    /// The read set of a revert to this state.
-    #[doc(hidden)]
-    pub fn read_set(&self, known: &PartialState) -> ReadSet {
-        let mut reads = of_revert(known);
-        if known.read_set.is_empty() {
-            // What every plan reads. The rest is most of the work, and depends on what is stored.
-            reads.extend(of_plan(&Desired::default(), Mode::Declarative, &SyncPolicy::default(), known));
-        } else {
-            let of_plan = of_plan(&self.desired(&known.state), Mode::Declarative, &SyncPolicy::default(), known);
-            // All objects that can refer to another one are read.
-            reads.extend(ReadSet { referring: BTreeSet::new(), ..of_plan });
-        }
-        reads
-    }
-
     /// The objects that exist now but did not exist before, in the order of deletion.
     pub(super) fn created_since(&self, state: &ClusterState) -> Vec<Key> {
         let exists = |key: &&Key| state.get(key).is_some_and(|object| object.phase != Phase::Deleting);
@@ -184,16 +171,4 @@ impl PriorState {
         keys.reverse();
         keys
     }
-}
-
-/// The read set of a revert: the whole state. Reverting is rare, and a deleted object may be used by any other one.
-pub fn of_revert(known: &PartialState) -> ReadSet {
-    let all = kinds::all().iter().map(|kind| kind.words().kind.into());
-    let mut reads = ReadSet { kinds: all.collect(), placed: true, ..ReadSet::default() };
-    reads.keys.insert(Key::membership());
-    reads.kinds.extend([KeptData::KIND.into(), KeptRecord::OBJECTS_KIND.into()]);
-    // The default project is never deleted, and it has the records of the cluster, which may be large.
-    let projects = known.state.objects.keys().filter_map(kinds::project_of);
-    reads.projects.extend(projects.filter(|project| !project.is_default()));
-    reads
 }

@@ -37,10 +37,24 @@ pub fn of(plan: &Plan, past: &PriorState, state: &ClusterState) -> Vec<Remaining
         let why = format!("it stays while its volumes move; delete it afterwards: seedbed storage delete {}", key.name);
         RemainingChange { key, why }
     });
-    empty.chain(pools).collect()
+    let rebuilt = plan.changes.iter().filter(|it| it.is_rebuild() && it.kept_data().is_none()).filter_map(|change| {
+ let root = crate::kept::roots::of_version(past.object(&change.key)??, state)?;
+ let why = format!("it is rebuilt from its image, because its earlier root is on {}; for a copy of that: seedbed kept restore {} --as NAME", root.kept.member, root.id());
+ Some(RemainingChange { key: change.key.clone(), why })
+});
+    empty.chain(rebuilt).chain(pools).collect()
 }
 
 /// The same for a plan.
 pub fn warning(RemainingChange { key, why }: &RemainingChange) -> Finding {
     Code::NoRollback.warning(format!("{key}: {why}"))
+}
+
+/// The rollback of an apply, as far as it is possible.
+#[derive(Clone, Debug)]
+pub struct Rollback {
+    /// The changes of the rollback.
+    pub plan: Plan,
+    /// The changes of the apply that remain.
+    pub left: Vec<RemainingChange>,
 }

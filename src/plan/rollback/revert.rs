@@ -80,7 +80,7 @@ fn complete(
     context: &Context<'_>,
 ) -> Result<Plan, PlanFindings> {
     plan.restore_declarations(past, state);
-    plan.restore_roots(past, state);
+
     // A revert affects all members at once.
     plan.waves = None;
     for (key, write) in removals(&plan, created, state, context)? {

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::commit_confirm::Rollback;
 use super::history::renames;
 use super::prior_state::PriorState;
+use super::remainder::Rollback;
 use super::revert::{revert, revert_with_subjects};
 use super::three_way::merged;
 use super::{follow_data, groups, remainder};

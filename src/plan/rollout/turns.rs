@@ -13,6 +13,7 @@ use crate::maintenance::held;
 use crate::overlay::Overlay;
 use crate::rules::{effective, start_order};
 use seedbed_kinds::Problem;
+use seedbed_kinds::data::holds_data;
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RESTART};
 use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
 use seedbed_kinds::instance::service::health::HealthCheck;
@@ -32,10 +33,13 @@ pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
     }
     if spec.text(IMAGE) == held {
         pending.into_iter().for_each(|turn| InstanceTurn { rebuild: None, kept: None, ..turn }.write(spec));
-    } else if directives::allows(declared, REBUILD) && stored.may_hold_data() {
+    } else if directives::allows(declared, REBUILD) && holds_data(stored) {
         spec.0.insert(IMAGE.to_owned(), held.into());
         if pending.as_ref().is_none_or(|turn| turn.rebuild.as_deref() != Some(name)) {
-            InstanceTurn { rebuild: Some(name.to_owned()), ..InstanceTurn::default() }.write(spec);
+            let applied = stored.applied.as_ref().map(|it| it.text(IMAGE).to_owned());
+            let earlier_image =
+                pending.filter(|turn| turn.rebuild.is_some()).map_or(applied, |turn| turn.earlier_image);
+            InstanceTurn { rebuild: Some(name.to_owned()), earlier_image, ..InstanceTurn::default() }.write(spec);
         }
     }
 }
@@ -79,13 +83,15 @@ pub(crate) fn arrange(
         if !planned.restarts.is_empty() {
             continue;
         }
-        let InstanceTurn { rebuild, kept, .. } = InstanceTurn::of(&put.spec).unwrap_or_default();
+        let InstanceTurn { rebuild, kept, kept_for, earlier_image, .. } =
+            InstanceTurn::of(&put.spec).unwrap_or_default();
         let started_with = started_with(instance, before, input.hosts);
         if started_with == Some(next) && rebuild.is_none() {
             put.spec.0.remove(FOLLOW_UP);
             planned.fields.push(FieldChange::new(RESTART, Some("pending".to_owned()), None));
         } else {
-            InstanceTurn { rebuild, kept, started_with, ..InstanceTurn::default() }.write(&mut put.spec);
+            InstanceTurn { rebuild, kept, kept_for, earlier_image, started_with, ..InstanceTurn::default() }
+                .write(&mut put.spec);
         }
     }
     changes.iter_mut().for_each(|(_, change)| add_file_turn(change, input));

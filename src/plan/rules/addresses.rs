@@ -69,7 +69,12 @@ pub fn clashes(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec
     let mut gained = Vec::new();
     for (planned, change) in changes.iter().filter(|(planned, _)| is_instance(&planned.key)) {
         let Change::Put(put) = change else { continue };
-        let before = state.get(&put.key).map(of_stored).unwrap_or_default();
+        // One that returns with its kept data is only assumed to be stored.
+        let before = state
+            .get(&put.key)
+            .filter(|_| planned.kept_data().is_none() || planned.is_rebuild())
+            .map(of_stored)
+            .unwrap_or_default();
         for reservation in on(put.placements.keys().next(), &put.spec) {
             match before.contains(&reservation) {
                 true => drop(holders.insert(reservation, &put.key)),

@@ -1,17 +1,18 @@
 //! Leaves roots and volumes where their data is now, which their ids tell. Pure.
 
 use seedbed_kinds::backups::BackupStatus;
-use seedbed_kinds::data::{FROM_KEPT, KeptData, KeptRecord, KeptStage, LossCause};
+use seedbed_kinds::data::{DataId, FROM_KEPT, KeptData, KeptRecord, KeptStage, LossCause};
 use seedbed_kinds::follow_up::FOLLOW_UP;
-use seedbed_kinds::instance::InstanceIdentity;
+use seedbed_kinds::instance::{InstanceIdentity, is_fingerprint};
 use seedbed_kinds::replication::{Replication, TAKEOVER};
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{Assignment, ClusterState, Generation, Key, MemberName, Object, Phase};
-use seedbed_plan::kept::restore::reattached;
+use seedbed_plan::kept::restore::{reattached, with_image_of};
 use serde_json::Value;
 
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::directives::IMAGE;
 
 /// The kinds that describe data on the members' disks and in backup targets.
 const OF_DATA: [&str; 4] = [Replication::KIND, KeptData::KIND, KeptRecord::OBJECTS_KIND, BackupStatus::KIND];
@@ -23,12 +24,14 @@ const OF_PLACE: [&str; 7] =
 /// since get their kept data back.
 pub fn follow(state: &mut ClusterState, present: &ClusterState) {
     let is_of_data = |key: &Key| OF_DATA.contains(&key.kind.as_str());
+    let (holders, mut moved) = (data::holders(present), Vec::new());
+    let was_kept = |id: &DataId| KeptRecord::available(state).any(|it| it.has(id, LossCause::Deleted));
+    let returned: Vec<&Object> = holders.iter().filter(|(id, _)| was_kept(id)).map(|(_, it)| *it).collect();
     // The backups of an object that was deleted since are still in their target.
     state.objects.retain(|key, _| !is_of_data(key) || key.kind.as_str() == BackupStatus::KIND);
     state
         .objects
         .extend(present.objects.iter().filter(|(key, _)| is_of_data(key)).map(|(key, it)| (key.clone(), it.clone())));
-    let (holders, mut moved) = (data::holders(present), Vec::new());
     for (id, old) in data::holders(state) {
         let pruned = KeptRecord::available(present).find(|it| it.has(&id, LossCause::Deleted));
         let pruned = pruned.filter(|it| present.get(&it.kept.object).is_none_or(|it| it.phase == Phase::Deleting));
@@ -38,7 +41,7 @@ pub fn follow(state: &mut ClusterState, present: &ClusterState) {
         let has_pool = |key: &Key| VolumeName::of(key).is_none_or(|it| state.get(&StoragePool::key(it.pool)).is_some());
         let Some(now) = now.filter(|now| now.key.project == old.key.project && has_pool(&now.key)) else { continue };
         let pruned = pruned.filter(|_| !holders.contains_key(&id));
-        if now.uid != old.uid || places(&now) != places(old) || pruned.is_some() {
+        if now.uid != old.uid || places(&now) != places(old) || pruned.is_some() || is_rebuilt(old, &now) {
             moved.push((old.key.clone(), in_place_of(old, now), pruned));
         }
     }
@@ -55,6 +58,12 @@ pub fn follow(state: &mut ClusterState, present: &ClusterState) {
         state.objects.extend(restoring.map(|record| (record.key.clone(), record)));
     }
     state.objects.values_mut().for_each(|user| rename_volumes(user, &renamed));
+    // The old state has their data as kept, and that record is gone.
+    for object in returned {
+        if state.get(&object.key).is_none_or(|it| it.phase == Phase::Deleting) {
+            state.objects.insert(object.key.clone(), object.clone());
+        }
+    }
 }
 
 /// The object as one that its member has yet to create.
@@ -72,9 +81,25 @@ fn in_place_of(old: &Object, now: Object) -> Object {
         spec.0.remove(field);
         spec.0.extend(now.spec.0.get(field).map(|value| (field.to_owned(), value.clone())));
     }
+    let mut applied = old.applied.clone();
+    if is_rebuilt(old, &now) {
+        // With the earlier image in its spec, its manifest would rebuild it a second time.
+        spec = with_image_of(&now, &Object { spec, ..old.clone() });
+        let declared = now.applied.as_ref().and_then(|it| it.0.get(IMAGE));
+        applied
+            .iter_mut()
+            .zip(declared)
+            .for_each(|(applied, image)| drop(applied.0.insert(IMAGE.to_owned(), image.clone())));
+    }
+    // Its earlier source does not declare another name, and would prune it.
+    let management = if now.key.name == old.key.name { &old.management } else { &now.management }.clone();
     let Object { key, uid, phase, placements, generation, .. } = now;
     let (references, generation) = (seedbed_kinds::references(&key, &spec), old.generation.max(generation).next());
-    Object { key, uid, phase, placements, generation, spec, references, ..old.clone() }
+    Object { key, uid, phase, placements, generation, spec, references, applied, management, ..old.clone() }
+}
+
+fn is_rebuilt(old: &Object, now: &Object) -> bool {
+    is_fingerprint(old.spec.text(IMAGE)) && old.spec.text(IMAGE) != now.spec.text(IMAGE)
 }
 
 fn places(object: &Object) -> Vec<(&MemberName, Assignment)> {

@@ -2,7 +2,7 @@
 
 use crate::replica::Replica;
 use seedbed_host::{DesiredVolume, HostError, Retirements};
-use seedbed_kinds::data::{ KeptData, KeptRecord,  };
+use seedbed_kinds::data::{KeptData, KeptRecord};
 use seedbed_kinds::tables::level::RETIRING;
 use seedbed_model::{Key, MemberName, ReadSet, ReasonCode, Revision};
 

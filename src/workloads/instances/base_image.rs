@@ -10,17 +10,15 @@ use crate::images::pull::{Pull, remote_of};
 use crate::images::remote::{OnProgress, progress_text};
 use seedbed_api::{ApiError, InstanceSource, InstancesPost};
 use seedbed_host::{RemoteImage, RemoteImageError};
-use seedbed_kinds::data::{DataId, KeptData, KeptRecord, };
+use seedbed_kinds::data::{KeptData, KeptRecord};
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{keys_of_image, rebuilt_config};
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_kinds::snapshots::RestoreRequest;
-use seedbed_model::{
-      Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Revision, Spec,
-};
+use seedbed_model::{Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Revision, Spec};
 use seedbed_plan::AcceptedLosses;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::commit::{self,  commit_losing};
+use seedbed_service::commit::{self, commit_losing};
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::records;
@@ -111,8 +109,7 @@ pub async fn resolve(
     progress: OnProgress<'_>,
 ) -> Result<(), ApiError> {
     let store = server.replica.store();
-    // The plan has listed the loss when it gave the instance its turn.
-    let losses = AcceptedLosses::Listed(store.get(key).map_err(store_failed)?.iter().filter_map(DataId::of).collect());
+
     let local = if RemoteImage::is_meant_by(name) {
         let remote = name.parse().map_err(|cause: RemoteImageError| ApiError::bad_request(cause.to_string()))?;
         let remote = RemoteImage { architecture: std::env::consts::ARCH.to_owned(), ..remote };
@@ -144,6 +141,7 @@ pub async fn resolve(
         };
         Ok((vec![records::unchanged(instance)], vec![records::revised(instance, spec, instance.member_configs())]))
     };
+    let losses = store.get(key).map_err(store_failed)?.as_ref().map(AcceptedLosses::of_turn).unwrap_or_default();
     commit_losing(server, by, losses, decide).await.map(drop)
 }
 

@@ -8,7 +8,7 @@ use seedbed_fake::FakeHost;
 use seedbed_host::{
     DesiredVolume, HostError, ImageMetadata, MemberServices, MetadataFile, Retirements, StepContext, VolumeId,
 };
-use seedbed_kinds::data::{self, DataId, KeptRecord};
+use seedbed_kinds::data::{self, KeptRecord};
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::{self as kinds, ActOutcome, Intent, MemberActuator, Rng, Work};
 use seedbed_model::{
@@ -145,7 +145,7 @@ impl Site {
     fn take_turn(&mut self) -> bool {
         let state = self.world.state();
         let next = state.of_kind("instance").filter(|it| it.phase != Phase::Deleting).find_map(|instance| {
-            let losses = AcceptedLosses::Listed(DataId::of(instance).into_iter().collect());
+            let losses = AcceptedLosses::of_turn(instance);
             let step = turns::next_step(instance, state.of_kind("instance"));
             let changes = step.map(|step| (Vec::new(), vec![turns::take(step, instance, None)]));
             Some((changes.or_else(|| rebuild(instance, state))?, losses))

@@ -125,14 +125,16 @@ impl Backups for LinuxBackups {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
         Box::pin(async move {
+            // Only the download can be cancelled: the swap and the removal of its files run to their end.
+            let detached = StepContext::detached();
             let (mut parts, mut sites) = (Vec::from_iter(parts), Vec::new());
             // The actuator of each part makes this call, so all take the locks in one order.
             parts.sort_by_key(|part| &part.volume.id);
             for part in parts {
-                let (restic, site) = (self.restic(&part.from.repository)?, self.0.site(&part.volume, context).await?);
+                let (restic, site) = (self.restic(&part.from.repository)?, self.0.site(&part.volume, &detached).await?);
                 sites.push(restore::LockedPart { part, site, restic });
             }
-            restore::restore(&sites, request).await
+            restore::restore(&sites, request, context).await
         })
     }
 

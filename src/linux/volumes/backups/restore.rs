@@ -10,8 +10,8 @@ use crate::storage::mark::Mark;
 use crate::volumes::make::must_be_free;
 use crate::volumes::place::files;
 use crate::volumes::{VolumeContext, overwrite};
-use seedbed_host::HostError;
 use seedbed_host::backups::{BackupTree, RestoredVolume};
+use seedbed_host::{HostError, StepContext};
 use seedbed_model::{ReasonCode, Revision};
 
 /// The directory of the staging slot that restic writes to.
@@ -25,15 +25,19 @@ pub struct LockedPart<'a> {
 }
 
 /// Creates the volumes, or replaces their files. Their snapshots stay.
-pub async fn restore(parts: &[LockedPart<'_>], request: Revision) -> Result<(), HostError> {
-    let restored = download_and_swap(parts, request).await;
+pub async fn restore(parts: &[LockedPart<'_>], request: Revision, context: &StepContext) -> Result<(), HostError> {
+    let restored = download_and_swap(parts, request, context).await;
     for LockedPart { site, .. } in parts {
         site.driver.discard(&site.place.staging(), &site.guard).await;
     }
     restored
 }
 
-async fn download_and_swap(parts: &[LockedPart<'_>], request: Revision) -> Result<(), HostError> {
+async fn download_and_swap(
+    parts: &[LockedPart<'_>],
+    request: Revision,
+    context: &StepContext,
+) -> Result<(), HostError> {
     let doing = |site: &VolumeContext<'_>| format!("restore the volume `{}`", site.desired.id);
     let mut staged = Vec::new();
     for LockedPart { part, site, restic } in parts {
@@ -42,7 +46,7 @@ async fn download_and_swap(parts: &[LockedPart<'_>], request: Revision) -> Resul
             continue;
         }
         site.driver.must_limit(site.desired, &doing(site))?;
-        let tree = download(site, restic, &part.from, false).await?;
+        let tree = download(site, restic, &part.from, false, context).await?;
         // It says which owners the files have.
         let mark = Mark::read(&tree).filter(|_| tree.join(files(site.desired.id.kind)).is_dir());
         let mark = mark.ok_or_else(|| not_in_backup(&part.from))?;
@@ -51,6 +55,9 @@ async fn download_and_swap(parts: &[LockedPart<'_>], request: Revision) -> Resul
         staged.push((part, site, exists));
     }
     for (_, site, exists) in &staged {
+        if context.is_cancelled() {
+            return Err(HostError::transient(doing(site), ReasonCode::Cancelled, "it was cancelled"));
+        }
         exists.then(|| site.refuse_user(&site.desired.id, doing(site))).transpose()?;
     }
     for (part, site, exists) in staged {
@@ -64,7 +71,7 @@ async fn download_and_swap(parts: &[LockedPart<'_>], request: Revision) -> Resul
 
 /// Restores into the staging slot, lets restic compare every file with the backup, and empties the slot.
 pub async fn verify(site: &VolumeContext<'_>, restic: &Restic<'_>, from: &BackupTree) -> Result<(), HostError> {
-    let verified = download(site, restic, from, true).await;
+    let verified = download(site, restic, from, true, site.guard.context).await;
     site.driver.discard(&site.place.staging(), &site.guard).await;
     verified.map(drop)
 }
@@ -75,8 +82,9 @@ async fn download(
     restic: &Restic<'_>,
     from: &BackupTree,
     compares: bool,
+    context: &StepContext,
 ) -> Result<PathBuf, HostError> {
-    let (staging, context) = (site.place.staging(), site.guard.context);
+    let staging = site.place.staging();
     let has_holes = restic.restores_holes().await?;
     site.driver.remove(&staging, &site.guard).await?;
     site.driver.create(&staging, site.desired.size.filter(|_| site.driver.abilities().has_quotas)).await?;

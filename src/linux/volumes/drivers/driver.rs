@@ -228,10 +228,9 @@ impl Driver {
 
     /// Writes the mark of an open volume to the disk.
     pub async fn save_mark(&self, volume: &VolumeSlot, mark: Mark) -> Result<(), HostError> {
-        mark.save(&volume.path).await?;
         match self.zfs() {
-            Some(pool) => pool.commit().await,
-            None => Ok(()),
+            Some(pool) => pool.save_mark(volume, mark).await,
+            None => mark.save(&volume.path).await,
         }
     }
 }

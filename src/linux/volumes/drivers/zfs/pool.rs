@@ -5,12 +5,14 @@ use std::sync::Arc;
 use super::datasets::{Datasets, FOR_CLONE, NAMING};
 use super::session::{RootDataset, ZfsSession, history_name, unique};
 use crate::Runner;
+use crate::storage::mark::Mark;
 use crate::volumes::drivers::mount::{FileSystem, mount, unmount, used_bytes};
 use crate::volumes::drivers::names::{KINDS, SNAPSHOT, must_fit};
 use crate::volumes::drivers::tools;
 use crate::volumes::place::{SlotRole, VolumePaths, VolumeSlot};
 use crate::volumes::step::StepGuard;
 use seedbed_host::{HostError, VolumeAbilities, VolumeKind};
+use seedbed_model::ReasonCode;
 
 /// ZFS takes names of 255 characters. The rest is for suffixes and snapshots.
 const NAME_MAX: usize = 200;
@@ -184,6 +186,20 @@ impl ZfsPool {
 
     pub async fn usage(&self, volume: &VolumeSlot) -> Result<Option<u64>, HostError> {
         used_bytes(&volume.path).map(Some)
+    }
+
+    /// Saves the mark of a volume, also of a full one. ZFS lets a volume exceed its quota a little, and then refuses both
+    /// to write and to set that quota again. So the quota of a full volume stays raised until its size changes.
+    pub async fn save_mark(&self, volume: &VolumeSlot, mark: Mark) -> Result<(), HostError> {
+        const ROOM_BYTES: u64 = 512 << 10;
+        match mark.clone().save(&volume.path).await {
+            Err(error) if error.reason == ReasonCode::DiskFull && mark.size.is_some() => {
+                self.resize(volume, mark.size.max(Some(used_bytes(&volume.path)? + ROOM_BYTES))).await?;
+                mark.save(&volume.path).await?;
+            }
+            saved => saved?,
+        }
+        self.commit().await
     }
 
     /// Commits the open transaction group. ZFS 2.1 does not log extended attributes, so fsync(2) does not save them.

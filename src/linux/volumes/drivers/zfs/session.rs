@@ -159,6 +159,11 @@ impl<'a> ZfsSession<'a> {
             if let Err(error) = self.destroy(&garbage).await {
                 return tracing::warn!(%error, "a data set that is not needed stays");
             }
+            if let Some((history, _)) =
+                garbage.split_once('@').filter(|(it, _)| it.contains(&NAMING.suffixed("", HISTORY)))
+            {
+                self.trim(history).await;
+            }
         }
     }
 

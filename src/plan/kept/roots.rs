@@ -1,0 +1,50 @@
+//! Rebuilds that undo an earlier rebuild. They restore the kept root instead of unpacking the image.
+
+use seedbed_kinds::data::{self, DataId, KeptRecord, KeptStage, LossCause};
+use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::records::trial::Trial;
+use seedbed_model::{ClusterState, Key, Object, ReadSet, Spec};
+
+/// Adds the data that an open apply may hold to the read set of a manifest.
+pub(super) fn read(reads: &mut ReadSet, known: &ClusterState) {
+    for record in KeptRecord::all(known).filter(|it| !held_by(it).is_empty()) {
+        reads.keys.extend([Key::new(KeptRecord::OBJECTS_KIND, record.id()), PendingConfirmation::key()]);
+        reads.kinds.insert(Trial::KIND.into());
+    }
+}
+
+fn held_by<'a>(record: &'a KeptRecord<'_>) -> &'a [String] {
+    record.kept.retirement.as_ref().map_or(&[], |it| &it.held_by)
+}
+
+/// The earliest kept root of an instance that `is_meant`, judged by its record and by the instance as it was then.
+fn earliest<'a>(
+    instance: &Object,
+    state: &'a ClusterState,
+    is_meant: impl Fn(&KeptRecord<'_>, &Object) -> bool,
+) -> Option<KeptRecord<'a>> {
+    let id = DataId::of(instance)?;
+    let roots =
+        KeptRecord::all(state).filter(|it| it.has(&id, LossCause::Rebuilt) && it.kept.stage != KeptStage::Deleting);
+    roots.filter(|it| it.objects(state).iter().any(|then| is_meant(it, then))).min_by_key(|it| it.record.uid)
+}
+
+/// The root that an instance had in an earlier version, if a rebuild has set it aside since.
+pub fn of_version<'a>(was: &Object, state: &'a ClusterState) -> Option<KeptRecord<'a>> {
+    earliest(was, state, |_, then| then.version() >= was.version() && then.spec.text(IMAGE) == was.spec.text(IMAGE))
+}
+
+/// The declaration that has replaced [that root](of_version); `None` if it was rebuilt by hand.
+pub fn replacing_declaration(was: &Object, state: &ClusterState) -> Option<Spec> {
+    of_version(was, state)?.objects(state).pop().filter(|then| InstanceTurn::rebuild_in(&then.spec).is_some())?.applied
+}
+
+/// The root of the image with this name that an open apply has replaced. To declare that image again reverts the apply.
+pub(super) fn of_open_apply<'a>(instance: &Object, image: &str, state: &'a ClusterState) -> Option<KeptRecord<'a>> {
+    let open = data::open_applies(state, None);
+    let had_image =
+        |then: &Object| InstanceTurn::of(&then.spec).is_some_and(|it| it.earlier_image.as_deref() == Some(image));
+    earliest(instance, state, |record, then| held_by(record).iter().any(|it| open.contains(it)) && had_image(then))
+}
