@@ -24,7 +24,6 @@ use seedbed_kinds::instance::{Instance, InstanceSpec};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::source::SourceKind;
-use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Kind, Resource as _, Scope, Strength, effective_key};
 use seedbed_model::{
     Config, Declared, Desired, Key, KindName, Object, PartialState, PlacementPolicy, ProjectName, ReadSet, Spec,
@@ -190,7 +189,7 @@ pub fn of_removal(key: &Key, known: &PartialState) -> ReadSet {
     let mut reads = of_users(std::slice::from_ref(key), known);
     reads.kinds.insert(Key::MEMBER.into());
     reads.keys.extend([key.clone(), Key::membership()]);
-    reads.kinds.extend((key.kind.as_str() == StoragePool::KIND).then(|| KeptData::KIND.into()));
+    reads.kinds.insert(KeptData::KIND.into());
     reads.owned.extend(ownership::owner(key).map(str::to_owned));
     reads
 }

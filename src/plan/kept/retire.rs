@@ -12,7 +12,9 @@ use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::replication::ReplicatedPart;
 use seedbed_kinds::tables::level::RETIRING;
 use seedbed_kinds::{Resource, data};
-use seedbed_model::{Assignment, Change, ClusterState, Expect, Key, Level, PartialState, ReadSet, Timestamp, Write};
+use seedbed_model::{
+    Assignment, Change, ClusterState, Expect, Key, Level, PartialState, PlacementPolicy, ReadSet, Timestamp, Write,
+};
 
 /// Whether [`admit`] has anything to do with these changes.
 pub fn may_concern(changes: &[Change]) -> bool {
@@ -110,7 +112,7 @@ impl RetirementTerms<'_> {
 /// The data that a failover among the changes leaves on the earlier member.
 fn failovers(changes: &[Change]) -> Vec<KeptData> {
     let records = changes.iter().filter_map(|change| match change {
-        Change::Put(put) if put.key.kind.as_str() == KeptData::KIND => put.spec.read::<KeptData>().ok(),
+        Change::Put(put) if put.placement_policy == PlacementPolicy::Record => put.spec.read::<KeptData>().ok(),
         _ => None,
     });
     records.filter(|kept| kept.retirement.is_none() && forgotten(changes).any(|key| *key == kept.object)).collect()

@@ -14,8 +14,8 @@ use serde_json::Value;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::directives::IMAGE;
 
-/// The kinds that describe data on the members' disks and in backup targets.
-const OF_DATA: [&str; 4] = [Replication::KIND, KeptData::KIND, KeptRecord::OBJECTS_KIND, BackupStatus::KIND];
+/// The kinds that describe data  on the members' disks.
+const OF_DATA: [&str; 3] = [Replication::KIND, KeptData::KIND, KeptRecord::OBJECTS_KIND];
 /// The fields that tell a member where the files of an object come from.
 const OF_PLACE: [&str; 7] =
     [data::LINEAGE, InstanceIdentity::FIELD, "origin", "transfer", TAKEOVER, FROM_KEPT, FOLLOW_UP];
@@ -23,15 +23,13 @@ const OF_PLACE: [&str; 7] =
 /// Gives the objects of an old `state` the names and members that their data has in the `present` one. Those that were pruned
 /// since get their kept data back.
 pub fn follow(state: &mut ClusterState, present: &ClusterState) {
-    let is_of_data = |key: &Key| OF_DATA.contains(&key.kind.as_str());
     let (holders, mut moved) = (data::holders(present), Vec::new());
     let was_kept = |id: &DataId| KeptRecord::available(state).any(|it| it.has(id, LossCause::Deleted));
     let returned: Vec<&Object> = holders.iter().filter(|(id, _)| was_kept(id)).map(|(_, it)| *it).collect();
-    // The backups of an object that was deleted since are still in their target.
-    state.objects.retain(|key, _| !is_of_data(key) || key.kind.as_str() == BackupStatus::KIND);
-    state
-        .objects
-        .extend(present.objects.iter().filter(|(key, _)| is_of_data(key)).map(|(key, it)| (key.clone(), it.clone())));
+    state.objects.retain(|key, _| !OF_DATA.contains(&key.kind.as_str()));
+    // The old records of backups stay too: those of an object that was deleted since are still in their target.
+    let records = OF_DATA.into_iter().chain([BackupStatus::KIND]).flat_map(|kind| present.of_kind(kind));
+    state.objects.extend(records.map(|it| (it.key.clone(), it.clone())));
     for (id, old) in data::holders(state) {
         let pruned = KeptRecord::available(present).find(|it| it.has(&id, LossCause::Deleted));
         let pruned = pruned.filter(|it| present.get(&it.kept.object).is_none_or(|it| it.phase == Phase::Deleting));

@@ -32,7 +32,7 @@ fn assert_is_back(lab: &Lab) {
     lab.until("seedbed list -f csv | grep db,RUNNING");
     lab.sh(0, "seedbed copy db/witness a; seedbed storage volume copy data/orders/witness data/a", &[]);
     lab.sh(0, "seedbed delete a; seedbed storage volume delete data a", &[]);
-    assert!(!lab.sh(0, "seedbed export", &["user.pin"]).contains("'4711'"));
+    assert!(!lab.sh(0, "seedbed export --with-sources", &["user.pin"]).contains("'4711'"));
 }
 
 /// Waits until the cluster has so many records, all of them at rest.
@@ -150,5 +150,25 @@ fn a_rollback_keeps_protection_manual_edits_and_the_hold_of_a_renamed_instance()
         lab.sh(0, &back, &["it keeps the name instance/orders"]);
         assert_eq!(lab.sh(0, "seedbed config get orders user.v", &[]), "3\n");
         lab.sh(1, "seedbed info db", &["not found"]);
+    });
+}
+
+#[test]
+fn an_older_database_keeps_a_rebuilt_root_and_data_that_has_returned() {
+    with_image(|lab| {
+        let site = |image: &str| format!("instances: [{{name: app, image: {image}, rebuild: allow}}]");
+        lab.sh(0, "seedbed config set storage.keep_deleted=7d", &[]);
+        apply(lab, &site("box"), &[]);
+        follow(lab);
+        push(lab, 201, false);
+        until_kept(lab, 2);
+        lab.sh(0, "seedbed backup database old.tar; seedbed config unset storage.keep_deleted", &[]);
+        push(lab, 200, true);
+        apply(lab, &site("crate"), &[]);
+        until_kept(lab, 0);
+        lab.sh(0, "seedbed restore --database old.tar --yes", &[]);
+        lab.until("seedbed config get storage.keep_deleted | grep 7d");
+        assert_is_back(lab);
+        submit(lab, (0, "plan"), &site("crate"), &[]);
     });
 }
