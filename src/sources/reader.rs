@@ -17,10 +17,11 @@ use super::round::Round;
 use super::source_set::SourceSet;
 use super::tried::TriedSet;
 use crate::requests::{RoundFacts, set_status_and_commit, source_status};
+use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::manual_apply::ManualApply;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{Finding, Generation, Heal, Object};
+use seedbed_model::{Finding, Generation, Heal, Object, Revision};
 use seedbed_service::ServerCore;
 use seedbed_sync::round::{RoundState, is_open};
 use seedbed_sync::{Digest, Follower, FollowerEvent, GitLock, SetLoader, Tree, Verdict, WatchTiming};
@@ -184,8 +185,7 @@ impl Reader {
 
     async fn evaluate(&mut self, tree: Tree, commit: &str, top: &Path) -> Verdict {
         let requests = *self.requests.borrow();
-        let record = self.server.replica.store().get(&SourceStatus::key(&self.name)).ok().flatten();
-        self.manual_before = record.and_then(|it| ManualApply::stored(&it.spec));
+        self.manual_before = self.manual_apply();
         let begun = *self.server.replica.store().applied().borrow();
         self.check_outside();
         let requested = if requests > self.status.handled { RoundCause::Requested } else { RoundCause::Routine };
@@ -214,8 +214,26 @@ impl Reader {
         if verdict != Verdict::Later && status.reason != Reason::Unsettled {
             self.evaluated = status.clone();
         }
+        if status.last_success != self.status.last_success && self.is_overtaken(begun, status.applied) {
+            self.outside.due = Some(RoundCause::Requested);
+        }
         self.write(SourceStatus { handled: requests, ..status }).await;
         verdict
+    }
+
+    fn manual_apply(&self) -> Option<ManualApply> {
+        ManualApply::stored(&self.server.replica.store().get(&SourceStatus::key(&self.name)).ok()??.spec)
+    }
+
+    /// Whether a manual apply came during a round, and not after its commit. The round may have replaced it or not, so another
+    /// one has to follow.
+    fn is_overtaken(&self, begun: Revision, applied: Revision) -> bool {
+        let Some(manual) = self.manual_apply().filter(|it| Some(it) != self.manual_before.as_ref()) else {
+            return false;
+        };
+        let history = self.server.replica.store().list(ApplyRecord::KIND).unwrap_or_default();
+        let own = history.iter().find(|record| record.uid == applied && applied > begun);
+        own.and_then(|record| record.spec.read::<ApplyRecord>().ok()).is_none_or(|own| manual.at < own.at)
     }
 
     fn round<'a>(&'a mut self, top: &'a Path) -> (Round<'a>, &'a mut RoundState<SourceSet>) {
