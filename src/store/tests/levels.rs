@@ -140,7 +140,6 @@ fn every_entry_says_at_which_level_it_was_written() {
 
 #[test]
 fn a_record_has_an_object_as_it_was_before_its_entry_or_as_the_entry_leaves_it() {
-    use seedbed_model::{Change, Key, PriorObject};
     let (mut state, key, record) = (MemoryState::default(), Key::new("profile", "web"), Key::new("record", "one"));
     state.apply(Revision(1), &super::kit::write("1", key.clone(), "old", None));
     let before = state.state.objects[&key].clone();
