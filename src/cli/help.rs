@@ -132,7 +132,10 @@ mod tests {
         listed.sort_unstable();
         assert_eq!(listed, commands);
         for line in EXAMPLES {
-            assert_eq!(crate::parses(format!("seedbed {line}").split(' ').map(str::to_owned)), Ok(()), "{line}");
+            let (plain, quoted) = line.split_once(" '").map_or((*line, None), |(plain, last)| (plain, Some(last)));
+            let words =
+                ["seedbed"].into_iter().chain(plain.split(' ')).chain(quoted.map(|it| it.trim_end_matches('\'')));
+            assert_eq!(crate::parses(words.map(str::to_owned)), Ok(()), "{line}");
         }
     }
 }

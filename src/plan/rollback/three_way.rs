@@ -117,8 +117,11 @@ mod tests {
 
     #[test]
     fn the_progress_of_a_restart_is_no_later_change() {
-        let turn = |is_due| json!({"follow_up": {"turn": {"is_due": is_due}}});
-        assert_eq!(three(json!({}), turn(false), turn(true)), (json!({}), vec![]));
+        let turn = |is_due| spec_of(&json!({"follow_up": {"turn": {"is_due": is_due}}}));
+        let was = Object::blank(seedbed_model::Key::new("instance", "web"));
+        let wrote = Content { spec: turn(false), management: Management::default(), placements: [].into() };
+        let now = Object { spec: turn(true), ..was.clone() };
+        assert_eq!(merged(&was, &wrote, &now), (was, vec![]));
     }
 
     #[test]
