@@ -73,8 +73,9 @@ inside $db 'echo newer >/newer'
 sed -i "s/- name: $db/- name: law901-main\n  renamed_from: $db/" site.yaml
 apply site.yaml
 same "$(inside law901-main 'busybox cat /newer')" newer
+# The status follows the rename at once, and a backup under the new name a little later.
+within "$PATIENCE" counts 4 law901-main
 await_backup instance/law901-main
-same "$(count law901-main)" 4
 
 section "verification, retention and the database"
 expect 0 'is intact' seedbed backup verify law901-main

@@ -52,7 +52,8 @@ fi
 
 section "the server is unreachable"
 kill -9 $process
-expect 1 'backup target .offsite.: .*refused' seedbed backup create --volume one/data
+# restic may exit before it has passed on the message of ssh.
+expect 1 'backup target .offsite.: .*(refused|unable to start the sftp session)' seedbed backup create --volume one/data
 expect 0 'has been failing' seedbed status
 await_clean
 passed
