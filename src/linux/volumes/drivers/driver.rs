@@ -151,7 +151,15 @@ impl Driver {
         if from.id.pool == to.id.pool && backend!(self.clone_from(from, to, size))? {
             return Ok(());
         }
-        self.create(to, size).await?;
+        let room = match &self.backend {
+            PoolBackend::Lvm(pool)
+                if size.is_none() && from.id.pool == to.id.pool && from.id.kind != VolumeKind::Image =>
+            {
+                Some(pool.size_of_copy(from).await?)
+            }
+            _ => size,
+        };
+        self.create(to, room).await?;
         context.report("copying the files", 0, None);
         let args = ["-a", "--reflink=auto", &format!("{}/.", from.path.display()), &to.path.to_string_lossy()];
         match (tools::run(self.runner.as_ref(), "cp", &args).await, size) {

@@ -120,6 +120,12 @@ impl LvmPool {
         Ok(true)
     }
 
+    /// The size of a copy without a limit of its own. `volume.size` may have been lowered since the original was made.
+    pub async fn size_of_copy(&self, from: &VolumeSlot) -> Result<u64, HostError> {
+        let now = self.session().await?.sizes().get(&name_of(from)).copied();
+        Ok(self.default_size()?.max(now.unwrap_or_default()))
+    }
+
     pub async fn snapshot(&self, volume: &VolumeSlot, at: &VolumeSlot) -> Result<(), HostError> {
         self.session().await?.snapshot(&name_of(volume), &name_of(at), false).await
     }
