@@ -96,4 +96,7 @@ pub struct SiteRestoreItem {
     pub object: String,
     /// The backup that it is restored from; `None` when there is none.
     pub backup: Option<TargetBackup>,
+    /// A later backup of a volume that is restored from the same backup as its instance.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub newer: Option<TargetBackup>,
 }

@@ -48,6 +48,9 @@ pub async fn prepare(
         items.push(SiteRestoreItem {
             object: key.to_string(),
             backup: found.as_ref().map(|(backup, _)| backup.shown()),
+            newer: latest
+                .filter(|(it, _)| found.as_ref().is_some_and(|(used, _)| used.id != it.id))
+                .map(|(it, _)| it.shown()),
         });
         let Some((backup, part)) = found else { continue };
         let mut restore = request(&backup, &part, key, (&state, &cluster));

@@ -4,7 +4,7 @@ use super::Invocation;
 use crate::session::{Session, failure};
 use seedbed_api::backup_targets::{SiteRestoreItem, SiteRestorePost};
 use seedbed_api::paths;
-use seedbed_kinds::backups::TARGET_KIND;
+use seedbed_kinds::backups::{TARGET_KIND, arguments};
 use seedbed_plan::{Action, Plan};
 use seedbed_terminal::failure::Failure;
 
@@ -31,13 +31,20 @@ impl SiteRestore {
     /// When a target cannot be read.
     pub async fn show(&self, session: &Session) -> Result<(), Failure> {
         let items = self.send(&self.0, session).await?;
-        for SiteRestoreItem { object, backup } in &items {
+        for SiteRestoreItem { object, backup, newer } in &items {
             session.screen.say(&match backup {
                 Some(it) => {
                     format!("{object} is restored from the backup {} of {} in {}", it.id, it.taken_at, it.target)
                 }
                 None => format!("{object} has no backup, and begins empty"),
             });
+            if let Some((it, key)) = newer.as_ref().zip(object.parse().ok()) {
+                let command = format!("seedbed backup restore {} --overwrite --backup {}", arguments(&key), it.id);
+                session.screen.say(&format!(
+                    "  It has a newer backup of {}, without its instance; to use that afterwards: {command}",
+                    it.taken_at
+                ));
+            }
         }
         if items.is_empty() {
             session.screen.say("Nothing is restored: the plan has no instance or volume without files.");
