@@ -147,7 +147,11 @@ async fn write_set(
         let backup = BackupUpload {
             directory: journal.tree(),
             trees: parts.iter().map(BackupPart::directory).zip(captured.directories()).collect(),
-            tags: layout::tags(&parts, image.unwrap_or_default()),
+            tags: [
+                layout::tags(&parts, image.unwrap_or_default()),
+                set.objects().filter_map(layout::data_tag).collect(),
+            ]
+            .concat(),
             member: server.replica.node().name.to_string(),
             parent: listed.iter().rfind(|it| it.parts[0].series == parts[0].series).map(|it| it.id.clone()),
         };

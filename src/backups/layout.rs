@@ -127,6 +127,11 @@ pub fn tags(parts: &[BackupPart], image: &str) -> Vec<String> {
     parts.first().map(BackupPart::subject_tag).into_iter().chain(parts.iter().map(part)).chain(image).collect()
 }
 
+/// The tag with the id of an object's data.
+pub fn data_tag(object: &Object) -> Option<String> {
+    data::DataId::of(object).map(|id| format!("data={id}"))
+}
+
 impl ListedBackup {
     /// Reads the tags of a backup; `None` when they name no object.
     pub fn read(target: &str, StoredBackup { id, taken_at, member, tags }: StoredBackup) -> Option<Self> {

@@ -11,7 +11,6 @@ use seedbed_replication::ReplicationService;
 use seedbed_service::SystemRng;
 use seedbed_service::events::changes::ChangeEvents;
 use seedbed_service::events::members::MemberEvents;
-use seedbed_service::plans::trial_loop::TrialLoop;
 use seedbed_sources::{Loader, SourceLoop};
 use seedbed_webhooks::WebhookLoop;
 use seedbed_workloads::Workloads;
@@ -34,7 +33,7 @@ pub fn of_features(
         driver.start(ChangeEvents::new(context.clone()));
         driver.start(MemberEvents::new(context.clone()));
         driver.start(SourceLoop::new(context.clone(), Arc::clone(&loader), membership.dir.sources()));
-        driver.start(TrialLoop(context.clone()));
+
         driver.start(WebhookLoop::new(context.clone()));
         driver.start(BackupLoop::new(Arc::clone(&backups)));
         driver.start(TargetLoop::new(Arc::clone(&backups), database_of(membership)));

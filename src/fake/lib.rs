@@ -2,6 +2,7 @@
 //! without root.
 
 mod archives;
+mod backups;
 mod clock;
 mod containers;
 mod faults;
@@ -14,6 +15,7 @@ mod metadata;
 mod network;
 mod persisted;
 mod programs;
+mod replicas;
 mod storage;
 mod volumes;
 
@@ -22,12 +24,14 @@ use std::sync::Arc;
 
 use seedbed_host::{Clock, Dirs, Host, HostError, Locks, MemberServices};
 
+pub use backups::{FakeBackups, FakeRepository};
 pub use clock::FakeClock;
 pub use containers::FakeContainers;
 pub use faults::Faults;
 pub use hardware::FakeHardware;
 pub use images::FakeImages;
 pub use network::FakeNetwork;
+pub use replicas::FakeReplicas;
 pub use storage::FakeStorage;
 pub use volumes::FakeVolumes;
 

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use seedbed_host::archive::Section;
 use serde::{Deserialize, Serialize};
 
-use super::metadata::{FakeMetadata, changed_by};
+use super::metadata::{FakeFiles, FakeMetadata, changed_by};
 use super::persisted::Persisted;
 use super::{FakeImages, FakeStorage, Faults, archives};
 use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport, bad_archive};
@@ -35,6 +36,16 @@ struct FakeVolume {
     size: Option<u64>,
     snapshots: BTreeSet<String>,
     fulfilled: Revision,
+    #[serde(default)]
+    label: Option<String>,
+}
+
+/// A volume at one moment, as a replica or a backup has it.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct FakeContent {
+    pub snapshots: BTreeSet<String>,
+    pub fulfilled: Revision,
+    pub files: FakeFiles,
 }
 
 impl FakeVolumes {
@@ -47,6 +58,26 @@ impl FakeVolumes {
     /// Whether a volume is on the disks, also while its pool is not mounted.
     pub fn has(&self, desired: &DesiredVolume) -> bool {
         self.volumes.get().get(&desired.id.to_string()).is_some_and(|volume| volume.uid == desired.uid)
+    }
+
+    pub(super) fn capture(&self, desired: &DesiredVolume) -> Result<FakeContent, HostError> {
+        let missing = || HostError::permanent("capture the files", ReasonCode::VolumeMissing, &desired.id);
+        let found = self.observe_now(desired)?.filter(|it| it.medium == VolumeMedium::Ours).ok_or_else(missing)?;
+        Ok(FakeContent {
+            snapshots: found.snapshots.into_iter().collect(),
+            fulfilled: found.fulfilled,
+            files: self.metadata.all(&desired.id),
+        })
+    }
+
+    /// Creates a volume with this content, unless it exists.
+    pub(super) fn create(&self, desired: &DesiredVolume, content: FakeContent) -> Result<(), HostError> {
+        if self.has(desired) {
+            return Ok(());
+        }
+        let sections = content.snapshots.iter().map(|name| Section::snapshot(name, name)).collect();
+        self.import_now(desired, VolumeImport { sections, fulfilled: content.fulfilled, bytes_max: 0 })?;
+        self.metadata.replace(&desired.id, content.files)
     }
 
     fn abilities_now(&self, pool: &str) -> Result<VolumeAbilities, HostError> {
@@ -91,6 +122,7 @@ impl FakeVolumes {
             size: desired.size,
             snapshots,
             fulfilled: import.fulfilled,
+            label: None,
         };
         self.volumes.change(&[desired.id.to_string()], |volumes| Ok(volumes.insert(desired.id.to_string(), volume)))?;
         self.storage.hold(&desired.id, true)
@@ -142,7 +174,7 @@ fn change(volumes: &mut Table, desired: &DesiredVolume, step: &VolumeStep, doing
         VolumeStep::Make(source) => {
             let (snapshots, fulfilled) = brought_along(volumes, source).map_err(|what| missing(&what))?;
             let (id, uid, size) = (desired.id.clone(), desired.uid, desired.size);
-            volumes.insert(place, FakeVolume { id, uid, size, snapshots, fulfilled });
+            volumes.insert(place, FakeVolume { id, uid, size, snapshots, fulfilled, label: None });
         }
         VolumeStep::Rename { from } => {
             let earlier = VolumeId { name: from.clone(), ..desired.id.clone() }.to_string();
@@ -320,6 +352,17 @@ impl Volumes for FakeVolumes {
     /// A simulated export reads the volume at once, so there is nothing to wait for.
     fn wait_until_idle<'a>(&'a self, _: &'a VolumeId) -> HostFuture<'a, ()> {
         Box::pin(async { Ok(()) })
+    }
+
+    fn label(&self, volume: &VolumeId) -> Option<String> {
+        self.volumes.get().get(&volume.to_string())?.label.clone()
+    }
+
+    fn set_label(&self, volume: &VolumeId, data: &str) -> Result<(), HostError> {
+        self.volumes.change(&[volume.to_string()], |all| {
+            all.entry(volume.to_string()).and_modify(|it| it.label = Some(data.to_owned()));
+            Ok(())
+        })
     }
 
     fn native_format(&self, _: &str) -> StreamFormat {

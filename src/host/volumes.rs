@@ -57,6 +57,19 @@ pub trait Volumes: Send + Sync {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()>;
 
+    /// The id of the data in an [observed](Self::observe) volume, if it is labelled. A copy has no label at first.
+    fn label(&self, _volume: &VolumeId) -> Option<String> {
+        None
+    }
+
+    /// Labels such a volume. The default is a host without labels.
+    ///
+    /// # Errors
+    /// When the volume is full.
+    fn set_label(&self, _volume: &VolumeId, _data: &str) -> Result<(), HostError> {
+        Ok(())
+    }
+
     /// The format in which a pool exports and imports volumes best.
     fn native_format(&self, pool: &str) -> StreamFormat;
 

@@ -186,3 +186,11 @@ fn holder<'s, 'n>(spec: &'s mut Spec, name: &'n str) -> Option<(&'s mut Map<Stri
 fn is_of_device(name: &str) -> bool {
     name.strip_prefix(DEVICES).is_some_and(|rest| rest.starts_with('.'))
 }
+
+/// A declaration with nothing but the marks of another one, for an object that has its values under another name.
+#[doc(hidden)]
+pub fn only_marks(declaration: Option<&Spec>) -> Option<Spec> {
+    let mut marks = Spec::default();
+    mark(&mut marks, declaration.into_iter().flat_map(marked).map(str::to_owned));
+    (!marks.0.is_empty()).then_some(marks)
+}

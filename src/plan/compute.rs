@@ -30,6 +30,7 @@ use super::rules::start_order;
 use super::secrets;
 use super::succession::{Completed, Successions};
 use crate::kept::returning::Returning;
+use crate::kept::roots;
 use crate::overlay::Overlay;
 use crate::rollback::prior_state::PriorState;
 use seedbed_kinds::hold::Hold;
@@ -128,6 +129,7 @@ fn with_returning(
     let mut completed = Completed::default();
     if !findings.has_error() {
         changes.extend(lost::companions(&input, &changes));
+        roots::add_turns(past.iter().flat_map(|it| it.existing()), &assumed, &mut changes);
         match prune(desired, &input, &changes, &successions.leaving()) {
             Ok(Pruned { changes: deletions, notes }) => {
                 changes.extend(deletions);
@@ -142,7 +144,7 @@ fn with_returning(
         for it in returning {
             completed
                 .changes
-                .extend(it.complete(&assumed, &mut changes).map_err(|error| findings.all.push(*error)).ok());
+                .extend(it.complete(&assumed, *past, &mut changes).map_err(|error| findings.all.push(*error)).ok());
         }
     }
     if !findings.has_error() {
@@ -164,14 +166,14 @@ fn with_returning(
     findings.all.extend(secrets::without_value(&wanted, &assumed));
     findings.all.extend(secrets::kept(&input));
     secrets::scrub(&mut findings.all, &mut refused, &wanted);
-    // Successions and restarts change objects that are as declared.
-    let is_added = |(planned, _): &&(PlannedChange, Change)| planned.at.is_none() && wanted.contains_key(&planned.key);
-    let unchanged =
-        unchanged.saturating_sub(if changes.len() > compared { changes.iter().filter(is_added).count() } else { 0 });
+    let unchanged = unchanged.saturating_sub(if changes.len() > compared { count_added(&changes, &wanted) } else { 0 });
     let is_refused = findings.has_error();
     findings.all.extend(returning.iter().filter(|_| past.is_none()).map(|it| it.note(is_refused)));
     let input = PlanInput { state: stored, ..input };
     let mut plan = Plan { waves, ..assemble(&input, (changes, completed.changes), unchanged, findings.all.clone()) };
+    if hosts == HostedBy::Seedbed {
+        plan.list_exchanged_disks(stored);
+    }
     plan.promise_retention(stored);
     plan.restore_roots(*past, stored);
     plan.planned_write.seed = rng.seed();
@@ -181,6 +183,11 @@ fn with_returning(
     }
     plan.digest = plan.digest();
     (plan, findings)
+}
+
+/// How many objects are as declared, and are changed by a succession or a restart.
+fn count_added(changes: &[(PlannedChange, Change)], wanted: &WantedObjects<'_>) -> usize {
+    changes.iter().filter(|(planned, _)| planned.at.is_none() && wanted.contains_key(&planned.key)).count()
 }
 
 /// The findings that need no comparison.

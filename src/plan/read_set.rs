@@ -18,6 +18,7 @@ use super::rules::references::{self, add_object, add_references};
 use super::scheduler;
 use super::succession;
 use seedbed_kinds::data::KeptData;
+use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::instance::service::AFTER;
 use seedbed_kinds::instance::{Instance, InstanceSpec};
@@ -190,6 +191,11 @@ pub fn of_removal(key: &Key, known: &PartialState) -> ReadSet {
     reads.kinds.insert(Key::MEMBER.into());
     reads.keys.extend([key.clone(), Key::membership()]);
     reads.kinds.insert(KeptData::KIND.into());
+    if let Some(FollowUp::ReplacedBy(other) | FollowUp::Replaces { key: other, .. }) =
+        known.state.get(key).and_then(|it| FollowUp::of(&it.spec))
+    {
+        reads.keys.insert(other);
+    }
     reads.owned.extend(ownership::owner(key).map(str::to_owned));
     reads
 }

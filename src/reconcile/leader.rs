@@ -1,4 +1,4 @@
-//! The duties of the leader: it rolls back unconfirmed applies, keeps the right voters, creates objects that had to
+//! The duties of the leader: it rolls back open applies, keeps the right voters, creates objects that had to
 //! wait for a member, removes unfinished joins, and drops old holds. No duty waits for another one, or fails with it.
 //! Every member runs this loop, but only the leader acts.
 
@@ -8,11 +8,11 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use super::commit_confirm;
 use super::holds;
 use super::leader_duty::{log_failure, server_config};
 use super::levels::Levels;
 use super::member_status::MemberSet;
+use super::open_applies;
 use super::pending_joins::{self, PendingJoins};
 use seedbed_host::Clock;
 use seedbed_kinds::Rng;
@@ -45,11 +45,11 @@ pub(super) async fn run_leader_with_timeout(
     join_timeout: Duration,
     shutdown: watch::Receiver<bool>,
 ) {
-    let unconfirmed = commit_confirm::run(store.clone(), Arc::clone(&clock), rng, shutdown.clone());
-    tokio::join!(unconfirmed, run_duties(store, clock, join_timeout, shutdown));
+    let rollbacks = open_applies::run(store.clone(), Arc::clone(&clock), rng, shutdown.clone());
+    tokio::join!(rollbacks, run_duties(store, clock, join_timeout, shutdown));
 }
 
-/// All duties but the rollback of unconfirmed applies, which must not wait for any of them.
+/// All duties but the rollback of open applies, which must not wait for any of them.
 async fn run_duties(store: Store, clock: Arc<dyn Clock>, join_timeout: Duration, mut shutdown: watch::Receiver<bool>) {
     let mut leadership = store.leadership();
     let mut applied = store.applied();

@@ -62,6 +62,13 @@ impl MemberSet {
         self.members.iter().map(|member| (member.name.clone(), seen(member))).collect_map()
     }
 
+    /// The liveness for a decision that is made once: a member that a new leader has not heard yet counts as reachable.
+    pub(super) fn presumed_liveness(&self, at: Timestamp) -> Liveness {
+        let mut liveness = self.liveness(at);
+        liveness.members.values_mut().for_each(|seen| seen.reachable = at.since_ms(seen.heard) <= SILENT_MS_MAX);
+        liveness
+    }
+
     pub(super) fn liveness(&self, at: Timestamp) -> Liveness {
         let seen = |member: &Entry| LastSeen {
             heard: Timestamp(at.0.saturating_sub_unsigned(member.silent_ms)),

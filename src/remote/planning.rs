@@ -3,8 +3,6 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use serde_json::json;
-
 use crate::checks::obstacles;
 use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
@@ -15,13 +13,11 @@ use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::{ServerSnapshot, users};
 use crate::{mapping, product, refusals, restarts, state};
 use seedbed_api::PlanRequest;
-use seedbed_kinds::data::{LINEAGE, Predecessor};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
 use seedbed_model::{
-    Change, ClusterState, Code, CollectMap as _, Command, Desired, Finding, Key, Revision, Severity, SyncPolicy,
-    Timestamp,
+    Change, ClusterState, Code, CollectMap as _, Command, Desired, Finding, Key, Severity, SyncPolicy, Timestamp,
 };
 use seedbed_plan::{
     Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd, select,
@@ -59,7 +55,7 @@ pub fn plan(
     state::service::add(&mut state, &desired, (&inventory, files));
     add_virtual_features(&mut state, &snapshot.info);
     state::server_keys::add_defaults(&mut state, &desired, &snapshot.info);
-    add_lineages(&mut state, &inventory);
+    inventory.add_ids(&mut state);
     state::declared::match_image_names(&mut state, &desired);
     request.sync_policy.source.iter().for_each(|source| add_source(&mut state, source));
     let mut selected = select(&desired, &request.selection, mode, &state).map_err(|findings| {
@@ -189,16 +185,6 @@ fn add_virtual_features(state: &mut ClusterState, info: &Info) {
     for (key, object) in &mut state.objects {
         let Some(feature) = virtual_feature(key, info) else { continue };
         object.spec.set_config(&object.spec.config().overlaid(&[(feature, "true")].into()));
-    }
-}
-
-/// Lets the planner recognise the revert of a rename, which would delete the data. A server has no uids, so the predecessors have none.
-fn add_lineages(state: &mut ClusterState, inventory: &Inventory) {
-    for (key, entry) in inventory.entries().filter(|(_, entry)| !entry.earlier_keys.is_empty()) {
-        let Some(object) = state.objects.get_mut(&key) else { continue };
-        let keys = entry.earlier_keys.iter().filter_map(|key| key.parse().ok());
-        let lineage: Vec<Predecessor> = keys.map(|key| Predecessor { key, uid: Revision(0) }).collect();
-        object.spec.0.insert(LINEAGE.to_owned(), json!(lineage));
     }
 }
 

@@ -1,7 +1,7 @@
 //! Instances that survive the loss of their member: a standby fetches increments of their volumes, and takes over.
 //!
 //! The leader derives one [record](seedbed_kinds::replication::Replication) from the keys of each instance. A failover is one
-//! entry that replaces the instance and its volumes by new objects on the standby (`failover/promotion.rs`). The files on the
+//! entry that replaces the instance and its volumes by new objects on the standby ([`seedbed_plan::failover`]). The files on the
 //! earlier member are marked with the earlier uids, so no actuator starts or deletes them. [`lease`] has the argument that two
 //! copies never run.
 

@@ -106,7 +106,11 @@ fn is_unused_replacement(copy: &Object) -> bool {
 }
 
 /// Deletes the volume that `copy` replaces, once the copy is whole and nothing uses the earlier one.
-async fn delete_replaced(server: &ServerCore, copy: &Object, (key, uid): (&Key, Revision)) -> Result<(), ApiError> {
+pub(crate) async fn delete_replaced(
+    server: &ServerCore,
+    copy: &Object,
+    (key, uid): (&Key, Revision),
+) -> Result<(), ApiError> {
     if !copy.has_arrived() || copy.phase == Phase::Deleting {
         return Ok(());
     }

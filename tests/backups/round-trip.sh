@@ -70,12 +70,15 @@ expect 5 "$db is running with" seedbed backup restore --volume one/data --overwr
 
 section "a restore is done once, and the backups follow a rename"
 inside $db 'echo newer >/newer'
+data=$(getfattr --only-values -n trusted.seedbed.data disks/node2/one/containers/$db)
 sed -i "s/- name: $db/- name: law901-main\n  renamed_from: $db/" site.yaml
 apply site.yaml
 same "$(inside law901-main 'busybox cat /newer')" newer
 # The status follows the rename at once, and a backup under the new name a little later.
 within "$PATIENCE" counts 4 law901-main
 await_backup instance/law901-main
+same "$(getfattr --only-values -n trusted.seedbed.data disks/node2/one/containers/law901-main)" "$data"
+same "$(plain_restic snapshots --no-lock --json --tag "data=$data" | json 'len(it)')" 4
 
 section "verification, retention and the database"
 expect 0 'is intact' seedbed backup verify law901-main

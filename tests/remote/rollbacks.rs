@@ -37,7 +37,7 @@ fn a_rollback_restores_values_names_and_secrets_and_keeps_data() {
 }
 
 #[test]
-fn the_rollback_of_a_rename_is_refused_while_another_volume_has_the_earlier_name() {
+fn a_renamed_volume_keeps_its_name_in_a_rollback_while_another_volume_has_the_earlier_name() {
     with(|server| {
         let site =
             |volumes: &str| format!("storage_pools: [{{name: data, driver: dir}}]\nstorage_volumes: [{volumes}]");
@@ -45,8 +45,8 @@ fn the_rollback_of_a_rename_is_refused_while_another_volume_has_the_earlier_name
         server.sh("lxc storage volume set data old user.kept=yes");
         server.apply(&site("{name: new, renamed_from: old, pool: data}"), "");
         server.apply(&site("{name: new, pool: data}, {name: old, pool: data}"), "");
-        let shown = server.seedbed(1, "apply --revision 1");
-        assert_has(&shown, &["cannot roll back the apply 2", "is now in storage-volume/data/custom/new"]);
+        assert_has(&server.seedbed(0, "apply --revision 1"), &["it keeps the name storage-volume/data/custom/new"]);
+        server.sh("lxc storage volume show data new | grep user.kept");
         server.sh("lxc storage volume delete data old");
         server.seedbed(0, "apply --revision 1");
         server.sh("lxc storage volume show data old | grep user.kept");
@@ -81,4 +81,20 @@ fn the_rollback_of_a_network_with_a_new_forward_has_one_hint_that_works() {
     server.sh("lxc network forward delete new 192.0.2.1");
     server.seedbed(0, "apply --revision 1");
     assert!(server.has("/1.0/networks/old"));
+}
+
+#[test]
+fn an_instance_that_was_renamed_by_hand_is_rolled_back_under_its_new_name() {
+    with(|server| {
+        let root = "devices: {root: {type: disk, path: /, pool: data}}";
+        for version in ["one", "two"] {
+            server.apply(&format!("{BASE}instances: [{{name: x, config: {{user.v: {version}}}, {root}}}]"), "");
+        }
+        server.sh("lxc move x y");
+        assert_has(&server.seedbed(0, "apply --revision 1"), &["it keeps the name instance/y"]);
+        assert_eq!(server.sh("lxc config get y user.v").trim(), "one");
+        assert!(!server.has("/1.0/instances/x"));
+        server.sh("lxc move y x");
+        assert_has(&server.try_on(1, "seedbed --remote local drift").1, &["instance/x", "user.v"]);
+    });
 }

@@ -6,6 +6,7 @@ use crate::search::{ChosenBackup, NamedObject};
 use seedbed_api::ApiError;
 use seedbed_api::backup_targets::BackupRestorePost;
 use seedbed_kinds::backups::arguments;
+use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::power::is_up;
 use seedbed_model::{ClusterState, Key, Object, read_bool};
 use seedbed_plan::AcceptedLosses;
@@ -18,8 +19,8 @@ pub fn must_allow(object: &Object, post: &BackupRestorePost) -> Result<(), ApiEr
     let (key, name) = (&object.key, arguments(&object.key));
     let text = if object.is_lost() {
         format!("{key} was lost with its member: give it another one in its manifest, or delete it; then restore it")
-    } else if object.is_moving() {
-        format!("{key} is moving to another member: restore it afterwards")
+    } else if object.is_moving() || matches!(FollowUp::of(&object.spec), Some(FollowUp::Replaces { .. })) {
+        format!("{key} is moving to another member or pool: restore it afterwards")
     } else if !post.member.is_empty() || !post.pool.is_empty() {
         format!("{key} exists, so its member and its pool are given; to restore a copy elsewhere, add --as NAME")
     } else if has_files(object) && !post.overwrite {

@@ -1,9 +1,13 @@
 //! The one place where a member gives up the files of a root or a volume: it sets them aside if the cluster keeps them, and
 //! destroys them otherwise. A test of the architecture refuses any other code that removes a volume.
 
+use super::id::DataId;
+use crate::Local;
 use crate::data::{KeptData, KeptStage};
-use seedbed_host::{DesiredVolume, Host, HostError, MemberServices, Overwrite, StepContext, VolumeMedium, VolumeStep};
-use seedbed_model::{Key, Revision};
+use seedbed_host::{
+    DesiredVolume, Host, HostError, MemberServices, Overwrite, StepContext, VolumeId, VolumeMedium, VolumeStep,
+};
+use seedbed_model::{Key, ReasonCode, Revision, Spec};
 
 /// Gives up a volume of the object with this key and uid, which is being removed from this member.
 pub(crate) async fn release(
@@ -51,14 +55,36 @@ pub async fn set_aside(host: &Host, volume: &DesiredVolume, kept: &DesiredVolume
 /// Destroys the files of kept data whose deletion is committed. Data in any other stage stays.
 ///
 /// # Errors
-/// When the pool fails.
+/// When the pool fails, or the files are labelled as other data.
 pub async fn destroy(host: &Host, kept: &KeptData) -> Result<(), HostError> {
     let parts = if kept.stage == KeptStage::Deleting { kept.parts.as_slice() } else { &[] };
     for part in parts {
         let volume = kept.volume(part);
         if host.volumes.observe(&volume).await?.is_some_and(|it| it.medium == VolumeMedium::Ours) {
+            must_have_data_of(kept, host, &volume.id)?;
             host.volumes.act(&volume, &VolumeStep::Remove, &StepContext::detached()).await?;
         }
     }
     Ok(())
+}
+
+/// Writes the id of an object to its volume. That also migrates the volumes of earlier releases.
+pub(crate) fn label(host: &Host, object: &Local<Spec>, volume: &VolumeId) {
+    let id = DataId::in_spec(&object.key, object.uid, &object.spec).map(|id| id.to_string());
+    if let Some(id) = id.filter(|id| host.volumes.label(volume).as_ref() != Some(id))
+        && let Err(error) = host.volumes.set_label(volume, &id)
+    {
+        tracing::debug!(%volume, %error, "the volume is labelled by a later attempt");
+    }
+}
+
+fn must_have_data_of(kept: &KeptData, host: &Host, volume: &VolumeId) -> Result<(), HostError> {
+    match host.volumes.label(volume).zip(kept.retirement.as_ref().map(|it| it.data.to_string())) {
+        Some((found, recorded)) if found != recorded => {
+            let cause = format!("the volume `{volume}` has the data {found}, not {recorded}");
+            let error = HostError::permanent(format!("destroy {}", kept.id()), ReasonCode::VolumeTaken, cause);
+            Err(error.hinting("remove the volume by hand once nobody needs its files"))
+        }
+        Some(_) | None => Ok(()),
+    }
 }

@@ -76,6 +76,14 @@ pub fn holders(state: &ClusterState) -> BTreeMap<DataId, &Object> {
     holders
 }
 
+/// The copy to which a volume is being moved.
+pub fn copy_of<'a>(volume: &Object, state: &'a ClusterState) -> Option<&'a Object> {
+    let FollowUp::ReplacedBy(copy) = FollowUp::of(&volume.spec)? else { return None };
+    state
+        .get(&copy)
+        .filter(|copy| ![volume.phase, copy.phase].contains(&Phase::Deleting) && FollowUp::is_open(&copy.spec))
+}
+
 /// The earlier holders of an object's data, the oldest first.
 pub fn predecessors(object: &Object) -> Vec<Predecessor> {
     object.spec.0.get(LINEAGE).and_then(|all| Vec::deserialize(all).ok()).unwrap_or_default()
@@ -97,6 +105,19 @@ pub fn inherit(spec: &mut Spec, old: &Object) {
     }
 }
 
-fn through(object: &Object) -> Vec<Predecessor> {
+/// Gives the id of data that was created as `first` to an object of LXD or Incus, which store no uids.
+pub fn set_origin(object: &mut Object, first: &Predecessor) {
+    let lineage = [vec![first.clone()], predecessors(object)].concat();
+    object.spec.0.insert(LINEAGE.to_owned(), json!(lineage));
+    if object.key.kind.as_str() == Instance::KIND {
+        object
+            .spec
+            .0
+            .insert(InstanceIdentity::FIELD.to_owned(), json!({"uid": first.uid, "name": machine_name(&first.key)}));
+    }
+}
+
+/// The predecessors of an object, and then the object itself.
+pub fn through(object: &Object) -> Vec<Predecessor> {
     [predecessors(object), vec![Predecessor { key: object.key.clone(), uid: object.uid }]].concat()
 }

@@ -22,7 +22,7 @@ use crate::registry::actuator::typed;
 use crate::registry::{Actuator, ContentInput, Inputs, Intent, Local, Notice, StartOrder};
 use crate::snapshots::lost_notice;
 use seedbed_host::replication::no_lease;
-use seedbed_host::transfer::{Transfer, receive_volume};
+use seedbed_host::transfer::Transfer;
 use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
     MemberServices, ObservedContainer, Power, Reservation, ServiceState, StepContext, VolumeId, VolumeStep,
@@ -140,7 +140,7 @@ impl Actuator<MemberServices> for InstanceActuator {
         if matches!(step, Step::Container(_) | Step::Files(_)) {
             cluster.probes.forget(&machine_name(&local.key));
         }
-        if !local.known && step.prepares_empty_root() {
+        if !local.known && matches!(step, Step::Resolve | Step::Fetch(_)) {
             cluster.backup_catalog.allow_empty(&local.key, local.uid)?;
         }
         match step {
@@ -156,10 +156,7 @@ impl Actuator<MemberServices> for InstanceActuator {
                 }
                 disposal::act(member, &local.key, volume, step, context).await.map_err(failed)
             }
-            Step::Receive(volume, transfer) => receive_volume(member, &local.key, volume, transfer, context).await,
-            Step::Promote(volume, takeover) => takeover.run(host, volume, context).await,
-            Step::Recover(volume, from) => from.run(member, &local.key, volume, context).await,
-            Step::FromKept(volume, from) => from.run(member, &local.key, volume, context).await,
+            Step::Fill(volume, source) => source.fill(member, &local.key, volume, context).await,
             Step::Release(volume) => disposal::release(member, &local.key, local.uid, volume).await,
             Step::Root(volume, step) => disposal::act(member, &local.key, volume, step, context).await,
             Step::StillRoot(volume, step) => {
@@ -203,15 +200,16 @@ impl Actuator<MemberServices> for InstanceActuator {
 
     /// What takes long can be given up: an image on its way, and waiting for a container to stop.
     fn is_cancellable(&self, step: &Step) -> bool {
-        matches!(
-            step,
-            Step::Resolve
-                | Step::AwaitReady
-                | Step::Fetch(_)
-                | Step::Receive(..)
-                | Step::Root(_, VolumeStep::Make(_) | VolumeStep::Rebuild { .. })
-                | Step::Container(ContainerStep::Stop { .. })
-        )
+        match step {
+            Step::Fill(_, source) => source.is_cancellable(),
+            Step::Root(_, step) => matches!(step, VolumeStep::Rebuild { .. }),
+            Step::Container(step) => matches!(step, ContainerStep::Stop { .. }),
+            step => matches!(step, Step::Resolve | Step::AwaitReady | Step::Fetch(_)),
+        }
+    }
+
+    fn converged(&self, member: &MemberServices, local: &Local<Spec>, have: &ObservedInstance) {
+        disposal::label(&member.host, local, &have.volume.id);
     }
 
     fn changes_object(&self, step: &Step) -> bool {

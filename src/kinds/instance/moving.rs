@@ -12,8 +12,10 @@
 
 use super::InstanceSpec;
 use super::power::{PowerState, is_up};
+use crate::backups::BackupRestore;
+use crate::data::last_overwrite;
 use seedbed_host::transfer::Transfer;
-use seedbed_model::Object;
+use seedbed_model::{Generation, Object, Placement, PlacementPhase};
 
 /// Makes `spec` that of the instance on its next member.
 ///
@@ -21,16 +23,28 @@ use seedbed_model::Object;
 /// Why it has to stay.
 pub fn relocate(stored: &Object, spec: &mut InstanceSpec) -> Result<(), &'static str> {
     if !stored.is_moving() {
-        if !stored.is_converged() {
+        if !stored.is_converged() && !fails_after_move(stored) {
             return Err("its last change is not applied there yet: it can move afterwards");
         }
         if is_up(stored) {
             spec.state = spec.state.or(Some(PowerState::Running));
-        } else if spec.state.is_some_and(|state| state.word() == stored.spec.text("state")) {
+        } else if stored.is_converged() && spec.state.is_some_and(|state| state.word() == stored.spec.text("state")) {
             // The next member does not know that this request was followed, and that the instance has ended since.
             spec.state = Some(PowerState::Stopped);
         }
     }
     spec.transfer = Some(Transfer::Move);
     Ok(())
+}
+
+/// Whether the root has moved to a member on which the instance fails. To move it back may be the repair.
+fn fails_after_move(stored: &Object) -> bool {
+    let has_failed = |it: &Placement| {
+        it.phase == PlacementPhase::Errored && it.observed == stored.generation && it.applied_generation > Generation(0)
+    };
+    let has_moved = stored.spec.read().is_ok_and(|it: InstanceSpec| it.transfer == Some(Transfer::Move));
+    // A rebuild or a restore that has failed is finished where it has begun.
+    let has_same_files =
+        (stored.awaits_takeover() || last_overwrite(&stored.spec).is_none()) && !BackupRestore::is_open(stored);
+    has_moved && has_same_files && stored.assigned().any(|(_, it)| has_failed(it))
 }

@@ -71,6 +71,9 @@ pub struct ReplacedInstance {
     pub generation: Generation,
     /// The name that the copy gets once the instance is gone.
     pub name: String,
+    /// The lineage that the copy gets in the end, so that it continues the backups of the instance.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lineage: Vec<Predecessor>,
 }
 
 impl InstanceIdentity {

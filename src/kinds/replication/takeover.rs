@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use seedbed_host::VolumeId;
 use seedbed_host::replication::ReplicaContent;
-use seedbed_host::{DesiredVolume, Host, HostError, StepContext, VolumeId};
 use seedbed_model::{MemberName, Object};
 
 /// The field of the stored spec. No manifest or request can write it.
@@ -30,13 +30,5 @@ impl Takeover {
     pub fn of(object: &Object) -> Option<Self> {
         let takeover = Self::deserialize(object.spec.0.get(TAKEOVER)?).ok()?;
         object.assigned().any(|(member, _)| *member == takeover.member).then_some(takeover)
-    }
-
-    /// Makes the volume.
-    ///
-    /// # Errors
-    /// When the replica is gone, or another volume has the name.
-    pub async fn run(&self, host: &Host, volume: &DesiredVolume, context: &StepContext) -> Result<(), HostError> {
-        host.replicas.promote(&self.replica, &self.content, volume, context).await
     }
 }

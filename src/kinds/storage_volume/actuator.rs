@@ -3,21 +3,18 @@
 use std::fmt;
 
 use super::{StorageVolumeSpec, VolumeOrigin};
-use crate::backups::BackupRestore;
 use crate::custom_volume::VolumeName;
-use crate::data::{KeptRestore, disposal};
+use crate::data::{DataSource, SourceFields, disposal};
 use crate::follow_up::FollowUp;
 use crate::never_created::observe_volume;
 use crate::registry::{Actuator, Intent, Local, Notice};
-use crate::replication::Takeover;
 use crate::snapshots;
 use crate::tables::value::read_size;
-use seedbed_host::transfer::{Transfer, receive_volume};
 use seedbed_host::{
     DesiredVolume, Host, HostError, MemberServices, ObservedVolume, RejectedSetting, StepContext, VolumeId,
     VolumeMedium, VolumeSource, VolumeStep, no_quota, shut_down_users,
 };
-use seedbed_model::ReasonCode;
+use seedbed_model::{ReasonCode, Spec};
 
 /// Creates, changes and removes volumes on one member.
 pub struct VolumeActuator;
@@ -36,14 +33,8 @@ pub struct ObservedCustomVolume {
 pub enum StepOn {
     /// One within the pools of the machine.
     Local(DesiredVolume, VolumeStep),
-    /// Makes it of files that are in none of them.
-    Receive(DesiredVolume, Transfer),
-    /// Restores its files from a backup.
-    Recover(DesiredVolume, BackupRestore),
-    /// Makes it of the replica on this member.
-    Promote(DesiredVolume, Takeover),
-    /// Gives kept data to it.
-    FromKept(DesiredVolume, KeptRestore),
+    /// Creates it, or replaces its files.
+    Fill(DesiredVolume, DataSource),
     /// Gives it up.
     Release(DesiredVolume),
     /// Shuts down the containers that run with the volume whose files it takes or replaces.
@@ -54,10 +45,7 @@ impl fmt::Display for StepOn {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Local(_, step) => step.fmt(f),
-            Self::Receive(_, transfer) => transfer.fmt(f),
-            Self::Recover(_, from) => write!(f, "restore the backup {}", from.backup),
-            Self::Promote(..) => f.write_str("create it from its replica"),
-            Self::FromKept(_, from) => from.fmt(f),
+            Self::Fill(_, source) => source.fmt(f),
             Self::Release(_) => f.write_str("remove it"),
             Self::ShutDownUsers(volume) => write!(f, "shut down the users of `{volume}`"),
         }
@@ -89,33 +77,8 @@ impl Actuator<MemberServices> for VolumeActuator {
         have: Option<&ObservedCustomVolume>,
     ) -> Result<Vec<StepOn>, HostError> {
         let (wanted, have) = (desired(local)?, have.cloned().unwrap_or_default());
-        let is_new = intent == Intent::Present && !local.known && have.own.as_ref().is_none_or(|own| !own.is_made);
-        if let Some(transfer) = local.spec.transfer.clone().filter(|_| is_new) {
-            return Ok(vec![StepOn::Receive(wanted, transfer)]);
-        }
-        let others = [local.spec.restore.map(|it| it.request), local.spec.from_backup.as_ref().map(|it| it.request)];
-        let is_due = |it: &KeptRestore| match it.request() {
-            None => is_new && local.spec.origin.is_none(),
-            Some(_) => intent == Intent::Present && have.own.as_ref().is_some_and(|own| it.is_due(own, others)),
-        };
-        if let Some(from) = local.spec.from_kept.clone().filter(is_due) {
-            return Ok(vec![StepOn::FromKept(wanted, from)]);
-        }
-        let is_from_replica = |it: &Takeover| is_new && it.member == local.member && local.spec.origin.is_none();
-        if let Some(takeover) = local.spec.takeover.clone().filter(is_from_replica) {
-            return Ok(vec![StepOn::Promote(wanted, takeover)]);
-        }
-        if let Some(from) = open_restore(local, have.own.as_ref()).filter(|_| intent == Intent::Present) {
-            have.own.iter().try_for_each(|own| own.medium.refuse(doing(local)))?;
-            return Ok(vec![StepOn::ShutDownUsers(wanted.id.clone()), StepOn::Recover(wanted, from)]);
-        }
         match intent {
-            Intent::Present => {
-                let earlier = have.other.as_ref().filter(|_| takes_its_place(&local.spec));
-                let first = earlier.map(|earlier| StepOn::ShutDownUsers(earlier.id.clone()));
-                let steps = present(local, have)?.into_iter().map(|step| StepOn::Local(wanted.clone(), step));
-                Ok(first.into_iter().chain(steps).collect())
-            }
+            Intent::Present => present(local, &wanted, have),
             // What an earlier volume of the name has left is not its own; what it has under its own earlier name is.
             Intent::Absent => {
                 let own = have.own.filter(|own| own.medium == VolumeMedium::Ours).map(|_| wanted);
@@ -144,30 +107,21 @@ impl Actuator<MemberServices> for VolumeActuator {
         step: &StepOn,
         context: &StepContext,
     ) -> Result<(), HostError> {
-        if matches!(step, StepOn::Local(_, VolumeStep::Make(VolumeSource::Empty))) {
-            member.cluster.backup_catalog.allow_empty(&local.key, local.uid)?;
-        }
         match step {
             StepOn::Local(volume, step) => disposal::act(member, &local.key, volume, step, context).await,
-            StepOn::Promote(volume, takeover) => takeover.run(host, volume, context).await,
-            StepOn::Recover(volume, from) => from.run(member, &local.key, volume, context).await,
-            StepOn::FromKept(volume, from) => from.run(member, &local.key, volume, context).await,
+            StepOn::Fill(volume, source) => source.fill(member, &local.key, volume, context).await,
             StepOn::Release(volume) => disposal::release(member, &local.key, local.uid, volume).await,
-            StepOn::Receive(volume, transfer) => receive_volume(member, &local.key, volume, transfer, context).await,
             StepOn::ShutDownUsers(volume) => shut_down_users(host, volume).await,
         }
     }
 
-    /// A copy takes long.
     fn is_cancellable(&self, step: &StepOn) -> bool {
-        match step {
-            StepOn::Local(_, step) => matches!(step, VolumeStep::Make(source) if *source != VolumeSource::Empty),
-            StepOn::Receive(..) => true,
-            StepOn::Recover(..)
-            | StepOn::Promote(..)
-            | StepOn::FromKept(..)
-            | StepOn::Release(_)
-            | StepOn::ShutDownUsers(_) => false,
+        matches!(step, StepOn::Fill(_, source) if source.is_cancellable())
+    }
+
+    fn converged(&self, member: &MemberServices, local: &Local<Spec>, _: &ObservedCustomVolume) {
+        if let Some(name) = VolumeName::of(&local.key) {
+            disposal::label(&member.host, local, &name.id(&local.key.project));
         }
     }
 
@@ -178,10 +132,15 @@ impl Actuator<MemberServices> for VolumeActuator {
     }
 }
 
-/// The restore from a backup that is still to be done.
-fn open_restore(local: &Local<StorageVolumeSpec>, own: Option<&ObservedVolume>) -> Option<BackupRestore> {
-    let from = local.spec.from_backup.as_ref().filter(|_| local.inputs.is_restoring)?;
-    (!own.is_some_and(|own| from.is_fulfilled_by(own))).then(|| from.clone())
+fn sources(spec: &StorageVolumeSpec) -> SourceFields<'_> {
+    SourceFields {
+        has_origin: spec.origin.is_some(),
+        transfer: spec.transfer.as_ref(),
+        takeover: spec.takeover.as_ref(),
+        from_backup: spec.from_backup.as_ref(),
+        from_kept: spec.from_kept.as_ref(),
+        restore: spec.restore.map(|it| it.request),
+    }
 }
 
 /// Whether the volume that its files come from is renamed or moved. What is written to that one afterwards would be lost.
@@ -208,13 +167,24 @@ async fn other(host: &Host, local: &Local<StorageVolumeSpec>) -> Result<Option<D
     Ok(None)
 }
 
-fn present(local: &Local<StorageVolumeSpec>, have: ObservedCustomVolume) -> Result<Vec<VolumeStep>, HostError> {
-    let (wanted, spec) = (desired(local)?, &local.spec);
+fn present(
+    local: &Local<StorageVolumeSpec>,
+    wanted: &DesiredVolume,
+    have: ObservedCustomVolume,
+) -> Result<Vec<StepOn>, HostError> {
+    let (spec, fill) = (&local.spec, |source| StepOn::Fill(wanted.clone(), source));
     if let Some(own) = have.own.filter(|own| own.is_made) {
         own.medium.refuse(doing(local))?;
+        if let Some(source) = sources(spec).replacing(local, &own) {
+            return Ok(vec![StepOn::ShutDownUsers(wanted.id.clone()), fill(source)]);
+        }
         let resize = (own.size != wanted.size).then_some(VolumeStep::Resize);
         let requests = spec.snapshots.values().map(|snapshot| snapshot.request).collect();
-        return Ok(resize.into_iter().chain(snapshots::steps(&requests, spec.restore, &own, &doing(local))?).collect());
+        let steps = resize.into_iter().chain(snapshots::steps(&requests, spec.restore, &own, &doing(local))?);
+        return Ok(steps.map(|step| StepOn::Local(wanted.clone(), step)).collect());
+    }
+    if let Some(source) = sources(spec).initial(local) {
+        return Ok(vec![fill(source)]);
     }
     if local.known {
         let cause = format!("the volume `{}` was there, and is gone", wanted.id);
@@ -222,8 +192,14 @@ fn present(local: &Local<StorageVolumeSpec>, have: ObservedCustomVolume) -> Resu
             .hinting("restore it; or delete it, and create it again"));
     }
     match (&spec.origin, have.other) {
-        (None, _) => Ok(vec![VolumeStep::Make(VolumeSource::Empty)]),
-        (Some(origin), Some(other)) => Ok(vec![origin.step(other.id, !spec.snapshots.is_empty())]),
+        (None, _) => Ok(vec![fill(DataSource::Local(VolumeStep::Make(VolumeSource::Empty)))]),
+        (Some(origin), Some(other)) => {
+            let stop = takes_its_place(spec).then(|| StepOn::ShutDownUsers(other.id.clone()));
+            Ok(stop
+                .into_iter()
+                .chain([fill(DataSource::Local(origin.step(other.id, !spec.snapshots.is_empty())))])
+                .collect())
+        }
         (Some(origin), None) => {
             Err(HostError::permanent(doing(local), ReasonCode::SourceGone, format!("{} is gone", origin.other().key))
                 .hinting("delete this one, which has no files yet"))

@@ -8,6 +8,7 @@ mod drivers;
 mod export;
 mod frames;
 mod import;
+mod label;
 mod make;
 mod metadata;
 mod overwrite;
@@ -240,6 +241,7 @@ impl<'a> VolumeContext<'a> {
     async fn finish_staging(&self, mark: Mark) -> Result<(), HostError> {
         let staging = self.place.staging();
         Mark { uid: self.desired.uid, size: self.desired.size, ..mark }.write(&staging.path)?;
+        label::remove(&staging.path)?;
         make::close(&staging.path)?;
         self.driver.sync(&staging, self.guard.context).await
     }
@@ -292,6 +294,14 @@ fn foreign(id: &VolumeId, at: &Path, is_marked: bool) -> VolumeMedium {
 }
 
 impl Volumes for LinuxVolumes {
+    fn label(&self, volume: &VolumeId) -> Option<String> {
+        label::read(&VolumePaths::of(&self.state, volume).ok()?.volume())
+    }
+
+    fn set_label(&self, volume: &VolumeId, data: &str) -> Result<(), HostError> {
+        label::write(&VolumePaths::of(&self.state, volume)?.volume(), data)
+    }
+
     fn wait_until_idle<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, ()> {
         Box::pin(async move {
             drop(self.locks.hold(&volume.to_string()).await);

@@ -14,8 +14,9 @@ use seedbed_kinds::member::id_of;
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_kinds::replication::{MEMBERS, Replication, ReplicationPhase};
 use seedbed_model::{Change, Key, MemberId, MemberName, Object, PlacementPolicy, ReadSet, Spec};
+use seedbed_plan::AcceptedLosses;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::commit::commit_once;
+use seedbed_service::commit::commit_once_losing;
 use seedbed_service::error::store_failed;
 use seedbed_service::failpoints::Failpoint;
 use seedbed_service::objects::records;
@@ -143,7 +144,7 @@ pub fn refuse_last(replica: &Replica) -> Result<(), ApiError> {
 pub async fn forget(membership: &Arc<Membership>, caller: &Caller, record: &Object) -> Result<(), ApiError> {
     let server = &membership.server;
     let list = member_list::record(&server.replica.store())?;
-    commit(server, caller, record, (&list, list.spec.clone()), Vec::new()).await?;
+    commit(server, caller, record, (&list, list.spec.clone()), Vec::new(), &AcceptedLosses::Nothing).await?;
     leave_raft_group(membership, record).await;
     Ok(())
 }
@@ -160,7 +161,8 @@ pub async fn forget_and_renew_certificate(
     let (list, pair) = (member_list::record(&store)?, shared_certificate::new_pair()?);
     server.credentials.set_next(pair.clone());
     let (spec, also) = shared_certificate::renewal(&store, &list, &pair)?;
-    commit(server, caller, record, (&list, spec), [also, further].concat()).await?;
+    let losses = AcceptedLosses::Requested(vec![record.key.clone()]);
+    commit(server, caller, record, (&list, spec), [also, further].concat(), &losses).await?;
     leave_raft_group(membership, record).await;
     shared_certificate::adopt(membership, pair)
 }
@@ -274,6 +276,7 @@ async fn commit(
     record: &Object,
     (list, spec): (&Object, Spec),
     also: Vec<Change>,
+    losses: &AcceptedLosses,
 ) -> Result<(), ApiError> {
     let member = MemberName(record.key.name.clone());
     // The member must not have got an instance or a volume since it was checked.
@@ -284,7 +287,7 @@ async fn commit(
         records::revised(list, spec, Default::default()),
     ];
     changes.extend(also);
-    commit_once(server, &caller.audit(), (expect, changes)).await.map(drop)
+    commit_once_losing(server, &caller.audit(), (expect, changes), losses).await.map(drop)
 }
 
 /// Refuses to remove a member that holds objects which only some members have: they would be lost.

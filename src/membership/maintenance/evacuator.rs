@@ -8,9 +8,10 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase};
 use seedbed_model::{Command, Key};
+use seedbed_plan::AcceptedLosses;
 use seedbed_plan::maintenance::{Situation, next_step};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
-use seedbed_service::commit::commit_once;
+use seedbed_service::commit::commit_once_losing;
 use seedbed_service::error::store_failed;
 use seedbed_service::loop_context::LoopContext;
 use seedbed_service::server::ServerCore;
@@ -77,7 +78,9 @@ async fn advance(server: &ServerCore, key: &Key) -> Result<(), ApiError> {
         expect.extend(write.expect);
         changes.extend(write.changes);
     }
-    commit_once(server, &evacuation.by, (expect, changes)).await.map(drop)
+    // With `migrate`, an instance may get the volumes that have the same names on its next member.
+    let losses = AcceptedLosses::Listed([].into(), evacuation.current.iter().map(|it| it.key.clone()).collect());
+    commit_once_losing(server, &evacuation.by, (expect, changes), &losses).await.map(drop)
 }
 
 /// A member may stay evacuated for weeks: this tells so without reading the instances of all others.

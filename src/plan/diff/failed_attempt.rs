@@ -5,12 +5,14 @@
 
 use crate::context::{HostedBy, Mode, PlanInput};
 use crate::rules::ownership;
+use seedbed_kinds::data::holds_data;
 use seedbed_model::{Declared, Generation, MemberName, Object, Phase, PlacementPhase, PlacementPolicy};
 
 /// Whether a host may hold a part of the object. A record exists as soon as it is stored.
 pub fn is_created(object: &Object) -> bool {
     object.placement_policy == PlacementPolicy::Record
         || object.phase == Phase::Created
+        || holds_data(object)
         || object.placements.values().any(|placement| placement.applied_generation > Generation(0))
 }
 

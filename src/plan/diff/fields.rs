@@ -19,7 +19,8 @@ use seedbed_model::{ApplyMode, ClusterState, CollectMap as _, Config, Key, Manag
 pub const OWNER: &str = "source";
 
 /// Stored fields that are never compared. A snapshot has a copy of the configuration, with its secrets.
-const UNDECLARABLE: [&str; 7] = [
+const UNDECLARABLE: [&str; 8] = [
+    kinds::instance::InstanceIdentity::FIELD,
     FOLLOW_UP,
     FROM_KEPT,
     kinds::backups::FROM_BACKUP,

@@ -2,7 +2,7 @@
 
 use seedbed_kinds::data::{KeptData, KeptRecord, KeptUse, LossCause};
 use seedbed_kinds::{self as kinds, data, secrets};
-use seedbed_model::{ClusterState, Code, Config, Key, Object, Put, Spec, Stage};
+use seedbed_model::{ClusterState, Code, Config, Key, Object, Put, Stage};
 use serde_json::{Value, json};
 
 use seedbed_kinds::custom_volume::VolumeName;
@@ -65,15 +65,13 @@ fn copy(object: &Object, key: Key, kept: &KeptData) -> Put {
     devices
         .filter_map(Value::as_object_mut)
         .for_each(|device| device.retain(|key, _| !ADDRESSES.contains(&key.as_str())));
-    let mut marks = Spec::default();
-    secrets::mark(&mut marks, object.applied.iter().flat_map(secrets::marked).map(str::to_owned));
     Put {
         references: kinds::references(&key, &spec),
         key,
         placement_policy: object.placement_policy,
         stage: Stage::Live,
         spec,
-        applied: (!marks.0.is_empty()).then_some(marks),
+        applied: secrets::only_marks(object.applied.as_ref()),
         management: None,
         placements: [(kept.member.clone(), Config::default())].into(),
     }

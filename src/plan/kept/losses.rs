@@ -1,6 +1,6 @@
 //! The data that a plan lists as lost, and the data that an entry really gives up. The second knows no planner.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::{Action, FieldChange, Overlay, Plan, PlannedChange};
@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::impact::consequence::{Consequence, ConsequenceKind};
 use seedbed_kinds::data;
-use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
 
 /// The field of a change that says how long its lost data is kept.
 const KEPT_FOR: &str = "kept_for";
@@ -25,9 +25,9 @@ pub enum AcceptedLosses {
     /// None.
     #[default]
     Nothing,
-    /// Those that a plan has listed, each with the time that it has promised to keep the data.
-    Listed(BTreeMap<DataId, Option<Duration>>),
-    /// Those of the objects that a request names. What it deletes is destroyed at once.
+    /// Those that a plan has listed, each with the time that it has promised to keep the data; and the objects whose disks it changes.
+    Listed(BTreeMap<DataId, Option<Duration>>, BTreeSet<Key>),
+    /// Those of the objects or the member that a request names. What it deletes is destroyed at once.
     Requested(Vec<Key>),
     /// The files of an object that gets kept data back, or whose rebuild a rollback could not cancel. They are always kept.
     Exchanged(Key),
@@ -51,11 +51,21 @@ impl AcceptedLosses {
             Some(ALWAYS) => return Self::Exchanged(instance.key.clone()),
             time => time.and_then(data::read_retention),
         };
-        Self::Listed(DataId::of(instance).map(|id| (id, time)).into_iter().collect())
+        Self::Listed(DataId::of(instance).map(|id| (id, time)).into_iter().collect(), BTreeSet::new())
+    }
+
+    /// Whether they cover the disks of an instance or a profile, or the data on a member.
+    pub(super) fn name(&self, key: &Key) -> bool {
+        match self {
+            Self::Listed(_, keys) => keys.contains(key),
+            Self::Requested(keys) => keys.contains(key),
+            Self::Unchecked => true,
+            Self::Nothing | Self::Exchanged(_) => false,
+        }
     }
 
     pub(super) fn promised_time(&self, id: &DataId) -> Option<Duration> {
-        if let Self::Listed(times) = self { *times.get(id)? } else { None }
+        if let Self::Listed(times, _) = self { *times.get(id)? } else { None }
     }
 
     pub(super) fn allow(&self, DataLoss { object, id, cause, .. }: &DataLoss<'_>) -> Result<(), String> {
@@ -63,7 +73,7 @@ impl AcceptedLosses {
         let is_accepted = match self {
             Self::Unchecked => true,
             Self::Nothing => false,
-            Self::Listed(ids) => ids.contains_key(id),
+            Self::Listed(ids, _) => ids.contains_key(id),
             Self::Requested(keys) => keys.contains(key),
             Self::Exchanged(named) => named == key,
         };
@@ -104,7 +114,8 @@ impl Plan {
     #[doc(hidden)]
     pub fn losses(&self, state: &ClusterState) -> AcceptedLosses {
         let listed = |it: &PlannedChange| Some((it.loss(state)?.0, it.retention().map(|(time, _)| time)));
-        AcceptedLosses::Listed(self.changes.iter().filter_map(listed).collect())
+        let disks = self.changes.iter().filter(|it| it.lists_disks()).map(|it| it.key.clone());
+        AcceptedLosses::Listed(self.changes.iter().filter_map(listed).collect(), disks.collect())
     }
 
     /// Says of each loss whether a cluster that retires data keeps it. `state` is what the plan was made on.
@@ -178,6 +189,12 @@ pub(super) fn of_entry<'a>(changes: &[Change], state: &'a ClusterState) -> Resul
             )
         };
         let loss = match change {
+            Change::Put(put)
+                if !object.is_lost() && DataId::in_spec(&put.key, object.uid, &put.spec).as_ref() != Some(&id) =>
+            {
+                return Err(orphaned());
+            }
+            Change::Put(put) if is_left_behind(object, put, state) => return Err(being_moved(&object.key)),
             Change::Put(put) => overwritten(&object.spec, &put.spec),
             Change::Forget { .. } => overwritten(&object.spec, &heir(object, changes).ok_or_else(orphaned)?.spec),
             _ => Some((LossCause::Deleted, None)),
@@ -185,6 +202,19 @@ pub(super) fn of_entry<'a>(changes: &[Change], state: &'a ClusterState) -> Resul
         losses.extend(loss.map(|(cause, request)| (&object.key, DataLoss { object, id, cause, request })));
     }
     Ok(losses.into_values().collect())
+}
+
+/// Whether a put changes a volume that is being moved, so that its copy would lack the change.
+fn is_left_behind(volume: &Object, put: &Put, state: &ClusterState) -> bool {
+    let differs = |field: &str| volume.spec.0.get(field) != put.spec.0.get(field);
+    data::copy_of(volume, state).is_some()
+        && !differs(FOLLOW_UP)
+        && (["snapshots", "config", "description"].into_iter().any(differs)
+            || overwritten(&volume.spec, &put.spec).is_some())
+}
+
+pub(super) fn being_moved(volume: &Key) -> String {
+    format!("{volume} is being moved: nothing was changed; to see how far: seedbed status")
 }
 
 /// How the change of a spec replaces the files of its object.

@@ -8,7 +8,7 @@ use crate::rules::preconditions::Preconditions;
 use crate::rules::{addresses, references};
 use crate::{AcceptedLosses, Action, PlannedChange};
 use seedbed_kinds::backups::BackupRestore;
-use seedbed_kinds::data::{KeptRecord, KeptStage, KeptUse, LossCause, Retirement};
+use seedbed_kinds::data::{DataSource, KeptRecord, KeptStage, KeptUse, LossCause, Retirement};
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
 use seedbed_kinds::instance::{IMAGE_KEYS, LAST_POWER, power, with_power};
@@ -83,7 +83,8 @@ pub fn reattached(record: &KeptRecord<'_>, state: &ClusterState) -> Option<Objec
         ("", false) => old.spec.clone(),
         _ => with_power(&old.spec, power::wanted(&old), None),
     };
-    spec.0.retain(|field, _| !["origin", "transfer", "restore", FOLLOW_UP].contains(&field.as_str()));
+    DataSource::clear(&mut spec);
+    spec.0.retain(|field, _| !["restore", FOLLOW_UP].contains(&field.as_str()));
     data::inherit(&mut spec, &old);
     record.request(0, KeptUse::Reattach)?.write(&mut spec);
     let mut placement = Placement { assignment: Assignment::Assigned, ..old.placements.values().next()?.clone() };

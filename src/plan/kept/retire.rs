@@ -1,11 +1,14 @@
 //! Admits an entry that changes instances or volumes, and adds the records of the data that it retires.
 
+use super::disks;
 use super::losses::{self, DataLoss, subject};
 use crate::AcceptedLosses;
 use crate::Overlay;
+use crate::membership::has_only_copy;
 use crate::rollback::history::record;
 use crate::rules::references::add_references;
 use seedbed_kinds::data::{DataId, KeptData, KeptRecord, KeptStage, LossCause, Retirement};
+use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
@@ -13,12 +16,15 @@ use seedbed_kinds::replication::ReplicatedPart;
 use seedbed_kinds::tables::level::RETIRING;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{
-    Assignment, Change, ClusterState, Expect, Key, Level, PartialState, PlacementPolicy, ReadSet, Timestamp, Write,
+    Assignment, Change, ClusterState, Expect, Key, Level, MemberName, PartialState, PlacementPolicy, ReadSet,
+    Timestamp, Write,
 };
 
 /// Whether [`admit`] has anything to do with these changes.
 pub fn may_concern(changes: &[Change]) -> bool {
     changes.iter().filter_map(subject).any(DataId::applies_to)
+        || disks::users(changes).next().is_some()
+        || removed_member(changes).is_some()
 }
 
 /// The read set of [`admit`].
@@ -26,6 +32,13 @@ pub fn read_set(changes: &[Change], known: &PartialState) -> ReadSet {
     let keys = changes.iter().filter_map(subject).filter(|key| DataId::applies_to(key));
     let mut reads = ReadSet { keys: keys.cloned().collect(), ..ReadSet::default() };
     reads.keys.extend(forgotten(changes).map(hold_key));
+    reads.placed = removed_member(changes).is_some();
+    disks::read(&mut reads, changes, known);
+    for object in known.state.objects.values() {
+        if let Some(FollowUp::ReplacedBy(copy)) = FollowUp::of(&object.spec) {
+            reads.keys.insert(copy);
+        }
+    }
     for DataLoss { object, .. } in losses::of_entry(changes, &known.state).unwrap_or_default() {
         reads.keys.extend([Key::server(), PendingConfirmation::key()]);
         reads.kinds.insert(Trial::KIND.into());
@@ -46,6 +59,7 @@ pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState,
     }
     let losses = losses::of_entry(&write.changes, state)?;
     losses.iter().try_for_each(|loss| accepted.allow(loss))?;
+    check_access(&write.changes, accepted, state)?;
     pass_holds_on(write, state);
     if level < RETIRING {
         return Ok(());
@@ -60,6 +74,23 @@ pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState,
     Ok(())
 }
 
+/// Refuses changes that delete no files, but take them away from an instance or from the cluster.
+fn check_access(changes: &[Change], accepted: &AcceptedLosses, state: &ClusterState) -> Result<(), String> {
+    if let Some(disk) = disks::exchanged_disks(changes, state).into_iter().find(|it| !accepted.name(&it.user)) {
+        return Err(format!("{disk}, which the plan has not listed: nothing was changed; plan again"));
+    }
+    if let Some(volume) = disks::attached_while_moving(changes, state) {
+        return Err(losses::being_moved(&volume));
+    }
+    let Some(member) = removed_member(changes).filter(|it| !accepted.name(&Key::member(it))) else { return Ok(()) };
+    let lost = state.objects.values().find(|it| data::holds_data(it) && !it.is_lost() && has_only_copy(member, it));
+    lost.map_or(Ok(()), |it| Err(format!("member {member} has the data of {}: move or delete that first", it.key)))
+}
+
+fn removed_member(changes: &[Change]) -> Option<&MemberName> {
+    changes.iter().find_map(|change| if let Change::ForgetMember { member } = change { Some(member) } else { None })
+}
+
 /// What decides whether the losses of one entry are kept.
 struct RetirementTerms<'a> {
     accepted: &'a AcceptedLosses,
@@ -72,7 +103,7 @@ impl RetirementTerms<'_> {
     /// The record of a loss; `None` if its files are not kept.
     fn record(&self, loss: &DataLoss<'_>) -> Option<KeptData> {
         let DataLoss { object, cause, request, .. } = *loss;
-        let is_planned = matches!(self.accepted, AcceptedLosses::Listed(_));
+        let is_planned = matches!(self.accepted, AcceptedLosses::Listed(..));
         // A rebuild is retired by the entry that requests it, in its turn.
         if request.is_none() && !(cause == LossCause::Deleted && is_planned) {
             return None;
@@ -87,7 +118,7 @@ impl RetirementTerms<'_> {
             None => Some(self.at),
         };
         let mut members = object.placements.iter().filter(|(_, it)| it.assignment != Assignment::Lost);
-        let (member, _) = members.find(|(member, _)| crate::membership::has_only_copy(member, object))?;
+        let (member, _) = members.find(|(member, _)| has_only_copy(member, object))?;
         Some(KeptData {
             object: object.key.clone(),
             uid: object.uid,

@@ -16,7 +16,8 @@ use seedbed_kinds::replication::Takeover;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{
-    Change, ClusterState, Code, Declared, Desired, Finding, Key, Object, PartialState, Phase, ReadSet, Severity,
+    Change, ClusterState, Code, Config, Declared, Desired, Finding, Key, Object, PartialState, Phase, ReadSet,
+    Severity, read_bool,
 };
 
 /// An object that gets its kept data back.
@@ -31,6 +32,7 @@ pub fn read(reads: &mut ReadSet, desired: &Desired, known: &PartialState) {
     reads.keys.insert(Key::server());
     reads.kinds.extend(desired.objects.keys().any(DataId::applies_to).then(|| KeptData::KIND.into()));
     roots::read(reads, &known.state);
+    reads.keys.extend(pruned(&known.state).map(|it| it.kept.object));
     let is_declared =
         |it: &KeptRecord<'_>| desired.objects.iter().any(|(key, declared)| names(key, declared, &it.kept.object));
     for record in pruned(&known.state).filter(is_declared) {
@@ -65,16 +67,25 @@ fn last_word(name: &str) -> Option<&str> {
     name.split('@').next()?.rsplit('/').next()
 }
 
-/// The warning for a new object that begins empty, although kept data has had its name.
-fn begins_empty(key: &Key, record: &KeptRecord<'_>) -> Option<Finding> {
+/// The finding for a new object whose name kept data has had, in another pool or before a rename. It is a warning if the object
+/// `is_meant_empty`, and an error otherwise.
+fn begins_empty(key: &Key, record: &KeptRecord<'_>, is_meant_empty: bool) -> Option<Finding> {
     let (earlier, id) = (&record.kept.object, record.id());
     let mut names = record.kept.retirement.as_ref()?.earlier_names.iter().chain([&earlier.name]);
     let is_alike = (&key.kind, &key.project) == (&earlier.kind, &earlier.project)
         && names.any(|name| last_word(name) == last_word(&key.name));
-    is_alike.then(|| {
-        Code::LikelyRename
-            .warning(format!("{key} begins empty, without the kept data {id} of {earlier}; see: seedbed kept list"))
+    let warning = format!("{key} begins empty, without the kept data {id} of {earlier}; see: seedbed kept list");
+    is_alike.then(|| match is_meant_empty {
+        true => Code::LikelyRename.warning(warning),
+        false => refusal(key, id, &format!("it was {earlier}")),
     })
+}
+
+fn refusal(key: &Key, id: &str, why: &str) -> Finding {
+    Code::LikelyRename
+        .error(format!("{key} cannot get the kept data {id} back in this apply: {why}"))
+        .helping(format!("to keep the data, first: seedbed kept restore {id}"))
+        .helping(format!("to begin without the data, declare {key} with: renamed_from: \"\""))
 }
 
 impl<'a> Returning<'a> {
@@ -108,18 +119,24 @@ impl<'a> Returning<'a> {
         for key in &new {
             let Some(declared) = declaration(key, desired) else { continue };
             let is_meant = |earlier: &Key| {
-                let is_taken = earlier != *key && (new.contains(&earlier) || state.get(earlier).is_some());
+                let is_taken = earlier != *key
+                    && (new.contains(&earlier) || state.get(earlier).is_some_and(|it| it.phase != Phase::Deleting));
                 earlier.project == key.project && names(key, declared, earlier) && !is_taken
             };
             let meant = records.iter().filter(|it| is_meant(&it.kept.object));
             let latest = meant.max_by_key(|it| (it.kept.object == **key, it.record.uid));
             let Some(it) = latest.and_then(|record| Self::new(record.clone(), None, state)) else {
                 let unclaimed = records.iter().filter(|it| it.kept.object == **key || !new.contains(&&it.kept.object));
-                findings.extend(unclaimed.filter_map(|record| begins_empty(key, record)));
+                let is_meant_empty = |it: &KeptRecord<'_>| {
+                    named(key, declared) == Some("")
+                        || state.get(&it.kept.object).is_some_and(|now| now.uid != it.kept.uid)
+                };
+                let found = unclaimed.filter_map(|record| begins_empty(key, record, is_meant_empty(record)));
+                findings.extend(found.map(|it| it.at(declared.at.clone())));
                 continue;
             };
             let obstacle = it.obstacle(key, declared, context);
-            findings.extend(obstacle.as_ref().map(|why| it.refusal(key, why).at(declared.at.clone())));
+            findings.extend(obstacle.as_ref().map(|why| refusal(key, it.record.id(), why).at(declared.at.clone())));
             all.extend(obstacle.is_none().then_some(it));
         }
         (all, findings)
@@ -134,14 +151,6 @@ impl<'a> Returning<'a> {
         }
         let is_foreign = context.source().is_some() && context.source() != owner;
         is_foreign.then(|| "it belonged to another source".to_owned())
-    }
-
-    fn refusal(&self, key: &Key, why: &str) -> Finding {
-        let id = self.record.id();
-        Code::LikelyRename
-            .error(format!("{key} cannot get the kept data {id} back in this apply: {why}"))
-            .helping(format!("to keep the data, first: seedbed kept restore {id}"))
-            .helping(format!("to begin without the data, declare {key} with: renamed_from: \"\""))
     }
 
     /// The object to compare the declaration with. Whoever declares it becomes its owner.
@@ -165,18 +174,35 @@ impl<'a> Returning<'a> {
     pub fn complete(
         &self,
         assumed: &ClusterState,
+        past: Option<&PriorState>,
         changes: &mut Vec<(PlannedChange, Change)>,
     ) -> Result<Change, Box<Finding>> {
         let (key, member) = (&self.object.key, &self.record.kept.member);
-        let elsewhere =
-            || Box::new(self.refusal(key, &format!("it returns on {member}, with the pool and the image that it had")));
+        let elsewhere = || {
+            Box::new(refusal(
+                key,
+                self.record.id(),
+                &format!("it returns on {member}, with the pool and the image that it had"),
+            ))
+        };
         let object = assumed.get(key).ok_or_else(elsewhere)?;
         let after = Overlay::before_removals(assumed, changes.iter().map(|(_, change)| change)).into_state();
         if !after.get(key).is_some_and(|it| has_pool_of(&self.record, it, &after)) {
             return Err(elsewhere());
         }
+        let volumes = after.get(key).map(|it| data::attached_volumes(it, member, &after)).unwrap_or_default();
+        let is_required = |device: &Config| device.value("required").and_then(read_bool) != Some(false);
+        if let Some((volume, _)) =
+            volumes.iter().find(|(it, (_, device))| after.get(it).is_none() && is_required(device))
+        {
+            return Err(Box::new(refusal(key, self.record.id(), &format!("there is no {volume}"))));
+        }
+
         let (planned, put) = PlannedChange::update_in(changes, object).ok_or_else(elsewhere)?;
-        if !put.placements.keys().eq([member]) || FollowUp::of(&put.spec).is_some() {
+        // A rollback over a rebuild and a prune gives the instance its earlier root afterwards, in its turn.
+        let root =
+            past.and_then(|past| roots::of_version(past.object(key)??, assumed)).filter(|it| it.kept.member == *member);
+        if !put.placements.keys().eq([member]) || FollowUp::of(&put.spec).is_some() && root.is_none() {
             return Err(elsewhere());
         }
         put.applied = put.applied.take().or_else(|| object.applied.clone());
@@ -200,7 +226,12 @@ impl PlannedChange {
     /// The id of the kept data that the object gets back.
     #[doc(hidden)]
     pub fn kept_data(&self) -> Option<&str> {
-        self.fields.iter().find(|field| field.path == FROM_KEPT)?.after.as_deref()
+        self.all_kept_data().next()
+    }
+
+    /// The same, and then the earlier root that a returning instance gets.
+    pub(crate) fn all_kept_data(&self) -> impl Iterator<Item = &str> {
+        self.fields.iter().filter(|field| field.path == FROM_KEPT).filter_map(|field| field.after.as_deref())
     }
 }
 
@@ -208,11 +239,14 @@ impl Plan {
     /// Lets each rebuild that undoes another one name its kept root. A rollback returns to the `past`.
     pub(crate) fn restore_roots(&mut self, past: Option<&PriorState>, state: &ClusterState) {
         let mut records = Vec::new();
-        for (planned, change) in
-            self.changes.iter_mut().zip(&mut self.planned_write.changes).filter(|(it, _)| it.is_rebuild())
+        for (planned, change) in self
+            .changes
+            .iter_mut()
+            .zip(&mut self.planned_write.changes)
+            .filter(|(it, _)| it.is_rebuild() || it.kept_data().is_some())
         {
             let Change::Put(put) = change else { continue };
-            let Some(turn) = InstanceTurn::of(&put.spec) else { continue };
+            let Some(turn) = InstanceTurn::of(&put.spec).filter(|turn| turn.rebuild.is_some()) else { continue };
             let root = || match past {
                 Some(past) => roots::of_version(past.object(&planned.key)??, state),
                 None => roots::of_open_apply(state.get(&planned.stored_key())?, turn.rebuild.as_deref()?, state),

@@ -1,11 +1,13 @@
 //! Rebuilds that undo an earlier rebuild. They restore the kept root instead of unpacking the image.
 
-use seedbed_kinds::data::{self, DataId, KeptRecord, KeptStage, LossCause};
+use seedbed_kinds::data::{self, DataId, KeptRecord, KeptRestore, KeptStage, LossCause, last_overwrite};
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{ClusterState, Key, Object, ReadSet, Spec};
+use seedbed_model::{Change, ClusterState, Key, Object, Phase, ReadSet, Spec};
+
+use crate::change::PlannedChange;
 
 /// Adds the data that an open apply may hold to the read set of a manifest.
 pub(super) fn read(reads: &mut ReadSet, known: &ClusterState) {
@@ -34,6 +36,41 @@ fn earliest<'a>(
 /// The root that an instance had in an earlier version, if a rebuild has set it aside since.
 pub fn of_version<'a>(was: &Object, state: &'a ClusterState) -> Option<KeptRecord<'a>> {
     earliest(was, state, |_, then| then.version() >= was.version() && then.spec.text(IMAGE) == was.spec.text(IMAGE))
+}
+
+/// The very root of an earlier version, if an apply has replaced it. Another rebuild may have brought its image back since.
+pub fn replaced_by_apply<'a>(was: &Object, state: &'a ClusterState) -> Option<KeptRecord<'a>> {
+    let is_it = |then: &Object| {
+        last_overwrite(&then.spec) == last_overwrite(&was.spec) && InstanceTurn::rebuild_in(&then.spec).is_some()
+    };
+    of_version(was, state).filter(|it| it.objects(state).iter().any(is_it))
+}
+
+/// Adds a turn to a rollback for each instance that has its earlier image, but not its earlier root.
+pub(crate) fn add_turns<'a>(
+    past: impl Iterator<Item = &'a Object>,
+    state: &ClusterState,
+    changes: &mut Vec<(PlannedChange, Change)>,
+) {
+    for was in past {
+        let now = state.get(&was.key).filter(|now| now.phase != Phase::Deleting && DataId::of(now) == DataId::of(was));
+        let Some((now, root)) = now.zip(replaced_by_apply(was, state)) else { continue };
+        let is_there = was.assigned().any(|(member, _)| *member == root.kept.member);
+        if is_there
+            && !is_requested(&root, now)
+            && let Some((_, put)) = PlannedChange::update_in(changes, now)
+            && InstanceTurn::rebuild_in(&put.spec).is_none()
+        {
+            InstanceTurn { rebuild: Some(now.spec.text(IMAGE).to_owned()), ..InstanceTurn::default() }
+                .write(&mut put.spec);
+        }
+    }
+}
+
+/// Whether an instance has a request for this root already.
+fn is_requested(root: &KeptRecord<'_>, instance: &Object) -> bool {
+    let request = KeptRestore::of(&instance.spec).filter(|it| it.request() == last_overwrite(&instance.spec));
+    request.is_some_and(|it| it.record == root.id())
 }
 
 /// The declaration that has replaced [that root](of_version); `None` if it was rebuilt by hand.

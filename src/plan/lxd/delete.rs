@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
 use serde_json::Value;
 
 use super::messages::Messages;
@@ -12,7 +13,7 @@ use crate::change::unchanged;
 use crate::diff::placement::DeclaredConfigs;
 use crate::rules::{ownership, references};
 use seedbed_kinds::certificate::Certificate;
-use seedbed_kinds::data::KeptRecord;
+use seedbed_kinds::data::{KeptRecord, copy_of};
 use seedbed_kinds::{self as kinds, Kind, Resource as _, Scope};
 use seedbed_model::{Change, Command, Key, Object, Phase, Placement, Stage};
 
@@ -68,8 +69,20 @@ pub fn delete(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
     }
     let released = ownership::released(request.key, request.state).into_iter();
     changes.extend(released.map(|(object, management)| Change::Put(ownership::with_management(object, management))));
+    // To delete the copy of a volume cancels its move.
+    let mut originals = request.state.of_kind(request.key.kind.as_str()).filter(|_| FollowUp::is_open(&stored.spec));
+    changes.extend(
+        originals.find(|it| copy_of(it, request.state).is_some_and(|copy| copy.key == stored.key)).map(staying),
+    );
     changes.push(Change::Delete { key: request.key.clone() });
     Ok(request.command(changes, Vec::new()))
+}
+
+/// The change of a volume whose move is cancelled.
+pub(super) fn staying(volume: &Object) -> Change {
+    let mut put = unchanged(volume);
+    put.spec.0.remove(FOLLOW_UP);
+    Change::Put(put)
 }
 
 fn without_project(certificate: &Object, project: &str) -> Change {

@@ -48,8 +48,8 @@ pub use snapshots::{
     restore_warnings,
 };
 pub use update::update;
+pub use volumes::{cancel_move, end_move, move_volume};
 pub use volumes::{copy_volume, movable_volume, rename_volume};
-pub use volumes::{end_move, switch_to_copy};
 
 /// A request with the state that it is checked against.
 #[derive(Clone, Debug)]

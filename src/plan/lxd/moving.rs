@@ -35,12 +35,12 @@ fn assign(request: &ApiRequest<'_>, target: &MemberName, may_run: bool) -> Resul
         return Err(Refusal::new(400, "Target must be different than instance's current location"));
     }
     let cannot = |reason: &str| Refusal::new(400, format!("{} cannot move: {reason}", request.key));
+    let mut spec = kind.relocate(stored, &stored.spec).map_err(cannot)?;
     // As in LXD.
-    if !may_run && stored.is_converged() && !stored.assigned().all(|(_, placement)| is_switched_off(&placement.config))
-    {
+    if !may_run && !stored.is_moving() && !stored.assigned().all(|(_, placement)| is_switched_off(&placement.config)) {
         return Err(cannot("it is running: stop it first"));
     }
-    let mut spec = kind.relocate(stored, &stored.spec).map_err(cannot)?;
+
     InstanceIdentity::keep_trigger(stored, &mut spec);
     let group = target.as_str().strip_prefix('@').map(str::to_owned);
     let placing = scheduler::Request {

@@ -1,15 +1,14 @@
 //! Renaming: `POST …/NAME`. One entry replaces the object by one with the new name.
 
 use super::messages::Messages;
-use super::snapshots::{stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
 use crate::change::unchanged;
 use crate::rules::{references, start_order};
+use crate::succession::Succession;
 use seedbed_kinds::data::holds_data;
-use seedbed_kinds::instance::{InstanceIdentity, RootOrigin};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::{self as kinds, Rename, secrets};
-use seedbed_model::{Change, Command, Key, Object, Phase, ProjectName, Put, Spec, Stage};
+use seedbed_model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
 
 /// Renames an object.
 ///
@@ -68,15 +67,10 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     if request.state.get(&to).is_some() {
         return Err(Refusal::new(409, format!("Name {name:?} already in use")));
     }
-    let mut spec = typed(stored)?;
-    spec.origin = Some(RootOrigin::renamed(stored, &spec));
-    spec.transfer = None;
-    let mut spec = stored_form(&spec)?;
-    guard::validate_as(request, kind, &to, &spec, &stored.member_configs())?;
-    InstanceIdentity::keep_trigger(stored, &mut spec);
-    kinds::data::inherit(&mut spec, stored);
-    let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
-    let mut changes = vec![Change::Forget { key: request.key.clone() }, put];
+    let succession = Succession { old: stored, new: to.clone() };
+    let put = succession.by_hand();
+    guard::validate_as(request, kind, &to, &put.spec, &put.placements)?;
+    let mut changes = vec![succession.departure(), Change::Put(put)];
     for (other, spec) in start_order::after_renames(&[(request.key, &to)].into(), request.state) {
         let is_undone = other.management.source.is_some() && start_order::is_declared(other);
         if !is_undone && other.key != stored.key {
@@ -126,23 +120,20 @@ pub fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), R
 }
 
 /// The deletion of the old object and the creation of the new one. Hosts do removals first.
-pub fn replacement(object: &Object, from: &Key, to: &Key) -> [Change; 2] {
+fn replacement(object: &Object, from: &Key, to: &Key) -> [Change; 2] {
     let mut key = object.key.clone();
     if object.key == *from {
         key = to.clone();
     } else {
         key.project = ProjectName::from(to.name.as_str());
     }
-    // The declaration was for the old name. What it has marked as secret stays so.
-    let mut marks = Spec::default();
-    secrets::mark(&mut marks, object.applied.iter().flat_map(secrets::marked).map(str::to_owned));
     let put = Put {
         references: kinds::references(&key, &object.spec),
         key,
         placement_policy: object.placement_policy,
         stage: Stage::Live,
         spec: object.spec.clone(),
-        applied: (!marks.0.is_empty()).then_some(marks),
+        applied: secrets::only_marks(object.applied.as_ref()),
         management: Some(object.management.clone()),
         placements: object.member_configs(),
     };

@@ -1,5 +1,6 @@
 //! Instances whose place a copy takes: for a move to another pool or project, and for the refresh of an earlier copy.
 
+use seedbed_kinds::data;
 use serde_json::json;
 
 use super::rename::renamable_instance;
@@ -40,7 +41,7 @@ pub fn delete_replaced(request: &ApiRequest<'_>, read: &Object, copy: &Key) -> R
 /// # Errors
 /// When the original is gone or being deleted, so that the copy has the only files.
 pub fn discard_copy(request: &ApiRequest<'_>, original: &Key) -> Result<Command, Refusal> {
-    let stays = request.state.get(original).filter(|it| it.phase != Phase::Deleting);
+    let stays = request.state.get(original).filter(|it| it.phase != Phase::Deleting && original != request.key);
     let stays = stays.ok_or_else(|| Refusal::new(409, format!("{original} was deleted meanwhile")))?;
     delete_beside(request, stays)
 }
@@ -61,6 +62,8 @@ fn delete_beside(request: &ApiRequest<'_>, other: &Object) -> Result<Command, Re
 pub fn take_over(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
     let (kind, stored) = guard::at_its_member(request)?;
     let mut spec = stored.spec.clone();
+    let lineage = InstanceIdentity::replaced_by(&spec).map(|it| [it.lineage, data::predecessors(stored)].concat());
+    spec.0.extend(lineage.filter(|all| !all.is_empty()).map(|all| (data::LINEAGE.to_owned(), json!(all))));
     spec.0.insert(InstanceIdentity::FIELD.to_owned(), json!(InstanceIdentity::of(stored, &typed(stored)?)));
     Ok(request.command(vec![request.put(kind, Stage::Live, spec, stored.member_configs())], Vec::new()))
 }

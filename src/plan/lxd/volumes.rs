@@ -2,16 +2,19 @@
 
 use super::copy::CopiedPart;
 use super::create::create_on;
+use super::delete::staying;
 use super::messages::Messages;
-use super::rename::{check_renamable, replacement};
+use super::rename::check_renamable;
 use super::snapshots::{read, stored_form};
 use super::{ApiRequest, Refusal, guard};
 use crate::change::unchanged;
 use crate::rules::references;
+use crate::succession::Succession;
+use seedbed_kinds::data::copy_of;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
 use seedbed_kinds::storage_volume::{OtherVolume, StorageVolume, StorageVolumeSpec, VolumeOrigin};
 use seedbed_kinds::{RemoteVolume, Rng, Transfer};
-use seedbed_model::{Change, Command, Key, Object, Phase, Revision, Spec};
+use seedbed_model::{Change, Command, Expect, Key, Object, Revision, Spec};
 
 /// Creates a copy of `source`, which has `spec`.
 ///
@@ -55,12 +58,26 @@ pub fn rename_volume(request: &ApiRequest<'_>, name: &str) -> Result<Command, Re
     if request.state.get(&to).is_some() {
         return Err(Refusal::new(409, "Volume by that name already exists"));
     }
-    let origin = Some(VolumeOrigin::Renamed { from: OtherVolume::of(stored) });
-    let mut spec = stored_form(&StorageVolumeSpec { origin, transfer: None, ..read(stored)? })?;
-    guard::validate_as(request, &StorageVolume, &to, &spec, &stored.member_configs())?;
-    seedbed_kinds::data::inherit(&mut spec, stored);
-    let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
-    Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))
+    let succession = Succession { old: stored, new: to };
+    let put = succession.by_hand();
+    guard::validate_as(request, &StorageVolume, &put.key, &put.spec, &put.placements)?;
+    Ok(request.command(vec![succession.departure(), Change::Put(put)], Vec::new()))
+}
+
+/// Begins to move the volume `from` to the key of the request. `spec` has its description and keys.
+///
+/// # Errors
+/// Those of [`movable_volume`], and LXD's refusals of new volumes.
+pub fn move_volume(request: &ApiRequest<'_>, spec: &Spec, from: &Key, rng: &mut dyn Rng) -> Result<Command, Refusal> {
+    let succession =
+        Succession { old: movable_volume(&ApiRequest { key: from, ..request.clone() })?, new: request.key.clone() };
+    // It is checked as a new volume, and relies on the same objects.
+    let mut command = create_on(request, spec, None, rng)?;
+    if let Command::Write(write) = &mut command {
+        write.expect.push(Expect::unchanged(succession.old).unreferred_since(Some(succession.old)));
+        write.changes = vec![succession.departure(), Change::Put(succession.by_hand())];
+    }
+    Ok(command)
 }
 
 /// The volume of a request, if it may leave its name or its pool.
@@ -72,6 +89,9 @@ pub fn movable_volume<'a>(request: &ApiRequest<'a>) -> Result<&'a Object, Refusa
     let messages = Messages::of(kind, request.key);
     check_renamable(stored, &messages)?;
     must_be_settled(stored)?;
+    if FollowUp::is_open(&stored.spec) || copy_of(stored, request.state).is_some() {
+        return Err(Refusal::new(409, format!("{} is being moved", stored.key)).hinting("seedbed status shows how far"));
+    }
     match references::users(std::slice::from_ref(request.key), request.state).remove(request.key) {
         Some(users) => Err(messages.in_use(&users)),
         None => Ok(stored),
@@ -104,17 +124,15 @@ pub fn end_move(request: &ApiRequest<'_>, (copy, uid): (&Object, Revision)) -> R
     Ok(request.command(changes, Vec::new()))
 }
 
-/// Ends a move by hand: the volume of the request, which is still as it was `read`, passes its id on to its whole `copy`, and is deleted.
+/// Cancels the move of the volume of a request, and deletes its copy.
 ///
 /// # Errors
-/// When one of both has changed, or the volume is in use.
-pub fn switch_to_copy(request: &ApiRequest<'_>, read: &Object, copy: &Key) -> Result<Command, Refusal> {
-    let old = movable_volume(request)?;
-    let is_whole = |it: &&Object| it.has_arrived() && it.phase != Phase::Deleting && old.version() == read.version();
-    let changed = || Refusal::new(409, format!("the volume or its copy {copy} was changed during the move"));
-    let mut put = unchanged(request.state.get(copy).filter(is_whole).ok_or_else(changed)?);
-    seedbed_kinds::data::inherit(&mut put.spec, old);
-    Ok(request.command(vec![Change::Put(put), Change::Delete { key: old.key.clone() }], Vec::new()))
+/// When the copy is complete.
+pub fn cancel_move(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
+    let found = request.state.get(request.key).and_then(|old| Some((old, copy_of(old, request.state)?)));
+    let ended = || Refusal::new(409, format!("the move of {} can no longer be cancelled", request.key));
+    let (old, copy) = found.filter(|(_, copy)| !copy.may_hold_data()).ok_or_else(ended)?;
+    Ok(request.command(vec![staying(old), Change::Delete { key: copy.key.clone() }], Vec::new()))
 }
 
 fn must_be_settled(volume: &Object) -> Result<(), Refusal> {

@@ -3,6 +3,7 @@
 use super::situation::Situation;
 use crate::scheduler::{self, Load, Request, SchedulerInput};
 use seedbed_kinds::Kind;
+use seedbed_kinds::data::attached_volumes;
 use seedbed_kinds::instance::{EvacuationPolicy, Instance};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_model::{MemberName, Object, PlacementPolicy};
@@ -53,8 +54,16 @@ fn away(
     if others.iter().any(|it| !now.answers(it) && !now.is_offline(it)) {
         return Ok(Destination::Undecided);
     }
+    let volume = attached_volumes(instance, home, &now.state)
+        .into_iter()
+        .map(|(key, _)| key)
+        .find(|key| now.state.get(key).is_some());
     match choose(now, instance, &others, None) {
         Err(reason) if !policy.must_move => Ok(Destination::Stays(reason)),
+        // The other member has volumes of the same names, but not their files.
+        Ok(moved) if !policy.must_move => {
+            Ok(volume.map_or(moved, |it| Destination::Stays(format!("its files are in {it}"))))
+        }
         chosen => chosen,
     }
 }

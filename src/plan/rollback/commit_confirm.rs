@@ -92,15 +92,32 @@ pub fn roll_back(
 ) -> Result<Rollback, Vec<Finding>> {
     let undo = Undo::of(vec![RecordedApply { before, after: written.objects.clone() }]);
     undo.as_far_as_possible(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, state, context, rng)
+        .map(|(rollback, _)| rollback)
 }
 
 impl Rollback {
+    /// The entry with the changes of the rollback, on the condition that the `record` of its `applies` is unchanged.
+    pub(super) fn entry(
+        &self,
+        (record, applies): (&Object, &[String]),
+        (stamp, occasion): (Stamp, Occasion<'_>),
+        state: &ClusterState,
+        history: &[Object],
+    ) -> Write {
+        let mut write = match self.plan.is_empty() {
+            true => self.plan.envelope(stamp, Vec::new()),
+            false => self.plan.write_remembered(stamp, occasion, state, history),
+        };
+        write.expect.push(Expect::unchanged(record));
+        self.keep_unrestored(&mut write, applies, state);
+        write
+    }
+
     /// Adds to the entry of the rollback that the data of these `applies` which does not return is kept until a person deletes it.
-    #[doc(hidden)]
-    pub fn keep_unrestored(&self, write: &mut Write, applies: &[String], state: &ClusterState) {
+    fn keep_unrestored(&self, write: &mut Write, applies: &[String], state: &ClusterState) {
         let is_of_them = |it: &Retirement| it.held_by.iter().any(|apply| applies.contains(apply));
         for record in KeptRecord::available(state).filter(|it| it.kept.retirement.as_ref().is_some_and(is_of_them)) {
-            if self.plan.changes.iter().all(|change| change.kept_data() != Some(record.id())) {
+            if self.plan.changes.iter().all(|change| change.all_kept_data().all(|id| id != record.id())) {
                 let (expect, change) = record.change_to(&record.kept.pinned());
                 write.expect.push(expect);
                 write.changes.push(change);
@@ -130,16 +147,10 @@ impl Rollback {
         let (object, pending) = pending;
         let at = stamp.at;
         let why = pending.why();
-        let mut write = if self.plan.is_empty() {
-            let Stamp { request, at, by } = stamp;
-            Write { request, at, by, origin: None, expect: Vec::new(), changes: Vec::new() }
-        } else {
-            self.plan.write_remembered(stamp, Occasion { why: &why, reason: "" }, state, records)
-        };
+        let applies = std::slice::from_ref(&pending.apply);
+        let mut write = self.entry((object, applies), (stamp, Occasion { why: &why, reason: "" }), state, records);
         // The audit log has no field for a reason, so it is stored with the user.
         write.by = format!("{CLUSTER}: {why}");
-        write.expect.push(Expect::unchanged(object));
-        self.keep_unrestored(&mut write, std::slice::from_ref(&pending.apply), state);
         write.changes.extend([PendingConfirmation::key(), AppliedObjects::key()].map(|key| Change::Forget { key }));
         let removed = self.plan.changes.iter().filter(|change| change.action == Action::Delete);
         let going = removed.map(|change| change.key.clone()).filter(|key| is_placed(key, state)).collect();

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use super::follow_data::declared_as;
 use super::prior_state::PriorState;
 use crate::overlay::Overlay;
 use crate::rules::effective::is_instance;
 use crate::rules::references;
 use crate::succession::with_new_name;
-use seedbed_model::{ClusterState, CollectMap as _, Key, PlacementPolicy};
+use seedbed_kinds::data;
+use seedbed_model::{ClusterState, CollectMap as _, Key, Object, PlacementPolicy, Spec};
 
 /// The [steps](PriorState::steps) in groups. Both keys of a rename are in one group with the objects that used the earlier key:
 /// alone, the earlier key would return as a second network or an empty volume. A second profile does no harm, and lets
@@ -36,14 +38,31 @@ pub fn keep_names(past: &mut PriorState, group: &[Key], state: &ClusterState) ->
     let (instances, others): (Vec<_>, Vec<_>) = renames.partition(|(_, last)| is_instance(last));
     let kept = if others.is_empty() { instances } else { others };
     for (earlier, last) in &kept {
-        past.drop(&earlier.key);
+        past.take(&earlier.key);
         past.drop(last);
+        if let Some(now) = state.get(last).filter(|_| is_instance(last)) {
+            past.set(declared_as(
+                now,
+                Object {
+                    key: last.clone(),
+                    placements: now.placements.clone(),
+                    spec: inherited(earlier),
+                    ..earlier.clone()
+                },
+            ));
+        }
         for key in group {
             let Some(user) = past.object(key).flatten().cloned() else { continue };
             past.set(with_new_name(user, (earlier, last), state));
         }
     }
     kept.into_iter().map(|(_, last)| last).collect()
+}
+
+fn inherited(earlier: &Object) -> Spec {
+    let mut spec = earlier.spec.clone();
+    data::inherit(&mut spec, earlier);
+    spec
 }
 
 /// Pairs of an earlier key and a key that belongs to its group.

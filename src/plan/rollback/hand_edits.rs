@@ -7,7 +7,7 @@ use crate::context::Context;
 use crate::drift::drift;
 use crate::report::Plan;
 use seedbed_kinds::Rng;
-use seedbed_kinds::data::holds_data;
+use seedbed_kinds::data::{holds_data, predecessors};
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_model::{ClusterState, Code, Finding, Key, Phase, Severity};
@@ -75,8 +75,9 @@ fn left_by(applies: &[PriorObjects]) -> BTreeSet<Key> {
 fn deleted(applies: &[PriorObjects], past: &PriorState, state: &ClusterState) -> BTreeSet<Key> {
     let mut left = left_by(applies);
     let is_gone = |key: &Key| state.get(key).is_none_or(|object| object.phase == Phase::Deleting);
+    let renamed: BTreeSet<Key> = state.objects.values().flat_map(predecessors).map(|it| it.key).collect();
     // An object that did not exist at that time is not missing.
-    left.retain(|key| is_gone(key) && past.object(key) != Some(None));
+    left.retain(|key| is_gone(key) && !renamed.contains(key) && past.object(key) != Some(None));
     left
 }
 

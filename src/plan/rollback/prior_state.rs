@@ -45,6 +45,11 @@ impl PriorState {
         self.objects.get(key).map(Option::as_ref)
     }
 
+    /// The objects that existed.
+    pub(crate) fn existing(&self) -> impl Iterator<Item = &Object> {
+        self.objects.values().flatten()
+    }
+
     /// The number of objects that the applies have changed.
     pub(super) fn count(&self) -> usize {
         self.objects.len()

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use super::prior_state::PriorState;
 use crate::change::{Action, PlannedChange};
+use crate::kept::roots;
 use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::data::holds_data;
+use seedbed_kinds::data::{KeptStage, holds_data};
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_model::{ClusterState, Code, Finding, Key};
@@ -37,10 +38,13 @@ pub fn of(plan: &Plan, past: &PriorState, state: &ClusterState) -> Vec<Remaining
         let why = format!("it stays while its volumes move; delete it afterwards: seedbed storage delete {}", key.name);
         RemainingChange { key, why }
     });
-    let rebuilt = plan.changes.iter().filter(|it| it.is_rebuild() && it.kept_data().is_none()).filter_map(|change| {
- let root = crate::kept::roots::of_version(past.object(&change.key)??, state)?;
- let why = format!("it is rebuilt from its image, because its earlier root is on {}; for a copy of that: seedbed kept restore {} --as NAME", root.kept.member, root.id());
- Some(RemainingChange { key: change.key.clone(), why })
+    let rebuilt = past.existing().filter_map(|was| {
+let (root, change) = (roots::of_version(was, state)?, plan.changes.iter().find(|it| it.key == was.key));
+let returns = change.is_some_and(|it| it.all_kept_data().any(|id| id == root.id())) || root.kept.stage == KeptStage::Restoring;
+let is_missed = change.is_some_and(|it| it.is_rebuild()) || roots::replaced_by_apply(was, state).is_some();
+let (member, id) = (&root.kept.member, root.id());
+let why = format!("its root is new from its image, because its earlier root is on {member}; for a copy of that: seedbed kept restore {id} --as NAME");
+(is_missed && !returns).then(|| RemainingChange { key: was.key.clone(), why })
 });
     empty.chain(rebuilt).chain(pools).collect()
 }

@@ -12,7 +12,7 @@ use crate::lxd::{self, ApiRequest, Stamp};
 use crate::overlay::Overlay;
 use crate::report::{Plan, Summary};
 use crate::rules::{ownership, references};
-use seedbed_kinds::data::holds_data;
+use seedbed_kinds::data::{DataId, holds_data};
 use seedbed_kinds::{self as kinds, Rng};
 use seedbed_model::{
     Change, ClusterState, Code, Command, Expect, Finding, Key, Management, MemberName, Object, Revision, Spec,
@@ -41,12 +41,22 @@ pub(super) fn revert_with_subjects(
     rng: &mut dyn Rng,
 ) -> Result<Plan, PlanFindings> {
     let created = past.created_since(state);
-    let (plan, findings) = compute(
+    let (plan, mut findings) = compute(
         PlanGoal { removed: &created, past: Some(past), ..PlanGoal::of(&past.desired(state), HostedBy::Seedbed) },
         state,
         context,
         rng,
     );
+    // After a failover, a declared volume is placed beside its instance. That would be an empty one here.
+    let is_new = |it: &&PlannedChange| {
+        it.action == Action::Create && DataId::applies_to(&it.key) && past.object(&it.key).flatten().is_none()
+    };
+    for change in plan.changes.iter().filter(is_new) {
+        findings.add(ObjectFinding::predicate(
+            &change.key,
+            Code::NoRollback.error("would begin empty: its data is on another member"),
+        ));
+    }
     if findings.has_error() {
         return Err(findings);
     }

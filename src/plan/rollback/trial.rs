@@ -1,11 +1,20 @@
 //! Trials: whether the objects of an apply have become healthy, and what a rollback cannot restore.
 
+use std::collections::BTreeSet;
+
 use crate::change::{Action, PlannedChange};
+use crate::read_set::of_users;
 use crate::report::Plan;
+use crate::rules::references::users;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::instance::service::files;
+use seedbed_kinds::profile::is_heritable;
+use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{Code, ConditionState, Finding, Object, Phase, ReasonCode, Timestamp, printable};
+use seedbed_model::{
+    ClusterState, Code, ConditionState, Finding, Key, Object, PartialState, Phase, ReadSet, ReasonCode, Timestamp,
+    printable,
+};
 
 /// How far an object of a trial is. The worst one decides.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,9 +29,34 @@ pub enum TrialProgress {
     Failed(String),
 }
 
-/// The progress of one object in a trial that has `begun` then. `lacks_inherited` says that its member has yet to take up a
-/// changed profile.
-pub fn progress(object: &Object, begun: Timestamp, lacks_inherited: bool) -> TrialProgress {
+/// The objects that a trial answers for, and those of them from which others inherit.
+fn subjects(trial: &Trial, superseded: &BTreeSet<Key>) -> (BTreeSet<Key>, Vec<Key>) {
+    let keys: BTreeSet<Key> = trial.keys.iter().filter(|key| !superseded.contains(key)).cloned().collect();
+    let inherited = keys.iter().filter(|key| is_heritable(key) || kinds::is_input_everywhere(key)).cloned().collect();
+    (keys, inherited)
+}
+
+/// The read set of [`progress`].
+pub fn read_set(trial: &Trial, superseded: &BTreeSet<Key>, known: &PartialState) -> ReadSet {
+    let (keys, inherited) = subjects(trial, superseded);
+    let mut reads = of_users(&inherited, known);
+    reads.keys.extend(keys);
+    reads
+}
+
+/// The progress of the changed objects, and of those that inherit from them.
+pub fn progress(
+    trial: &Trial,
+    (superseded, state): (&BTreeSet<Key>, &ClusterState),
+    lacks_inherited: &dyn Fn(&Object) -> bool,
+) -> TrialProgress {
+    let (mut keys, inherited) = subjects(trial, superseded);
+    keys.extend(users(&inherited, state).into_values().flatten().filter(|key| !superseded.contains(key)));
+    let all = keys.iter().filter_map(|key| state.get(key)).map(|it| of_object(it, trial.begun, lacks_inherited(it)));
+    all.max().unwrap_or(TrialProgress::Done)
+}
+
+fn of_object(object: &Object, begun: Timestamp, lacks_inherited: bool) -> TrialProgress {
     let key = &object.key;
     if InstanceTurn::waits(&object.spec) {
         return TrialProgress::Queued(format!("{key} waits for its wave"));

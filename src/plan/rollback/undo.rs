@@ -16,10 +16,15 @@ use crate::diff::subject::PlanFindings;
 use crate::kept::restore::reattached;
 use crate::report::Plan;
 use seedbed_kinds::data::{DataId, KeptRecord, LossCause};
-use seedbed_kinds::records::confirmation::{AppliedObject, RemainingChange};
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::records::confirmation::{AppliedObject, Content, PendingConfirmation, RemainingChange};
 use seedbed_kinds::records::history::PriorObjects;
+use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::{Rng, data};
-use seedbed_model::{ClusterState, CollectMap, Finding, Key, Object, PartialState, Phase, ReadSet};
+use seedbed_model::{
+    ClusterState, Code, CollectMap, Finding, Generation, Key, MemberName, Object, PartialState, Phase, Placement,
+    PlacementPhase, ReadSet, Revision,
+};
 
 /// One apply.
 pub struct RecordedApply {
@@ -29,6 +34,25 @@ pub struct RecordedApply {
     pub after: Vec<AppliedObject>,
 }
 
+impl RecordedApply {
+    /// An apply on trial, with its [written objects](Trial::written_key).
+    pub fn on_trial(before: PriorObjects, written: PriorObjects) -> Self {
+        let content = |object: Object| {
+            // The members determine their own keys of a new object.
+            let is_new = object.generation == Generation(1) && !DataId::applies_to(&object.key);
+            let placements = if is_new { BTreeMap::new() } else { object.member_configs() };
+            (object.phase != Phase::Deleting).then_some(Content {
+                spec: object.spec,
+                management: object.management,
+                placements,
+            })
+        };
+        let after =
+            written.objects.into_iter().map(|it| AppliedObject { key: it.key, content: it.object.and_then(content) });
+        Self { before, after: after.collect() }
+    }
+}
+
 /// What depends on the trigger of an undo.
 #[derive(Default)]
 pub struct UndoTerms {
@@ -36,6 +60,8 @@ pub struct UndoTerms {
     pub recreates_empty: bool,
     /// The objects that other applies have changed since. They stay as they are.
     pub superseded: BTreeSet<Key>,
+    /// The changed objects that the history no longer has.
+    pub unknown: Vec<Key>,
 }
 
 /// What tells an object from the others through all applies: its data, or else its first key.
@@ -73,14 +99,28 @@ impl Undo {
         }
         let mut undo = Self { past: PriorState::before(befores), changes: BTreeMap::new() };
         for (key, change) in known {
-            undo.changes.entry(undo.subject(&key, change.was.as_ref())).or_default().push(change);
+            // An apply may create an object with the data that an earlier one has pruned.
+            let written = change
+                .wrote
+                .content
+                .as_ref()
+                .filter(|it| change.was.is_none() && it.spec.0.contains_key(data::LINEAGE));
+            let returned = written.and_then(|it| DataId::in_spec(&key, Revision(0), &it.spec)).map(UndoSubject::Data);
+            undo.changes
+                .entry(returned.unwrap_or_else(|| undo.subject(&key, change.was.as_ref())))
+                .or_default()
+                .push(change);
         }
         undo
     }
 
     /// Its read set.
     pub fn read_set(&self, known: &PartialState) -> ReadSet {
-        self.past.read_set(known)
+        let mut reads = self.past.read_set(known);
+        // The data that the rollback retires is held by the other open applies.
+        reads.kinds.extend([PendingConfirmation::KIND.into(), Trial::KIND.into()]);
+        reads.keys.extend(self.past.objects.keys().filter(|key| seedbed_kinds::of(key).is_none()).cloned());
+        reads
     }
 
     /// The objects as they are to be, and the changes of the applies that remain.
@@ -106,10 +146,12 @@ impl Undo {
             self.past.take(&key);
             left.push(RemainingChange { key, why: "it was deleted with its data".to_owned() });
         }
+        let why = "its earlier state is not in the history";
+        left.extend(terms.unknown.iter().map(|key| RemainingChange { key: key.clone(), why: why.to_owned() }));
         (self.past, left)
     }
 
-    /// The plan for as much of the [target](Self::target) as can be reached.
+    /// The plan for as much of the [target](Self::target) as can be reached, and whether the rest waits for members that are at work.
     ///
     /// # Errors
     /// When not even an empty plan can be made.
@@ -119,8 +161,9 @@ impl Undo {
         state: &ClusterState,
         context: &Context<'_>,
         rng: &mut dyn Rng,
-    ) -> Result<Rollback, Vec<Finding>> {
+    ) -> Result<(Rollback, bool), Vec<Finding>> {
         let (mut past, mut left) = self.target(terms, state);
+        let mut is_early = false;
         loop {
             let plan = revert(&PriorState::default(), state, context, rng)?;
             let mut builder = RollbackBuilder { past: &past, state, context, rng, keys: BTreeSet::new(), plan };
@@ -129,6 +172,8 @@ impl Undo {
             let remaining = |key: Key, findings: &PlanFindings| RemainingChange { why: findings.error_text(&key), key };
             let known = left.len();
             for (group, findings) in &barred {
+                is_early |= findings.all.iter().any(|it| it.code == Code::BeingRemoved)
+                    && group.iter().filter_map(|key| state.get(key)).any(|it| is_under_way(it, context));
                 left.extend(
                     groups::keep_names(&mut past, group, state).into_iter().map(|key| remaining(key, findings)),
                 );
@@ -138,7 +183,7 @@ impl Undo {
                     left.extend(group.into_iter().map(|key| remaining(key, &findings)));
                 }
                 left.extend(remainder::of(&plan, &past.only(&keys), state));
-                return Ok(Rollback { plan, left });
+                return Ok((Rollback { plan, left }, is_early));
             }
         }
     }
@@ -164,6 +209,8 @@ impl Undo {
         let why = match (was, now.filter(|_| last.content.is_some())) {
             // Members change new instances, and no rollback deletes one that has data.
             (None, now) if now.is_none() || !self.past.is_created_since(key) || DataId::applies_to(key) => return None,
+            // The apply has deleted only the unfinished copy of a move.
+            (Some(_), None) if holder.is_some_and(|it| it.key != last.key) && last.content.is_none() => return None,
             (Some(_), Some(now)) if touched.is_some() || changes.len() > 1 => {
                 let (mut target, mut both) = (now.clone(), Vec::new());
                 for (was, wrote) in changes.iter().rev().filter_map(|it| Some((it.was.as_ref()?, &it.wrote.content))) {
@@ -182,6 +229,15 @@ impl Undo {
         };
         Some(RemainingChange { key: key.clone(), why })
     }
+}
+
+/// Whether the members of an object answer, and have neither finished its last change nor failed at it.
+fn is_under_way(object: &Object, context: &Context<'_>) -> bool {
+    let is_working = |(member, it): (&MemberName, &Placement)| {
+        let has_failed = it.phase == PlacementPhase::Errored && it.observed == object.generation;
+        !has_failed && (member == context.here || context.liveness.is_reachable(member))
+    };
+    (!object.is_converged() || FollowUp::is_open(&object.spec)) && object.placements.iter().all(is_working)
 }
 
 /// A rollback that grows step by step.

@@ -131,7 +131,7 @@ fn new_obstacles(key: &Key, before: &ClusterState, after: &ClusterState) -> BTre
     // Where the declared pool is the wrong one already, another one may be the repair.
     let is_astray = stored.assigned().any(|(_, placement)| placement.condition.reason == ROOT_ELSEWHERE);
     if let Some((from, to)) = pool(&old).zip(pool(&new)).filter(|(from, to)| from != to)
-        && stored.may_hold_data()
+        && kinds::data::holds_data(stored)
         && !is_astray
     {
         found.insert(format!("a root disk cannot move to `{to}` from the storage pool `{from}`"));

@@ -1,10 +1,10 @@
 //! Preconditions of a log entry: the objects that it changes or refers to are unchanged since they were read, and an
 //! object that it deletes has no new users.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::references;
-use seedbed_model::{Change, ClusterState, Expect, Key, Object};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, PlacementPolicy};
 
 /// Collects the preconditions of an entry against one state, one for each object.
 pub struct Preconditions<'a> {
@@ -48,4 +48,25 @@ impl<'a> Preconditions<'a> {
         let version = self.state.get(key).map(Object::version);
         self.expect.entry(key.clone()).or_insert_with(|| Expect::at(key.clone(), version))
     }
+}
+
+/// The preconditions that mark the members which get an instance or a volume, so that a removal or a rename that has not seen
+/// it is refused.
+///
+/// # Errors
+/// Those of `stored`.
+pub fn receiving_members<E>(
+    changes: &[Change],
+    stored: &dyn Fn(&Key) -> Result<Option<Object>, E>,
+) -> Result<Vec<Expect>, E> {
+    let mut members = BTreeSet::new();
+    for change in changes {
+        if let Change::Put(put) = change
+            && matches!(put.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed)
+        {
+            let before = stored(&put.key)?.map(|it| it.member_configs()).unwrap_or_default();
+            members.extend(put.placements.keys().filter(|name| !before.contains_key(*name)).map(Key::member));
+        }
+    }
+    members.iter().filter_map(|key| stored(key).transpose()).map(|it| Ok(Expect::unchanged(&it?).referring())).collect()
 }

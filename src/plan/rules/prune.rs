@@ -16,6 +16,7 @@ use crate::overlay::Overlay;
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::certificate::is_declared_only_for_lxd;
 use seedbed_kinds::data::{KeptRecord, KeptRestore, KeptStage};
+use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
 use seedbed_kinds::{self as kinds, Prune, Resource as _, data};
 use seedbed_model::{
@@ -188,6 +189,11 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     }
     if let Some(id) = KeptRecord::in_pool(&object.key, input.state).map(|it| it.id()) {
         return Some(format!("it has the kept data {id}; to give that up: seedbed kept delete {id}"));
+    }
+    // Two members may have its files, and only one would keep them.
+    let is_copied = matches!(FollowUp::of(&object.spec), Some(FollowUp::Replaces { .. })) && object.may_hold_data();
+    if object.is_moving() && !object.is_lost() || is_copied {
+        return Some("its members are still moving it".to_owned());
     }
     let is_restored = |from: KeptRestore| {
         KeptRecord::all(input.state).any(|it| it.id() == from.record && it.kept.stage == KeptStage::Restoring)

@@ -217,10 +217,7 @@ fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Op
 
 /// The volumes that are being moved, each with its copy.
 pub fn moving(state: &ClusterState) -> impl Iterator<Item = (&Object, &Object)> {
-    state.of_kind(custom_volume::KIND).filter(|old| old.phase != Phase::Deleting).filter_map(|old| {
-        let FollowUp::ReplacedBy(copy) = FollowUp::of(&old.spec)? else { return None };
-        Some((old, state.get(&copy).filter(|copy| copy.phase != Phase::Deleting && FollowUp::is_open(&copy.spec))?))
-    })
+    state.of_kind(custom_volume::KIND).filter_map(|old| Some((old, data::copy_of(old, state)?)))
 }
 
 /// The error for a volume that is declared again when its move can no longer be cancelled.

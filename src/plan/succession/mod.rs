@@ -5,6 +5,7 @@
 //! the references and the pruning need no cases of their own. Afterwards, [`Successions::complete`] adds what turns the real
 //! state into the assumed one.
 
+pub mod failover;
 mod find;
 mod followers;
 pub mod namesakes;
@@ -19,15 +20,13 @@ use super::change::{FieldChange, PlannedChange};
 use super::context::{HostedBy, PlanInput, WantedObjects};
 use super::diff::fields;
 use super::overlay::Overlay;
-use super::rules::ownership::with_management;
 use followers::LaterInstance;
 use seedbed_kinds::directives::RENAMED_FROM;
-use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
-use seedbed_model::{Change, ClusterState, Code, Finding, Key, Management, Object, PlacementPolicy, Put};
-use successor::Succession;
+use seedbed_kinds::follow_up::FOLLOW_UP;
+use seedbed_model::{Change, ClusterState, Code, Finding, Key, Object, PlacementPolicy, Put};
 
 pub use find::read;
-pub use successor::earlier_name;
+pub use successor::{Succession, earlier_name};
 
 /// The successions of one plan.
 pub struct Successions<'a> {
@@ -119,7 +118,7 @@ impl<'a> Successions<'a> {
             let Some(new) = assumed.get(&it.new) else { continue };
             let Some((planned, put)) = PlannedChange::update_in(changes, new) else { continue };
             errors.extend(take_over(it, new, planned, put));
-            completed.changes.push(retire(it));
+            completed.changes.push(it.departure());
             completed.at_once.insert(it.new.clone());
         }
         // A member takes a disk out of a running instance before it touches the volume. LXD and Incus get the volume first.
@@ -147,7 +146,11 @@ impl<'a> Successions<'a> {
         }
         self.followers.iter().for_each(|it| it.store(assumed, changes));
         snapshots::store(&self.all, (self.state, assumed), changes);
-        errors.extend(users::left_behind(&self.all, assumed, changes, removed));
+        let cancelled: Vec<_> =
+            self.cancelled.iter().map(|(old, copy)| Succession { old: copy, new: old.key.clone() }).collect();
+        errors.extend(
+            [&self.all, &cancelled].into_iter().flat_map(|all| users::left_behind(all, assumed, changes, removed)),
+        );
         if errors.is_empty() { Ok(completed) } else { Err(errors) }
     }
 }
@@ -176,16 +179,4 @@ fn take_over(it: &Succession<'_>, new: &Object, planned: &mut PlannedChange, put
     let text = format!("{} cannot be renamed and moved to another member at once", it.old.key);
     let finding = Code::ImpossibleRename.error(text).helping("apply the new name first, and the new member afterwards");
     (!stays).then(|| Finding { place: planned.at.clone(), ..finding })
-}
-
-/// The change of the earlier object.
-fn retire(it: &Succession<'_>) -> Change {
-    let key = it.old.key.clone();
-    if !it.is_copied() {
-        return if it.has_files() { Change::Forget { key } } else { Change::Delete { key } };
-    }
-    // Its copy has the protection.
-    let mut put = with_management(it.old, Management { protect: false, waves: None, ..it.old.management.clone() });
-    FollowUp::ReplacedBy(it.new.clone()).write(&mut put.spec);
-    Change::Put(put)
 }

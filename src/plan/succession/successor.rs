@@ -1,13 +1,19 @@
-//! The stored form of an object that takes the place of another one.
+//! The stored form of an object that takes the place of another one. Manifests, rollbacks and commands all get it here.
+//!
+//! A rename is one entry. A move stores the copy beside the original, and the member of the copy
+//! [ends it](crate::lxd::end_move), whoever has begun it.
 
 use serde_json::json;
 
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::instance::RootOrigin;
+use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
+use seedbed_kinds::instance::{InstanceIdentity, RootOrigin};
 use seedbed_kinds::storage_volume::{OtherVolume, VolumeOrigin};
-use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, data};
-use seedbed_model::{CollectMap as _, Key, Object, PlacementPolicy};
+use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, data, secrets};
+use seedbed_model::{Change, CollectMap as _, Key, Management, Object, PlacementPolicy, Put};
+
+use crate::change::unchanged;
+use crate::rules::ownership::with_management;
 
 /// A stored object, and the key of the one that takes its place.
 pub struct Succession<'a> {
@@ -16,10 +22,12 @@ pub struct Succession<'a> {
 }
 
 impl Succession<'_> {
-    /// Whether a volume goes to another pool or member, which takes a copy.
+    /// Whether a volume goes to another pool, project or member, which takes a copy.
     pub fn is_copied(&self) -> bool {
         let pool = |key| VolumeName::of(key).map(|volume| volume.pool);
-        pool(&self.old.key) != pool(&self.new) || self.old.key.location != self.new.location
+        pool(&self.old.key) != pool(&self.new)
+            || self.old.key.location != self.new.location
+            || self.old.key.project != self.new.project
     }
 
     /// Whether the member hands a root or a volume over to the new object. Anything else is removed and made again.
@@ -39,6 +47,10 @@ impl Succession<'_> {
             PlacementPolicy::Fixed => Some(json!(VolumeOrigin::Copy { of: OtherVolume::of(old), snapshot: None })),
             PlacementPolicy::Record | PlacementPolicy::Everywhere | PlacementPolicy::Replicas(_) => None,
         };
+        // The copy of an earlier move may have been deleted.
+        if matches!(FollowUp::of(spec), Some(FollowUp::ReplacedBy(_))) {
+            spec.0.remove(FOLLOW_UP);
+        }
         spec.0.remove("transfer");
         spec.0.extend(origin.map(|origin| ("origin".to_owned(), origin)));
         if self.has_files() {
@@ -56,6 +68,33 @@ impl Succession<'_> {
         }
         object.management.waves = None;
         Object { key: self.new.clone(), references: kinds::references(&self.new, &object.spec), ..object }
+    }
+
+    /// The successor that a command creates.
+    pub fn by_hand(&self) -> Put {
+        let mut new = self.successor(self.old.clone());
+        if new.placement_policy == PlacementPolicy::One {
+            InstanceIdentity::keep_trigger(self.old, &mut new.spec);
+        }
+        // The declaration was for the earlier name.
+        Put {
+            applied: secrets::only_marks(new.applied.as_ref()),
+            management: Some(new.management.clone()),
+            ..unchanged(&new)
+        }
+    }
+
+    /// The change of the earlier object.
+    pub fn departure(&self) -> Change {
+        let key = self.old.key.clone();
+        if !self.is_copied() {
+            return if self.has_files() { Change::Forget { key } } else { Change::Delete { key } };
+        }
+        // Its copy has the protection.
+        let mut put =
+            with_management(self.old, Management { protect: false, waves: None, ..self.old.management.clone() });
+        FollowUp::ReplacedBy(self.new.clone()).write(&mut put.spec);
+        Change::Put(put)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_kinds::data::Predecessor;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -88,6 +89,9 @@ pub struct InventoryEntry {
     /// The keys that an instance or a volume had before renames and moves, as texts.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub earlier_keys: BTreeSet<String>,
+    /// What the id of its data is derived from.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Predecessor>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -120,6 +124,7 @@ impl Inventory {
         }
         inventory.open = inventory.settle(snapshot);
         inventory.paused.clear();
+        inventory.follow_renames(snapshot);
         inventory.objects.retain(|key, entry| {
             let Ok(key) = key.parse() else { return true };
             entry.uuid.as_deref().zip(uuid(snapshot, &key)).is_none_or(|(then, now)| then == now)
@@ -150,6 +155,10 @@ impl Inventory {
         self.objects.entry(key.to_string()).or_default()
     }
 
+    pub(super) fn remove(&mut self, key: &Key) {
+        self.objects.remove(&key.to_string());
+    }
+
     pub fn service(&self, instance: &Key) -> ServiceRecord {
         self.services.get(&instance.to_string()).cloned().unwrap_or_default()
     }
@@ -169,6 +178,7 @@ impl Inventory {
 
     /// Records a change that is complete, and closes its intent.
     pub fn fulfil(&mut self, key: &Key, intent: &WriteIntent) {
+        let origin = self.new_origin(intent.earlier_key().as_ref().unwrap_or(key));
         let key = key.to_string();
         let held = self.objects.remove(intent.from.as_ref().unwrap_or(&key));
         if let Some(management) = intent.management.clone() {
@@ -180,6 +190,7 @@ impl Inventory {
             let has_files = |old: &Key| effective::is_instance(old) || VolumeName::of(old).is_some();
             entry.earlier_keys.extend(intent.earlier_key().filter(has_files).map(|old| old.to_string()));
             entry.earlier_keys.remove(&key);
+            entry.origin = entry.origin.or(origin);
             self.objects.insert(key.clone(), InventoryEntry { digests: intent.digests.clone(), management, ..entry });
         }
         self.outdated.extend(intent.outdated.clone());
@@ -339,7 +350,7 @@ fn set_condition(object: &mut Object, state: ConditionState, reason: ReasonCode,
 }
 
 /// Instances have one, and the volumes of newer servers.
-fn uuid<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
+pub(super) fn uuid<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
     snapshot.objects.get(key)?.shared["config"]["volatile.uuid"].as_str()
 }
 

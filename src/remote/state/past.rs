@@ -1,13 +1,16 @@
 //! The objects of a server as they were after an earlier apply.
 
+use std::collections::BTreeSet;
+
 use crate::records::history;
 use crate::records::inventory::Inventory;
 use crate::records::undo::{HistoryKey, UNDO_BYTES_MAX};
 use seedbed_kinds::data;
+use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{ClusterState, Code, Finding, Key, Object, Revision};
-use seedbed_plan::{PriorState, RENAMED};
+use seedbed_model::{ClusterState, Code, Finding, Generation, Key, Object, Revision};
+use seedbed_plan::{PriorState, RENAMED, RecordedApply, Undo, UndoTerms};
 use seedbed_sync::TargetError;
 
 /// The objects that were changed after a revision, and the warnings about what does not return.
@@ -19,6 +22,7 @@ pub fn at(
     let unknown =
         || TargetError::invalid(format!("the history has no revision {revision}: list them with `seedbed history`"));
     let (mut applies, mut warnings) = (Vec::new(), Vec::new());
+    let (holders, mut without_id) = (data::holders(state), BTreeSet::new());
     for apply in history::since(&inventory.history, revision).ok_or_else(unknown)? {
         let failed = |why: &str| {
             let text = format!("cannot roll back the apply {} ({}): {why}", apply.revision, apply.by);
@@ -34,26 +38,43 @@ pub fn at(
         let objects = key.and_then(|key| key.decrypt(apply.revision, text));
         let mut objects: PriorObjects =
             objects.ok_or_else(|| failed("its record needs the file `history.key` of that client"))?;
-        if let Some((key, heir)) = reused_name(&objects, state) {
+        let has_no_id = |it: &&Object| DataId::of(it).is_some_and(|id| !holders.contains_key(&id));
+        without_id.extend(
+            objects.objects.iter().filter_map(|it| it.object.as_ref()).filter(has_no_id).map(|it| it.key.clone()),
+        );
+        if let Some((key, heir)) = reused_name(&objects, &without_id, state) {
             let text = format!("cannot roll back the apply {} ({}): it renamed {key}", apply.revision, apply.by);
             return Err(TargetError::invalid(format!(
                 "{text}, whose data is now in {heir}, and another object has its name; rename or delete that object first"
             )));
         }
         for object in objects.objects.iter_mut().filter_map(|it| it.object.as_mut()) {
+            // The undo orders the versions of an object, and the generations of a server are hashes.
+            object.generation = Generation(apply.revision.0);
             warnings.extend(keep_service(object, state.get(&object.key)).filter(|it| !warnings.contains(it)));
         }
-        applies.push(objects);
+        applies.push(RecordedApply { before: objects, after: Vec::new() });
     }
-    Ok((PriorState::before(applies), warnings))
+    let (past, left) = Undo::of(applies).target(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, state);
+    warnings.extend(left.iter().map(|it| Code::NoRollback.warning(format!("{}: {}", it.key, it.why))));
+    Ok((past, warnings))
 }
 
-/// A key that an apply has renamed and that exists again, with the object that has its data. A server has no uids, so the
-/// planner would take the later object for the earlier one.
-fn reused_name<'a>(apply: &'a PriorObjects, state: &'a ClusterState) -> Option<(&'a Key, &'a Key)> {
-    let mut reused = apply.objects.iter().filter(|it| it.action == RENAMED && state.get(&it.key).is_some());
+/// A key that an apply has renamed and that exists again, with the object that has its data. Only for the records of earlier
+/// releases, which have no ids: the planner would take the later object for the earlier one.
+fn reused_name<'a>(
+    apply: &'a PriorObjects,
+    without_id: &BTreeSet<Key>,
+    state: &'a ClusterState,
+) -> Option<(&'a Key, &'a Key)> {
+    let mut reused = apply
+        .objects
+        .iter()
+        .filter(|it| it.action == RENAMED && without_id.contains(&it.key) && state.get(&it.key).is_some());
     reused.find_map(|prior| {
-        let is_heir = |object: &&Object| data::predecessors(object).iter().any(|it| it.key == prior.key);
+        let is_heir = |object: &&Object| {
+            data::predecessors(object).iter().any(|it| it.key == prior.key) && object.key != prior.key
+        };
         Some((&prior.key, &state.objects.values().find(is_heir)?.key))
     })
 }

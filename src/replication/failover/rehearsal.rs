@@ -1,8 +1,9 @@
 //! The test of a failover: a clone of the replica boots on the standby, without a network.
 
+use seedbed_plan::failover::ReplicatedObject;
 use serde_json::{Map, json};
 
-use super::promotion::{self, ReplicatedObject};
+use super::promotion;
 use crate::leader::wanted::{InstanceFiles, attached};
 use crate::records::{self, ALL_KINDS};
 use crate::state::ReplicationService;

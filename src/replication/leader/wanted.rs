@@ -12,8 +12,9 @@ use seedbed_kinds::replication::{
 };
 use seedbed_kinds::{Resource as _, effective_key_of};
 use seedbed_model::{
-    Change, ClusterState, CollectMap as _, Config, Expect, Generation, Key, MemberName, Object, Phase, Put,
+    Change, ClusterState, CollectMap as _, Config, Expect, Generation, Key, MemberName, Object, Phase,
 };
+use seedbed_plan::failover::successor;
 
 /// An instance with its keys and devices, and the volumes that it has attached.
 pub struct InstanceFiles<'a> {
@@ -142,18 +143,4 @@ pub fn follow(forward: &Object, state: &ClusterState) -> Vec<CheckedChange> {
     let there = Expect::at(key.clone(), state.get(&key).map(Object::version));
     let delete = Change::Delete { key: forward.key.clone() };
     vec![(there, Change::Put(successor(forward, key, member))), (Expect::unchanged(forward), delete)]
-}
-
-/// An object as a new one on another member, with its owner and its declaration.
-pub fn successor(object: &Object, key: Key, member: &MemberName) -> Put {
-    Put {
-        key,
-        placement_policy: object.placement_policy,
-        stage: seedbed_model::Stage::Live,
-        spec: object.spec.clone(),
-        applied: object.applied.clone(),
-        management: Some(seedbed_model::Management { waves: None, ..object.management.clone() }),
-        references: object.references.clone(),
-        placements: [(member.clone(), Config::default())].into(),
-    }
 }

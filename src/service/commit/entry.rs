@@ -1,15 +1,13 @@
 //! Log entries: how they are stamped and submitted.
 
-use std::collections::BTreeSet;
-
 use crate::error::store_failed;
 use crate::peers::request_origin;
 use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
-use seedbed_model::{Change, Command, Expect, FailedPrecondition, Key, PlacementPolicy, Reply, Revision, Write};
-use seedbed_plan::AcceptedLosses;
+use seedbed_model::{Change, Command, Expect, FailedPrecondition, Reply, Revision, Write};
 use seedbed_plan::lxd::Stamp;
+use seedbed_plan::{AcceptedLosses, receiving_members};
 
 /// The preconditions and the changes of an entry. All of the changes are applied, or none.
 pub type Changes = (Vec<Expect>, Vec<Change>);
@@ -41,7 +39,9 @@ pub async fn submit(server: &ServerCore, mut write: Write, losses: &AcceptedLoss
     super::level_check::admit(&server.replica, &write)?;
     super::ciphertext_check::admit(&server.replica.store(), &write)?;
     super::loss_check::admit(&server.replica.store(), &mut write, losses)?;
-    refer_to_members(&server.replica, &mut write)?;
+    write
+        .expect
+        .extend(receiving_members(&write.changes, &|key| server.replica.store().get(key)).map_err(store_failed)?);
     super::instance_check::admit(&server.replica.store(), &mut write)?;
     let _turn = server.admission.admit(&server.replica.store(), &mut write).await?;
     let command = request_origin::with_origin(Command::Write(write));
@@ -50,24 +50,6 @@ pub async fn submit(server: &ServerCore, mut write: Write, losses: &AcceptedLoss
         Reply::Refused { faults } => Ok(Submitted::Refused(faults)),
         Reply::Nothing => Err(ApiError::failed("the log did not accept the command")),
     }
-}
-
-/// Marks the members that get an instance or a volume, so that a removal or a rename that has not seen it is refused.
-fn refer_to_members(replica: &Replica, write: &mut Write) -> Result<(), ApiError> {
-    let (store, mut members) = (replica.store(), BTreeSet::new());
-    for change in &write.changes {
-        if let Change::Put(put) = change
-            && matches!(put.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed)
-        {
-            let before = store.get(&put.key).map_err(store_failed)?.map(|it| it.member_configs()).unwrap_or_default();
-            members.extend(put.placements.keys().filter(|name| !before.contains_key(*name)).map(Key::member));
-        }
-    }
-    for key in members {
-        let record = store.get(&key).map_err(store_failed)?;
-        write.expect.extend(record.map(|record| Expect::unchanged(&record).referring()));
-    }
-    Ok(())
 }
 
 /// Submits changes once, for loops that read the state again by themselves.

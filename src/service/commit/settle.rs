@@ -7,10 +7,10 @@ use tokio::time::{Instant, timeout_at};
 
 use super::progress::{Progress, progress, progress_with};
 use crate::error::store_failed;
-use crate::objects::inherited::lacks_inherited;
 use seedbed_api::ApiError;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_model::{CollectMap as _, Condition, Key, Object, ReadSet, ReasonCode, Revision};
+use seedbed_reconcile::inherited::lacks_inherited;
 use seedbed_store::{ChangesSince, Store, StoreError};
 
 /// Up to this number, reading the objects is faster than reading all changes since the last read.

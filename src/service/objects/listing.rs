@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::inherited::lacks_inherited;
 use crate::blocking::bulk;
 use crate::error::store_failed;
 use crate::server::ServerCore;
@@ -13,6 +12,7 @@ use seedbed_api::{ApiError, ObjectsReply};
 use seedbed_kinds as kinds;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_model::{CollectMap as _, Generation, Key, MemberName, Object, ReadSet, Revision, Spec};
+use seedbed_reconcile::inherited::lacks_inherited;
 use seedbed_store::{ChangesSince, Store};
 
 /// The objects with these keys, or all of them. With `after`, only those that have changed since, if that is still known.

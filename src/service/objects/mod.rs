@@ -3,7 +3,6 @@
 pub mod address;
 pub mod backup_records;
 pub mod change;
-pub mod inherited;
 pub mod listing;
 pub mod lost_revisions;
 pub mod path;

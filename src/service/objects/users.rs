@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::inherited::lacks_inherited_on;
 use crate::commit::{self, Progress, progress};
 use crate::error::store_failed;
 use crate::server::ServerCore;
@@ -12,6 +11,7 @@ use seedbed_api::ApiError;
 use seedbed_kinds as kinds;
 use seedbed_model::{Key, MemberName, Object};
 use seedbed_plan::{read_set, users};
+use seedbed_reconcile::inherited::lacks_inherited_on;
 
 const ROUND: Duration = Duration::from_secs(1);
 

@@ -18,4 +18,3 @@ pub mod saved_requests;
 pub mod shown;
 pub mod sizes;
 pub mod trial;
-pub mod trial_loop;

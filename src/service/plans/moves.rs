@@ -14,7 +14,7 @@ use crate::server::ServerCore;
 use seedbed_api::{ApiError, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::{ClusterState, Code, Finding, Key, MemberName};
+use seedbed_model::{ClusterState, Code, Finding, Key, MemberName, Object};
 use seedbed_plan::{DataMove, Plan};
 
 /// A slower member neither refuses nor warns.
@@ -67,12 +67,7 @@ pub async fn backups_left_behind(server: &ServerCore, plan: &Plan, state: &Clust
         if from == to {
             continue;
         }
-        let here = async {
-            let all = backup_records::all(server).await?;
-            Ok(all.iter().filter(|record| record.is_of(stored)).map(|record| json!(record.show())).collect())
-        };
-        let listed = get_below(server, (&stored.key, from), "backups", here).await.unwrap_or_default();
-        let names: Vec<&str> = listed.as_array().into_iter().flatten().filter_map(|it| it["name"].as_str()).collect();
+        let names = stored_backups(server, stored, from).await;
         warnings.extend((!names.is_empty()).then(|| {
             let (key, names) = (&stored.key, names.join(", "));
             Code::LeftBehind.warning(format!(
@@ -81,6 +76,16 @@ pub async fn backups_left_behind(server: &ServerCore, plan: &Plan, state: &Clust
         }));
     }
     warnings
+}
+
+/// The names of the backups of an object that its member stores; none if that does not answer.
+pub async fn stored_backups(server: &ServerCore, object: &Object, member: &MemberName) -> Vec<String> {
+    let here = async {
+        let all = backup_records::all(server).await?;
+        Ok(all.iter().filter(|record| record.is_of(object)).map(|record| json!(record.show())).collect())
+    };
+    let listed = get_below(server, (&object.key, member), "backups", here).await.unwrap_or_default();
+    listed.as_array().into_iter().flatten().filter_map(|it| it["name"].as_str()).map(str::to_owned).collect()
 }
 
 /// A warning for each forward on `from` to one of these instances, which a request has moved away from it.

@@ -1,6 +1,6 @@
 //! Opens the [trial](seedbed_kinds::records::trial) of an apply.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::commit::level_check;
@@ -9,12 +9,10 @@ use crate::objects::records;
 use crate::objects::retirements::retires;
 use crate::replica::Replica;
 use seedbed_api::ApiError;
-use seedbed_kinds::data::DataId;
-use seedbed_kinds::records::confirmation::{AppliedObject, Content};
-use seedbed_kinds::records::history::{ApplyRecord, PriorObject, PriorObjects};
+use seedbed_kinds::records::history::{ApplyRecord, PriorObject};
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::tables::level;
-use seedbed_model::{Change, Generation, Key, Object, Phase, Write};
+use seedbed_model::{Change, Key, Object, Write};
 use seedbed_plan::Plan;
 
 /// The trial that an apply asks for.
@@ -81,21 +79,4 @@ pub fn add(
     };
     write.changes.push(records::record(key, records::spec_of(&trial)?));
     Ok(())
-}
-
-/// The objects as an apply on trial has left them. Below level 3 they are not recorded.
-pub(super) fn written(replica: &Replica, apply: &str) -> Result<Vec<AppliedObject>, ApiError> {
-    let record: Option<PriorObjects> = records::read_large(&replica.store(), &Trial::written_key(apply))?;
-    let content = |object: Object| {
-        // The members determine their own keys of a new object.
-        let is_new = object.generation == Generation(1) && !DataId::applies_to(&object.key);
-        let placements = if is_new { BTreeMap::new() } else { object.member_configs() };
-        (object.phase != Phase::Deleting).then_some(Content {
-            spec: object.spec,
-            management: object.management,
-            placements,
-        })
-    };
-    let wrote = |it: PriorObject| AppliedObject { key: it.key, content: it.object.and_then(content) };
-    Ok(record.unwrap_or_default().objects.into_iter().map(wrote).collect())
 }

@@ -125,9 +125,12 @@ impl Replacement {
             follow_existing(server, copy, handle).await?;
             delete_original(server, caller, old, copy).await
         };
+        // A copy that has taken over has the instance in its lineage.
+        let is_copy = |it: &Object| data::through(it).iter().any(|it| it.key == *copy && it.uid > old.uid);
         // The member of the copy may have deleted the instance first, and so may a person.
         if let Err(error) = replaced.await
-            && let Some(original) = original(server, &predecessor(old))?.filter(|it| it.phase != Phase::Deleting)
+            && let Some(original) =
+                original(server, &predecessor(old))?.filter(|it| it.phase != Phase::Deleting && !is_copy(it))
         {
             return Err(match self.discard(server, caller, &original.key).await {
                 Ok(()) => noting(format!("{} stays as it was", original.key))(error),
@@ -241,8 +244,12 @@ fn settings_of(instance: &InstanceSpec) -> Result<Spec, ApiError> {
 
 /// The other fields that a copy takes over.
 fn carried(identity: InstanceIdentity, (old, instance): (&Object, &InstanceSpec), name: &str) -> Spec {
-    let replaces =
-        Some(ReplacedInstance { original: predecessor(old), generation: old.generation, name: name.to_owned() });
+    let replaces = Some(ReplacedInstance {
+        original: predecessor(old),
+        generation: old.generation,
+        name: name.to_owned(),
+        lineage: data::through(old),
+    });
     let identity = InstanceIdentity { is_waiting: true, replaces, ..identity };
     let mut fields = Spec([(InstanceIdentity::FIELD.to_owned(), json!(identity))].into_iter().collect_map());
     instance.root_volume.write(&mut fields);

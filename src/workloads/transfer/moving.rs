@@ -1,28 +1,21 @@
 //! Moves of instances, as clients ask for them. The loops of both members do the work, also when nobody waits for it.
 
-use std::time::Duration;
-
-use super::backups;
 use crate::instances::place::member_of;
 use crate::instances::progress::follow_existing;
 use crate::instances::rename;
 use crate::state::Workloads;
-use seedbed_api::{ApiError, Backup, paths};
-use seedbed_model::{Generation, Key, MemberName, Object, PartialState, PlacementPhase};
+use seedbed_api::{ApiError, paths};
+use seedbed_model::{Command, Generation, Key, MemberName, Object, PartialState, PlacementPhase};
+use seedbed_plan::kept::exchanged_disks;
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::scope::AccessScope;
-use seedbed_service::objects::backup_records::BackupRecord;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::operations::handle::OperationHandle;
-use seedbed_service::peers::fanout;
 use seedbed_service::peers::forward::until_offline;
-use seedbed_service::plans::moves::stranded_forwards;
+use seedbed_service::plans::moves::{stored_backups, stranded_forwards};
 use seedbed_service::server::ServerCore;
-
-/// How long a member may take to list the backups of an instance.
-const LIST_LIMIT: Duration = Duration::from_secs(5);
 
 /// A move that is committed.
 pub struct Move {
@@ -33,6 +26,8 @@ pub struct Move {
     from: Option<MemberName>,
     /// The name that it gets once it has arrived.
     name: Option<String>,
+    /// The disks that show other volumes on the new member.
+    exchanged: Vec<String>,
 }
 
 impl Move {
@@ -47,11 +42,14 @@ impl Move {
         (target, may_run): (&MemberName, bool),
         name: Option<&str>,
     ) -> Result<Self, ApiError> {
-        let mut from = None;
+        let (mut from, mut exchanged) = (None, Vec::new());
         let decide = |request: &lxd::ApiRequest<'_>| {
             from = request.state.get(request.key).and_then(member_of).cloned();
             let moved =
                 if may_run { lxd::move_with_restart(request, target) } else { lxd::move_instance(request, target) }?;
+            if let Command::Write(write) = &moved {
+                exchanged = exchanged_disks(&write.changes, request.state).iter().map(ToString::to_string).collect();
+            }
             name.map(|name| lxd::rename_instance(request, name)).transpose().map(|_| moved)
         };
         let extent = |key: &Key, known: &PartialState| {
@@ -60,7 +58,7 @@ impl Move {
             reads
         };
         let instance = change::begin(server, caller, path, &extent, decide).await?;
-        Ok(Self { instance, path: path.clone(), from, name: name.map(str::to_owned) })
+        Ok(Self { instance, path: path.clone(), from, name: name.map(str::to_owned), exchanged })
     }
 
     /// Waits until only the new member has the instance. When that cannot take it, it goes back. Returns the warnings.
@@ -74,7 +72,7 @@ impl Move {
         handle: &OperationHandle,
     ) -> Result<Vec<String>, ApiError> {
         let Err(error) = self.wait(server, handle).await else {
-            let warnings = self.warnings(server, caller);
+            let warnings = [self.exchanged.clone(), self.warnings(server, caller)].concat();
             return self.rename(server, caller, handle).await.map(|()| warnings);
         };
         let Some(from) = self.from.as_ref().filter(|_| error.status != 404) else { return Err(error) };
@@ -136,11 +134,7 @@ pub async fn refuse_with_backups(
     let Key { name, project, .. } = &instance.key;
     let list = format!("{}/{}/backups", paths::INSTANCES, paths::escape(name));
     let query = format!("?project={}", paths::escape(project.as_str()));
-    let here = async { Ok(backups::list(workloads, &instance).await?.iter().map(BackupRecord::show).collect()) };
-    let (members, path) = ([member.to_string()], format!("{list}{query}&recursion=1"));
-    let answers = fanout::get_of::<Vec<Backup>>(server, &members, &path, LIST_LIMIT, here).await?;
-    let found = answers.into_iter().filter(|(of, _)| of == member).flat_map(|(_, found)| found.unwrap_or_default());
-    let names: Vec<String> = found.map(|backup| backup.name).collect();
+    let names = stored_backups(server, &instance, member).await;
     let Some(first) = names.first() else { return Ok(()) };
     Err(ApiError::bad_request(format!(
         "{} cannot move: its backups would stay on {member} ({}); download what you need, then delete each: \

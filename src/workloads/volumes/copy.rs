@@ -1,8 +1,11 @@
 //! Copies of custom volumes, other names, and moves to other pools and members.
 
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_service::error::store_failed;
 use serde_json::json;
 
 use super::VolumeRequest;
+use crate::follow_ups::delete_replaced;
 use crate::instances::progress::follow;
 use seedbed_api::{ApiError, StorageVolumeSource, StorageVolumesPost};
 use seedbed_kinds::snapshots::WithSnapshots;
@@ -46,7 +49,10 @@ pub async fn copy(
         Some(Some(found)) => (found.content, CopiedPart::Snapshot(found.request)),
         Some(None) => return Err(ApiError::not_found("Storage volume snapshot not found")),
     };
-    begin(server, caller, new, &spec_of(post, &then)?, (&of, part), None).await
+    let spec = spec_of(post, &then)?;
+    let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
+    let decide = |request: &ApiRequest<'_>| lxd::copy_volume(request, &spec, (&of, part), &mut SystemRng);
+    change::begin(server, caller, &destination(server, new, &of)?, &extent, decide).await
 }
 
 /// Gives a volume another name in its pool, and waits for its member.
@@ -65,7 +71,7 @@ pub async fn rename(
     change::wait_until_done(server, &Key { name, ..old }, None).await
 }
 
-/// Moves a volume with its snapshots: it is deleted once its copy is whole. A crash in between leaves both.
+/// Moves a volume with its snapshots: the members finish that also when nobody waits. A copy that fails is deleted.
 ///
 /// # Errors
 /// See [`lxd::movable_volume`]; and why the copy cannot be made.
@@ -78,45 +84,34 @@ pub async fn relocate(
     let store = server.replica.store();
     let of = from.object(&store)?;
     let spec = spec_of(&StorageVolumesPost::default(), &of.spec)?;
-    let key = begin(server, caller, to, &spec, (&of, CopiedPart::WithSnapshots), Some(&of.key)).await?;
-    let stays = |error: ApiError| ApiError { message: format!("{}; {} stays", error.message, of.key), ..error };
-    follow(server, &key, handle).await.map_err(stays)?;
-    let extent = |old: &Key, known: &PartialState| {
-        let mut reads = read_set::of_removal(old, known);
-        reads.keys.insert(key.clone());
+    let extent = |key: &Key, known: &PartialState| {
+        let mut reads = read_set::of_request(key, &spec, true, known);
+        reads.extend(read_set::of_removal(&of.key, known));
         reads
     };
-    change::begin(server, caller, from, &extent, |request| lxd::switch_to_copy(request, &of, &key))
-        .await
-        .map_err(stays)?;
-    change::wait_until_gone(server, &(of.key.clone(), Some(of.uid))).await.map_err(stays)?;
+    let decide = |request: &ApiRequest<'_>| lxd::move_volume(request, &spec, &of.key, &mut SystemRng);
+    let key = change::begin(server, caller, &destination(server, to, &of)?, &extent, decide).await?;
+    if let Err(error) = follow(server, &key, handle).await {
+        let cancel = change::begin(server, caller, from, &read_set::of_removal, lxd::cancel_move);
+        let left = match error.status != 504 && cancel.await.is_ok() {
+            true => format!("{} stays", of.key),
+            false => "its members continue automatically: see seedbed status".to_owned(),
+        };
+        return Err(ApiError { message: format!("{}; {left}", error.message), ..error });
+    }
+    // A member of release a5b9871b does not end a move.
+    if let Some(copy) = store.get(&key).map_err(store_failed)?.filter(|it| FollowUp::is_open(&it.spec)) {
+        let _its_member_may_be_first = delete_replaced(server, &copy, (&of.key, of.uid)).await;
+    }
+    change::wait_until_gone(server, &(of.key.clone(), Some(of.uid))).await?;
     change::wait_until_done(server, &key, None).await
 }
 
-/// Commits a copy. `leaving` is the volume that is deleted afterwards: nothing is copied unless it can be.
-async fn begin(
-    server: &ServerCore,
-    caller: &Caller,
-    new: &VolumeRequest,
-    spec: &Spec,
-    (of, part): (&Object, CopiedPart),
-    leaving: Option<&Key>,
-) -> Result<Key, ApiError> {
+/// The free place of a copy, which is on the member of the original unless the request names one.
+fn destination(server: &ServerCore, new: &VolumeRequest, of: &Object) -> Result<ObjectPath, ApiError> {
     let member = new.target.as_ref().or(of.key.location.as_ref());
     let member = member.ok_or_else(|| ApiError::bad_request("name the member of the copy: --target"))?;
-    let path = new.free_on(member, &server.replica.store())?;
-    let extent = |key: &Key, known: &PartialState| {
-        let mut reads = read_set::of_request(key, spec, true, known);
-        reads.extend(leaving.map(|key| read_set::of_removal(key, known)).unwrap_or_default());
-        reads
-    };
-    let decide = |request: &ApiRequest<'_>| {
-        if let Some(key) = leaving {
-            lxd::movable_volume(&ApiRequest { key, ..request.clone() })?;
-        }
-        lxd::copy_volume(request, spec, (of, part), &mut SystemRng)
-    };
-    change::begin(server, caller, &path, &extent, decide).await
+    new.free_on(member, &server.replica.store())
 }
 
 /// What the copy has: what the request says wins over what the volume has.

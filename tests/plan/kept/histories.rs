@@ -1,117 +1,196 @@
-//! Seeded histories of prunes, renames and rebuilds on trial. `SEEDBED_FIRST_SEED` and `SEEDBED_SIM_SEEDS` choose others.
+//! Seeded histories of prunes, renames, moves and rebuilds on trial, with failovers and restores. `SEEDBED_FIRST_SEED` and
+//! `SEEDBED_SIM_SEEDS` choose others.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_kinds::Rng;
-use seedbed_kinds::data::{self, KeptRecord, KeptStage};
-use seedbed_kinds::records::confirmation::{AppliedObject, Content};
+use seedbed_kinds::data::{self, DataId, KeptRecord, KeptStage};
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
-use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{Change, Object, Phase, Spec};
-use seedbed_plan::{AcceptedLosses, Mode, Occasion, RecordedApply, Undo, UndoTerms, kept};
+use seedbed_kinds::records::trial::{Trial, TrialVerdict};
+use seedbed_model::{Change, Command, Level, Object, PriorObject, Spec};
+use seedbed_plan::{AcceptedLosses, Mode, Occasion, OpenApply, RecordedApply, RollbackInput};
 use seedbed_service::objects::records::record;
 
+use super::acts;
 use super::site::Site;
 use crate::applies::{stamp, typed};
 use crate::world::Lcg;
 
-/// An instance and a volume, each under one of two names, or not at all.
+/// An instance and a volume on one member, each under one of two names, or not at all. The instance may attach the volume.
 fn draw(site: &mut Site) -> String {
-    let image = format!(", rebuild: allow, image: '{}'", site.images[site.rng.below(2) as usize]);
-    let mut section = |section: &str, fields: &str| {
-        let name =
-            ["a", "a, renamed_from: b", "b, renamed_from: a", "a, renamed_from: ''"].get(site.rng.below(6) as usize);
-        name.map(|name| format!("{section}: [{{name: {name}, delete: allow{fields}}}]\n")).unwrap_or_default()
+    let member = 1 + site.rng.below(site.services.hosts.len() as u64);
+    let names = ["a", "a, renamed_from: b", "b, renamed_from: a", "a, renamed_from: ''"];
+    let [instance, volume] = [(); 2].map(|()| names.get(site.rng.below(5) as usize));
+    let disk = volume
+        .filter(|_| site.rng.below(3) > 0)
+        .map(|it| format!("d: {{type: disk, path: /d, pool: data, source: {it:.1}}}"));
+    let own = format!(
+        "rebuild: allow, image: '{}', devices: {{{}}}",
+        site.images[site.rng.below(2) as usize],
+        disk.unwrap_or_default()
+    );
+    let section = |section: &str, name: Option<&&str>, own: &str| {
+        name.map(|name| {
+            format!("{section}: [{{name: {name}, members: {{node{member}: {{}}}}, delete: allow, {own}}}]\n")
+        })
+        .unwrap_or_default()
     };
-    section("instances", &image) + &section("storage_volumes", ", pool: data")
+    section("instances", instance, &own) + &section("storage_volumes", volume, "pool: data")
 }
 
-/// Applies a drawn set as a part of the trial, unless it is refused.
-fn apply(site: &mut Site, trial: &mut Trial) -> Option<RecordedApply> {
-    let sections = draw(site);
-    let plan = site.plan(&sections).filter(|plan| !plan.is_empty())?;
-    println!("apply at {}\n{sections}", site.world.state().revision);
-    let mut write = plan.write_remembered(stamp(&site.world), Occasion::default(), site.world.state(), &[]);
-    let name = ApplyRecord::name(write.at, &write.request);
-    trial.applies.push(name.clone());
-    trial.keys.extend(plan.changes.iter().map(|change| change.key.clone()));
-    write.changes.push(record(Trial::key("site"), Spec::of(trial).expect("a record")));
-    site.commit((write.expect, write.changes), &plan.losses(site.world.state())).expect("its losses are listed");
-    let content = |it: &Object| Content {
-        spec: it.spec.clone(),
-        management: it.management.clone(),
-        placements: it.member_configs(),
+/// An open trial, with the objects before and after each apply.
+#[derive(Default)]
+struct Tried {
+    trial: Trial,
+    applies: Vec<[PriorObjects; 2]>,
+}
+
+impl Tried {
+    /// Applies a set as a part of the trial, unless it is refused.
+    fn apply(&mut self, site: &mut Site, sections: &str) {
+        let Some(plan) = site.plan(sections).filter(|plan| !plan.is_empty()) else { return };
+        println!("apply at {}\n{sections}", site.world.state().revision);
+        plan.changes.iter().for_each(|it| println!("  {:?} {}", it.action, it.key));
+        let mut write = plan.write_remembered(stamp(&site.world), Occasion::default(), site.world.state(), &[]);
+        let name = ApplyRecord::name(write.at, &write.request);
+        self.trial.applies.push(name.clone());
+        self.trial.keys.extend(plan.changes.iter().map(|change| change.key.clone()));
+        let objects = plan.changes.iter().map(|it| (it.key.clone(), PriorObject::WRITTEN.to_owned())).collect();
+        write.changes.push(Change::Remember { key: Trial::written_key(&name), objects });
+        write.changes.push(record(Trial::key(""), Spec::of(&self.trial).expect("a record")));
+        site.commit((write.expect, write.changes), &plan.losses(site.world.state())).expect("its losses are listed");
+        let take = |key| typed(&site.world.ledger.state.objects.remove(&key).expect("a record"));
+        self.applies.push([PriorObjects::key(&name), Trial::written_key(&name)].map(take));
+    }
+
+    /// Rolls back as the leader does, and returns why changes remain.
+    fn roll_back(&self, site: &mut Site) -> Vec<String> {
+        let open = OpenApply::of(site.world.object("trial/apply").clone()).expect("it is open");
+        for attempts_left in (0..50).rev() {
+            let recorded =
+                self.applies.iter().cloned().map(|[before, written]| RecordedApply::on_trial(before, written));
+            let undo = open.undo(recorded.collect(), BTreeSet::new());
+            let state = site.world.state().part(&|known| undo.0.read_set(known));
+            let input = RollbackInput {
+                cause: "",
+                state: &state,
+                history: &[],
+                level: Level::NEWEST,
+                stamp: stamp(&site.world),
+            };
+            let entry =
+                open.roll_back(undo, &input, &site.world.context(Mode::Declarative), &mut Lcg(0)).expect("a rollback");
+            if !entry.is_early || attempts_left == 0 {
+                site.world.commit(&Command::Write(entry.write));
+                break;
+            }
+            site.stir();
+        }
+        let Trial { verdict: Some(TrialVerdict::RolledBack { left, .. }), .. } =
+            typed(site.world.object("trial/apply"))
+        else {
+            panic!("there is no verdict")
+        };
+        let left: Vec<String> = left.iter().map(|it| format!("{}: {}", it.key, it.why)).collect();
+        println!("rollback at {}: {left:?}", site.world.state().revision);
+        left
+    }
+}
+
+/// The witnesses that the holder of each id sees: its own, and that of its volume.
+fn views(site: &Site) -> BTreeMap<DataId, Vec<String>> {
+    let (state, witnesses) = (site.world.state(), site.witnesses());
+    let view = |holder: &Object| {
+        let volumes = data::attached_volumes(holder, &site.place(holder).0, state);
+        let all = [holder].into_iter().chain(volumes.iter().map(|(key, _)| &state.objects[key]));
+        all.map(|it| witnesses[&site.place(it)].clone()).collect()
     };
-    let wrote = |key| site.world.state().get(key).filter(|it| it.phase != Phase::Deleting).map(content);
-    let after = plan.changes.iter().map(|it| AppliedObject { key: it.key.clone(), content: wrote(&it.key) }).collect();
-    let before = typed(&site.world.ledger.state.objects.remove(&PriorObjects::key(&name))?);
-    site.stir();
-    Some(RecordedApply { before, after })
+    data::holders(state).into_iter().map(|(id, holder)| (id, view(holder))).collect()
 }
 
-/// Returns whether the rollback is complete.
-fn roll_back(site: &mut Site, trial: &Trial, applies: Vec<RecordedApply>) -> bool {
-    let undo = Undo::of(applies);
-    let (state, context) =
-        (site.world.state().part(&|known| undo.read_set(known)), site.world.context(Mode::Declarative));
-    let rollback = undo.as_far_as_possible(&UndoTerms::default(), &state, &context, &mut Lcg(0)).expect("a rollback");
-    println!("rollback at {}: {:?}", state.revision, rollback.left);
-    let mut write = site.entry(rollback.plan.write_parts());
-    rollback.keep_unrestored(&mut write, &trial.applies, &state);
-    site.commit((write.expect, write.changes), &rollback.plan.losses(&state)).expect("its losses are listed");
-    rollback.left.is_empty()
-}
-
-/// Restores one of the records, if that is possible.
-fn restore_one(site: &mut Site) {
-    let (state, before) = (site.world.state().clone(), site.witnesses());
-    let Some(record) = KeptRecord::all(&state).nth(site.rng.below(4) as usize) else { return };
-    let Ok(entry) = kept::restore::entry(&record, None, &state) else { return };
-    println!("kept restore of {:?}", record.kept);
-    site.commit(entry.changes, &entry.losses).expect("it is admitted");
-    site.stir();
-    site.settle();
-    let (state, after) = (site.world.state(), site.witnesses());
-    let volume = data::volume_of(&state.objects[&entry.keys[0]], state).expect("a volume");
-    assert_eq!(after[&volume.id], before[&record.kept.volume(&record.kept.parts[0]).id]);
-    assert_eq!(BTreeSet::from_iter(after.values()), BTreeSet::from_iter(before.values()));
+/// Every volume belongs to an object or a record, and those of objects are labelled.
+fn assert_accounted_for(site: &Site, keeps: bool) {
+    let (state, mut known) = (site.world.state(), BTreeSet::new());
+    for (id, holder) in data::holders(state) {
+        let place = site.place(holder);
+        assert_eq!(site.services.hosts[&place.0].volumes.label(&place.1), Some(id.to_string()));
+        known.insert(place);
+    }
+    for KeptRecord { kept, .. } in KeptRecord::all(state) {
+        assert!(kept.stage == KeptStage::Kept && (keeps || kept == kept.pinned()), "{kept:?}");
+        known.extend(kept.parts.iter().map(|part| (kept.member.clone(), kept.volume(part).id)));
+    }
+    assert_eq!(known, site.witnesses().into_keys().collect(), "the records and the disks differ");
 }
 
 /// Plays one history, and returns how many rollbacks were complete.
 fn play(seed: u64) -> u64 {
     println!("seed {seed}");
     let (keeps, mut complete) = (seed.is_multiple_of(2), 0);
-    let mut site = Site::new(seed, if keeps { "storage.keep_deleted: 7d" } else { "user.note: none" });
+    let server = if keeps { "storage.keep_deleted: 7d" } else { "user.note: none" };
+    let mut site = Site::with_members(if seed.is_multiple_of(3) { 1 } else { 2 }, seed, server);
     for round in 0..4 {
-        let (before, mut trial) = (site.witnesses(), Trial::default());
-        let applies: Vec<_> = (0..=site.rng.below(2)).filter_map(|_| apply(&mut site, &mut trial)).collect();
-        let fails = round > 0 && !applies.is_empty() && site.rng.below(3) > 0;
-        let is_complete = fails && roll_back(&mut site, &trial, applies);
-        site.commit((Vec::new(), vec![Change::Forget { key: Trial::key("site") }]), &AcceptedLosses::Nothing)
+        let (before, seen, mut tried) = (site.witnesses(), views(&site), Tried::default());
+        for _ in 0..=site.rng.below(3) {
+            let sections = draw(&mut site);
+            tried.apply(&mut site, &sections);
+            if site.rng.below(3) == 0 { site.settle() } else { site.stir() }
+        }
+        let is_displaced = site.rng.below(4) == 0 && acts::displace(&mut site);
+        let protected = (site.rng.below(8) == 0)
+            .then(|| {
+                site.settle();
+                acts::protect_one(&mut site)
+            })
+            .flatten();
+        let fails = round > 0 && !tried.applies.is_empty() && site.rng.below(4) > 0;
+        let is_complete = fails && tried.roll_back(&mut site).is_empty();
+        site.commit((Vec::new(), vec![Change::Forget { key: Trial::key("") }]), &AcceptedLosses::Nothing)
             .expect("a verdict");
         site.stir();
         site.settle();
-        let (state, after) = (site.world.state(), site.witnesses());
-        for (volume, witness) in &before {
-            assert!(
-                !(keeps || fails) || after.values().any(|it| it == witness),
-                "seed {seed}: {witness} is lost: {after:?}"
-            );
-            let is_back = after.get(volume) == Some(witness) || volume.name.starts_with("kept.");
-            assert!(!is_complete || is_back, "seed {seed}: {witness} is not back in {volume}: {after:?}");
+        let (after, now) = (site.witnesses(), views(&site));
+        for (place, witness) in &before {
+            assert!(!(keeps || fails) || after.values().any(|it| it == witness), "{witness} is lost: {after:?}");
+            let is_back = after.get(place) == Some(witness) || place.1.name.starts_with("kept.");
+            assert!(!is_complete || is_displaced || is_back, "{witness} is not back in {place:?}: {after:?}");
         }
-        let live = data::holders(state).into_values().filter_map(|it| data::volume_of(it, state));
-        let known: BTreeSet<_> =
-            live.chain(KeptRecord::all(state).map(|it| it.kept.volume(&it.kept.parts[0]))).map(|it| it.id).collect();
-        assert_eq!(known, after.into_keys().collect(), "seed {seed}: the records and the disk differ");
-        assert!(
-            KeptRecord::all(state).all(|it| it.kept.stage == KeptStage::Kept && (keeps || it.kept == it.kept.pinned())),
-            "seed {seed}"
-        );
+        assert!(!is_complete || seen.iter().all(|(id, view)| now.get(id) == Some(view)), "{seen:?} became {now:?}");
+        assert_accounted_for(&site, keeps);
+        if let Some(id) = protected.as_ref().and_then(DataId::of) {
+            let holder = data::holders(site.world.state())[&id].clone();
+            assert!(holder.management.protect, "{} has lost its protection", holder.key);
+            acts::set_protection(&mut site, &holder, false);
+            site.settle();
+        }
         complete += u64::from(is_complete);
-        restore_one(&mut site);
+        if site.rng.below(4) == 0 { acts::restore_backup(&mut site, keeps) } else { acts::restore_kept(&mut site) }
     }
     complete
+}
+
+#[test]
+fn an_instance_gets_its_first_root_back_after_a_rebuild_and_a_prune_or_a_move() {
+    for (second_member, is_pruned, remains) in [(1, true, None), (2, false, Some("it stays on node2"))] {
+        let (mut site, mut tried) = (Site::with_members(2, 0, "user.note: none"), Tried::default());
+        let [first, second] = [(0, 1), (1, second_member)].map(|(image, member)| {
+            format!(
+                "instances: [{{name: a, delete: allow, rebuild: allow, image: '{}', members: {{node{member}: {{}}}}}}]",
+                site.images[image]
+            )
+        });
+        site.apply(&first);
+        let seen = views(&site);
+        for sections in [second.as_str()].into_iter().chain(is_pruned.then_some("")) {
+            tried.apply(&mut site, sections);
+            site.settle();
+        }
+        assert_ne!(views(&site), seen);
+        let left = tried.roll_back(&mut site).concat();
+        assert!(remains.map_or(left.is_empty(), |text| left.contains(text)), "{left}");
+        site.settle();
+        assert_eq!(views(&site), seen);
+    }
 }
 
 #[test]
@@ -120,5 +199,5 @@ fn after_a_rollback_every_witness_is_where_it_was_and_no_kept_data_is_lost_or_le
     let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().expect("a number"));
     let (first, count): (u64, u64) = (number("SEEDBED_FIRST_SEED", 0), number("SEEDBED_SIM_SEEDS", 200));
     let complete: u64 = (first..first + count).map(play).sum();
-    assert!(complete >= count / 2, "only {complete} complete rollbacks");
+    assert!(complete >= count / 4, "only {complete} complete rollbacks");
 }

@@ -1,5 +1,8 @@
 //! The ids of data, the check of losses, and histories in which data is retired and comes back.
 
+mod acts;
+mod disks;
 mod histories;
 mod losses;
+mod services;
 mod site;

@@ -20,6 +20,7 @@ use seedbed_terminal::screen::{Format, Screen, Table};
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long the daemon of this machine may be away for its own restart.
 const RESTART_LIMIT: Duration = Duration::from_secs(120);
+const LIVENESS_LAG: Duration = Duration::from_secs(3);
 
 /// The arguments of `seedbed cluster upgrade`.
 #[derive(Args, Debug)]
@@ -101,6 +102,7 @@ async fn follow(
 ) -> Result<UpgradeStatus, Failure> {
     session.hush();
     let (begun, mut answered, mut last_line) = (Instant::now(), Instant::now(), String::new());
+    let mut ended = None;
     loop {
         match &status.restart {
             Some(RestartStatus::Running(progress)) if *progress == last_line => {}
@@ -115,9 +117,13 @@ async fn follow(
             Some(RestartStatus::Cancelled) => {
                 return Err(Failure::new(Exit::Failed, "the rolling restart was cancelled"));
             }
+            // The member that answers learns a little later than the leader that the last one is back.
+            Some(RestartStatus::Done) | None
+                if status.members.iter().any(|it| !it.online)
+                    && ended.get_or_insert_with(Instant::now).elapsed() < LIVENESS_LAG => {}
             Some(RestartStatus::Done) | None => return Ok(status),
         }
-        if limit.is_some_and(|limit| begun.elapsed() >= limit) {
+        if ended.is_none() && limit.is_some_and(|limit| begun.elapsed() >= limit) {
             return Err(Failure::new(Exit::Timeout, "the rolling restart has not finished yet")
                 .hint("it continues; to see its progress: seedbed cluster upgrade"));
         }

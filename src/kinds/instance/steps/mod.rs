@@ -13,10 +13,9 @@ use super::expand::expand;
 use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
 use super::{readiness, snapshots};
-use crate::backups::BackupRestore;
+use crate::data::{DataSource, SourceFields};
 use crate::registry::{Local, Notice};
 use seedbed_host::health::CheckReport;
-use seedbed_host::transfer::Transfer;
 use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredVolume, Ending, Fingerprint, HostError, ObservedContainer, ObservedVolume,
     Power, ServiceState, Stability, VolumeMedium, VolumeSource, VolumeStep,
@@ -213,13 +212,9 @@ fn snapshot_steps(
         steps.push(Step::Container(ContainerStep::Unfreeze));
         power = Power::Running;
     }
-    let others = [local.spec.restore.map(|it| it.request), local.spec.from_backup.as_ref().map(|it| it.request)];
-    let kept =
-        local.spec.from_kept.clone().filter(|it| it.is_due(root, others)).map(|it| Step::FromKept(wanted.clone(), it));
-    let backup = open_restore(local).filter(|it| !it.is_fulfilled_by(root)).map(|it| Step::Recover(wanted.clone(), it));
-    if let Some(restore) = kept.or(backup) {
+    if let Some(source) = sources(&local.spec).replacing(local, root) {
         // The kill also resets the count of its crashes.
-        steps.extend([Step::ShutDown, Step::Container(ContainerStep::Kill), restore]);
+        steps.extend([Step::ShutDown, Step::Container(ContainerStep::Kill), Step::Fill(wanted.clone(), source)]);
         return Ok((Power::Stopped, Some(Ending::Halt)));
     }
     for step in snapshots::steps(&local.spec, root, &doing(local))? {
@@ -252,8 +247,15 @@ fn snapshot_steps(
     Ok((power, ended))
 }
 
-fn open_restore(local: &Local<InstanceSpec>) -> Option<BackupRestore> {
-    local.spec.from_backup.clone().filter(|_| local.inputs.is_restoring && !local.inputs.is_moving())
+fn sources(spec: &InstanceSpec) -> SourceFields<'_> {
+    SourceFields {
+        has_origin: spec.origin.is_some(),
+        transfer: spec.transfer.as_ref(),
+        takeover: spec.takeover.as_ref(),
+        from_backup: spec.from_backup.as_ref(),
+        from_kept: spec.from_kept.as_ref(),
+        restore: spec.restore.map(|it| it.request),
+    }
 }
 
 fn root_steps(
@@ -266,36 +268,24 @@ fn root_steps(
         let is_resized = have.size != wanted.size;
         return Ok(is_resized.then_some(Step::Root(wanted, VolumeStep::Resize)).into_iter().collect());
     }
-    let is_new =
-        !local.known && !local.inputs.is_moving() && local.spec.origin.is_none() && local.spec.transfer.is_none();
-    if let Some(from) = local.spec.from_kept.clone().filter(|it| is_new && it.request().is_none()) {
-        return Ok(vec![Step::FromKept(wanted, from)]);
-    }
-    if let Some(from) = open_restore(local) {
-        return Ok(vec![Step::Recover(wanted, from)]);
+    if let Some(source) = sources(&local.spec).initial(local) {
+        return Ok(vec![Step::Fill(wanted, source)]);
     }
     if local.known {
         let cause = format!("its root `{}` was there, and is gone", wanted.id);
         return Err(HostError::permanent(doing(local), ReasonCode::RootLost, cause)
             .hinting("restore the volume; or delete the instance, and create it again"));
     }
-    // Whoever has changed the member, the other one removes its root once there is one here.
-    if let Some(transfer) = local.inputs.is_moving().then_some(Transfer::Move).or_else(|| local.spec.transfer.clone()) {
-        return Ok(vec![Step::Receive(wanted, transfer)]);
-    }
+    let fill = |step| Step::Fill(wanted.clone(), DataSource::Local(step));
     if let Some(origin) = &local.spec.origin {
         let other = have.and_then(|have| have.other.as_ref());
-        let step = origin.root_step(&local.spec, &wanted, other, doing(local))?;
-        return Ok(vec![Step::Root(wanted, step)]);
-    }
-    if let Some(takeover) = local.spec.takeover.clone().filter(|it| it.member == local.member) {
-        return Ok(vec![Step::Promote(wanted, takeover)]);
+        return Ok(vec![fill(origin.root_step(&local.spec, &wanted, other, doing(local))?)]);
     }
     if local.spec.image.is_empty() {
-        return Ok(vec![Step::Root(wanted, VolumeStep::Make(VolumeSource::Empty))]);
+        return Ok(vec![fill(VolumeStep::Make(VolumeSource::Empty))]);
     }
     let Ok(image) = local.spec.image.parse::<Fingerprint>() else { return Ok(vec![Step::Resolve]) };
-    Ok(vec![Step::Fetch(image.clone()), Step::Root(wanted, VolumeStep::Make(VolumeSource::Image(image)))])
+    Ok(vec![Step::Fetch(image.clone()), fill(VolumeStep::Make(VolumeSource::Image(image)))])
 }
 
 /// The steps for an instance that is to be gone. What an earlier instance of the name has left is not its own.

@@ -3,11 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::backups::BackupRestore;
-use crate::data::KeptRestore;
-use crate::replication::Takeover;
-use seedbed_host::transfer::Transfer;
-use seedbed_host::{ContainerStep, DesiredVolume, Fingerprint, Reservation, VolumeSource, VolumeStep};
+use crate::data::DataSource;
+use seedbed_host::{ContainerStep, DesiredVolume, Fingerprint, Reservation, VolumeStep};
 
 /// One step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,14 +13,8 @@ pub enum Step {
     Resolve,
     /// Gets the image, unless its files are on the machine.
     Fetch(Fingerprint),
-    /// Makes the root of files that are in no pool of the machine.
-    Receive(DesiredVolume, Transfer),
-    /// Restores the root from a backup.
-    Recover(DesiredVolume, BackupRestore),
-    /// Makes the root of the replica on this member.
-    Promote(DesiredVolume, Takeover),
-    /// Gives kept data to the root.
-    FromKept(DesiredVolume, KeptRestore),
+    /// Creates the root, or replaces its files.
+    Fill(DesiredVolume, DataSource),
     /// Gives up the root.
     Release(DesiredVolume),
     /// Changes the root.
@@ -57,10 +48,7 @@ impl fmt::Display for Step {
         match self {
             Self::Resolve => f.write_str("find its image"),
             Self::Fetch(image) => write!(f, "get the image {image:.12}"),
-            Self::Receive(_, transfer) => write!(f, "root: {transfer}"),
-            Self::Recover(_, from) => write!(f, "root: restore the backup {}", from.backup),
-            Self::Promote(..) => f.write_str("root: create it from its replica"),
-            Self::FromKept(_, from) => write!(f, "root: {from}"),
+            Self::Fill(_, source) => write!(f, "root: {source}"),
             Self::Release(_) => f.write_str("root: remove it"),
             Self::Root(_, step) => write!(f, "root: {step}"),
             Self::StillRoot(_, step) => write!(f, "root: {step} while it is frozen"),
@@ -80,12 +68,6 @@ impl fmt::Display for Step {
 }
 
 impl Step {
-    /// Whether it leads to a root that has nothing but an image.
-    pub fn prepares_empty_root(&self) -> bool {
-        let is_made = matches!(self, Self::Root(_, VolumeStep::Make(VolumeSource::Empty | VolumeSource::Image(_))));
-        is_made || matches!(self, Self::Resolve | Self::Fetch(_))
-    }
-
     pub(super) fn starts_or_ends(&self) -> bool {
         matches!(self, Self::Container(ContainerStep::Start | ContainerStep::Stop { .. } | ContainerStep::Kill))
             || *self == Self::ShutDown

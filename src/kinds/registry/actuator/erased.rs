@@ -216,6 +216,7 @@ async fn drive<H: ActuatorHost, A: Actuator<H>>(
     let steps = steps.iter().map(ToString::to_string).collect();
     Ok(match (work.intent, &have) {
         (Intent::Present, Some(have)) => {
+            actuator.converged(host, &work.local, have);
             let (computed, notice) = (actuator.computed(&local, have), actuator.notice(&local, have));
             ActOutcome::Converged { computed, steps, notice }
         }

@@ -117,6 +117,12 @@ pub trait Actuator<H = released::Host>: Send + Sync + 'static {
         false
     }
 
+    /// Called after an attempt that has left the object as it is desired.
+    #[doc(hidden)]
+    fn converged(&self, host: &H, local: &Local<Spec>, have: &Self::Observed) {
+        let _ = (host, local, have);
+    }
+
     /// The exclusive resources of the host that the object uses, such as a block device or an interface, under names
     /// that all objects share. Another object gets such a resource only after the removal of this one has finished.
     fn occupies(&self, local: &Local<Self::Spec>) -> Vec<String> {
