@@ -149,7 +149,7 @@ async fn write_set(
             trees: parts.iter().map(BackupPart::directory).zip(captured.directories()).collect(),
             tags: [
                 layout::tags(&parts, image.unwrap_or_default()),
-                set.objects().filter_map(layout::data_tag).collect(),
+                layout::origin_tags(&Vec::from_iter(set.objects()), &cluster),
             ]
             .concat(),
             member: server.replica.node().name.to_string(),

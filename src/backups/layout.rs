@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use data_encoding::HEXLOWER;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use seedbed_kinds::replication::TAKEOVER;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -12,7 +13,7 @@ use seedbed_host::backups::StoredBackup;
 use seedbed_kinds::backups::BackupRestore;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data;
-use seedbed_model::{Config, Key, Object, Spec, Timestamp};
+use seedbed_model::{Config, Key, Object, Revision, Spec, Timestamp};
 use seedbed_service::rfc3339;
 
 /// The file with the [`BackupDescription`].
@@ -44,6 +45,10 @@ pub struct ListedBackup {
     pub parts: Vec<BackupPart>,
     /// The image that the root was made from; empty without one.
     pub image: String,
+    /// The [cluster that has written it](writer); empty in the backups of release 6b3c8e9a.
+    pub writer: String,
+    /// The last revision at which a failover or a restore has given earlier files to one of its objects.
+    pub rewound_at: u64,
 }
 
 /// What is needed to create the objects of a backup without their manifests.
@@ -77,15 +82,17 @@ pub fn database_key() -> Key {
 impl BackupPart {
     /// The part for an instance or a volume of the cluster with this id.
     pub fn of(object: &Object, cluster: &str) -> Self {
+        let continued = BackupRestore::of(&object.spec).and_then(|restore| restore.series);
+        Self { key: object.key.clone(), series: continued.unwrap_or_else(|| Self::own_series(object, cluster)) }
+    }
+
+    /// The series that an object has unless it continues that of a restored backup.
+    pub fn own_series(object: &Object, cluster: &str) -> String {
         let first = data::predecessors(object).into_iter().next().map(|first| (first.key, first.uid));
         let (key, uid) = first.unwrap_or_else(|| (object.key.clone(), object.uid));
-        let own = || {
-            let member =
-                key.location.as_ref().map(|member| format!("-{}", utf8_percent_encode(member.as_str(), IN_NAMES)));
-            digest(&format!("{cluster} {} {uid}", key.unlocated())) + &member.unwrap_or_default()
-        };
-        let continued = BackupRestore::of(&object.spec).and_then(|restore| restore.series);
-        Self { key: object.key.clone(), series: continued.unwrap_or_else(own) }
+
+        let member = key.location.as_ref().map(|member| format!("-{}", utf8_percent_encode(member.as_str(), IN_NAMES)));
+        digest(&format!("{cluster} {} {uid}", key.unlocated())) + &member.unwrap_or_default()
     }
 
     /// The part for the database of that cluster.
@@ -110,8 +117,8 @@ impl BackupPart {
         VolumeName::of(&self.key).map_or_else(|| "root".to_owned(), of_volume)
     }
 
-    /// The tag of the backups that are made of this object. Retention rules select by it.
-    pub fn subject_tag(&self) -> String {
+    /// The tag of the backups that are made of this object.
+    fn subject_tag(&self) -> String {
         format!("series={}", self.series)
     }
 }
@@ -127,9 +134,23 @@ pub fn tags(parts: &[BackupPart], image: &str) -> Vec<String> {
     parts.first().map(BackupPart::subject_tag).into_iter().chain(parts.iter().map(part)).chain(image).collect()
 }
 
-/// The tag with the id of an object's data.
-pub fn data_tag(object: &Object) -> Option<String> {
-    data::DataId::of(object).map(|id| format!("data={id}"))
+/// How backups name the cluster with this id.
+pub fn writer(cluster: &str) -> String {
+    digest(cluster)
+}
+
+/// The tags that say who has written a backup of these objects, and which data they had.
+pub fn origin_tags(objects: &[&Object], cluster: &str) -> Vec<String> {
+    let ids = objects.iter().filter_map(|it| data::DataId::of(it)).map(|id| format!("data={id}"));
+    let rewound = objects.iter().filter_map(|it| rewound_at(it)).max().map(|revision| format!("rewound={revision}"));
+    ids.chain(rewound).chain([format!("cluster={}", writer(cluster))]).collect()
+}
+
+/// See [`ListedBackup::rewound_at`]. A rebuild does not count: whoever asks for one gives the root up.
+fn rewound_at(object: &Object) -> Option<Revision> {
+    let mut spec = object.spec.clone();
+    spec.0.retain(|field, value| field != "restore" || value["snapshot"].as_u64().is_some_and(|it| it > 0));
+    data::last_overwrite(&spec).max(spec.0.contains_key(TAKEOVER).then_some(object.uid))
 }
 
 impl ListedBackup {
@@ -146,7 +167,17 @@ impl ListedBackup {
         let mut parts: Vec<BackupPart> = tags.iter().filter_map(part).collect();
         parts.sort_by_key(|part| part.series != value("series="));
         let image = value("image=").to_owned();
-        (!parts.is_empty()).then(|| Self { target: target.to_owned(), id, taken_at, member, parts, image })
+        let (writer, rewound_at) = (value("cluster=").to_owned(), value("rewound=").parse().unwrap_or_default());
+        (!parts.is_empty()).then(|| Self {
+            target: target.to_owned(),
+            id,
+            taken_at,
+            member,
+            parts,
+            image,
+            writer,
+            rewound_at,
+        })
     }
 
     /// The backup as the API shows it.

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use serde_json::Map;
 
 use crate::coverage::{self, BackupSet, has_files, with_data};
-use crate::layout::BackupPart;
+use crate::layout::{BackupPart, writer};
 use crate::member_loop::{SETTLE, SOON, subscribe, until_changed, until_next_minute};
 use crate::records::{self, AUTHOR, CHANGES_MAX};
-use crate::schedule::{may_begin, needs_prune, next_backup};
+use crate::retention::SeriesRules;
+use crate::schedule::{is_past, may_begin, needs_prune, next_backup};
 use crate::state::{BackupService, DatabaseSource, JobContext};
-use crate::{create, restore};
+use crate::{create, restore, search};
 use seedbed_api::ApiError;
 use seedbed_host::backups::RepositoryTask;
 use seedbed_kinds::Resource as _;
@@ -27,6 +28,9 @@ use seedbed_store::TopicSubscription;
 
 /// The loop has work while there is an object of these kinds.
 const OWN_KINDS: [&str; 3] = [BackupTarget::KIND, AwaitedRestore::KIND, BackupStatus::KIND];
+
+/// The backups that one call of restic deletes.
+const DELETIONS_MAX: usize = 500;
 
 /// The loop.
 pub struct TargetLoop {
@@ -55,7 +59,7 @@ impl TargetLoop {
         if may(BackupActivity::Backup, status.due) {
             let work = |job| create::back_up_database(job, target.clone(), Arc::clone(&self.database));
             self.service.start("Backing up the database", &target.key, work);
-        } else if may(BackupActivity::Retention, (!tasks.is_empty()).then_some(now)) {
+        } else if may(BackupActivity::Retention, (tasks.prunes || !tasks.series.is_empty()).then_some(now)) {
             self.service.start("Deleting old backups", &target.key, |job| retain(job, target.clone(), tasks, now));
         }
         Ok(status)
@@ -132,45 +136,65 @@ fn is_obsolete(record: &Object, state: &ClusterState) -> bool {
     !status.is_of_database() && has_files(object) && !is_covered
 }
 
+#[derive(Default)]
+struct RetentionWork {
+    series: Vec<SeriesRules>,
+    prunes: bool,
+}
+
 /// The rules of the series that have got a backup since they were last applied, and the prune that is due.
 fn retention_tasks(
     (target, spec): (&BackupStatus, &BackupTargetSpec),
     state: &ClusterState,
     cluster: &str,
     now: Timestamp,
-) -> Vec<RepositoryTask> {
+) -> RetentionWork {
     // A restore may be reading an old backup.
     if with_data(state).any(BackupRestore::is_open) || state.of_kind(AwaitedRestore::KIND).next().is_some() {
-        return Vec::new();
+        return RetentionWork::default();
     }
-    let task = |status: &BackupStatus, part: BackupPart, keep: &str| {
-        let is_new = status.target == target.target && Some(status.last.as_ref()?.finished_at) > target.retained_at;
-        Some(RepositoryTask::Retain(part.subject_tag(), Retention::read(keep).ok().filter(|_| is_new)?.0))
+    let task = |status: &BackupStatus, subject: BackupPart, is_begun_here, keep: &str| {
+        let is_new = status.target == target.target
+            && Some(status.last.as_ref()?.finished_at) > target.retained_at.filter(|at| is_past(*at, now));
+        Some(SeriesRules { subject, is_begun_here, keep: Retention::read(keep).ok().filter(|_| is_new)? })
     };
     let of_set = |set: BackupSet<'_>| {
         let status = BackupStatus::of(state.get(&BackupStatus::key(&set.subject.key))?)?;
-        task(&status, BackupPart::of(set.subject, cluster), set.value(KEEP)?)
+        let part = BackupPart::of(set.subject, cluster);
+        let is_begun_here = part.series == BackupPart::own_series(set.subject, cluster);
+        task(&status, part, is_begun_here, set.value(KEEP)?)
     };
     let mut tasks: Vec<_> = BackupSet::all(state).filter_map(of_set).collect();
-    tasks.extend(task(target, BackupPart::of_database(cluster), &spec.database_keep));
+    tasks.extend(task(target, BackupPart::of_database(cluster), true, &spec.database_keep));
     let retained_at = if tasks.is_empty() { target.retained_at } else { Some(now) };
-    tasks.extend(needs_prune(retained_at, target.pruned_at, now).then_some(RepositoryTask::Prune));
-    tasks
+    RetentionWork { series: tasks, prunes: needs_prune(retained_at, target.pruned_at, now) }
 }
 
 /// Runs the tasks that were due at a moment, and records the result.
-async fn retain(job: JobContext, target: Object, tasks: Vec<RepositoryTask>, at: Timestamp) -> Outcome {
+async fn retain(job: JobContext, target: Object, tasks: RetentionWork, at: Timestamp) -> Outcome {
     let (server, repository) = (&job.service.server, coverage::repository_of(Some(&target), &target.key.name)?);
-    for task in &tasks {
-        if let Err(error) = server.host.backups.maintain(&repository, task, &job.step).await {
-            return Err(records::failed(&job, (&target, &repository), BackupActivity::Retention, failed(error)).await);
+    let run = async {
+        let (listed, writer) = (
+            search::list(&server.host, std::slice::from_ref(&repository)).await?,
+            writer(&server.replica.cluster_id()?),
+        );
+        let expired: Vec<String> =
+            tasks.series.iter().flat_map(|it| it.expired(&listed, &writer, at)).map(str::to_owned).collect();
+        let mut all = Vec::from_iter(expired.chunks(DELETIONS_MAX).map(|ids| RepositoryTask::Delete(ids.to_vec())));
+        all.extend(tasks.prunes.then_some(RepositoryTask::Prune));
+        for task in all {
+            server.host.backups.maintain(&repository, &task, &job.step).await.map_err(failed)?;
+            job.passed("retention: done one task");
         }
-        job.passed("retention: done one task");
+        Ok(())
+    };
+    if let Err(error) = run.await {
+        return Err(records::failed(&job, (&target, &repository), BackupActivity::Retention, error).await);
     }
     let edit = |status: &mut BackupStatus| {
         status.record(BackupActivity::Retention, None, at);
         status.retained_at = Some(at);
-        status.pruned_at = if tasks.contains(&RepositoryTask::Prune) { Some(at) } else { status.pruned_at };
+        status.pruned_at = if tasks.prunes { Some(at) } else { status.pruned_at };
     };
     records::update(server, &[&target], &repository, edit).await.map(|()| Map::new())
 }

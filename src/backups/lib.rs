@@ -14,6 +14,7 @@ mod metrics;
 mod records;
 mod repository;
 mod restore;
+mod retention;
 mod routes;
 mod schedule;
 mod search;

@@ -153,7 +153,7 @@ async fn delete(
         server
             .host
             .backups
-            .maintain(&repository, &RepositoryTask::Delete(backup.id.clone()), &job.step)
+            .maintain(&repository, &RepositoryTask::Delete(vec![backup.id.clone()]), &job.step)
             .await
             .map_err(failed)?;
         crate::records::unrecord(server, &state, &repository, &backup.id).await?;

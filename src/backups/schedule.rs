@@ -9,12 +9,29 @@ const RETRY_MS_MAX: u64 = 3_600_000;
 /// A prune reads the whole index and holds the exclusive lock, so it runs at most this often.
 const PRUNE_INTERVAL_MS: u64 = 24 * 3_600_000;
 
+/// The clocks of members differ by less than this. A time that is further ahead was stored under a wrong clock.
+const SKEW_MS_MAX: u64 = 600_000;
+
+/// Whether a stored time can be right.
+pub fn is_past(at: Timestamp, now: Timestamp) -> bool {
+    at.since_ms(now) <= SKEW_MS_MAX
+}
+
 /// When the next backup is due. The first one is due at once, and one that was missed is made up for.
 pub fn next_backup(status: &BackupStatus, schedule: &str, seed: u64, now: Timestamp) -> Option<Timestamp> {
     // A new site finds backups by the present name.
-    match status.last.as_ref().filter(|last| !last.is_inherited).map(|last| last.taken_at).max(status.cancelled_at) {
+    match status
+        .last
+        .as_ref()
+        .filter(|last| !last.is_inherited)
+        .map(|last| last.taken_at)
+        .into_iter()
+        .chain(status.cancelled_at)
+        .filter(|at| is_past(*at, now))
+        .max()
+    {
         Some(last) => next_time(schedule, seed, last),
-        None => (schedule != NEVER).then(|| status.due.unwrap_or(now)),
+        None => (schedule != NEVER).then(|| status.due.filter(|at| is_past(*at, now)).unwrap_or(now)),
     }
 }
 
@@ -28,13 +45,14 @@ pub fn may_begin(
 ) -> bool {
     let has_paused = status.failures.get(&activity).is_none_or(|failure| {
         let pause = failure.at.since_ms(failure.since).clamp(RETRY_MS_MIN, RETRY_MS_MAX);
-        changed_at > failure.at || now.since_ms(failure.at) >= pause
+        changed_at > failure.at || !is_past(failure.at, now) || now.since_ms(failure.at) >= pause
     });
     has_paused && due.is_some_and(|due| due <= now)
 }
 
 /// Whether the repository of a target is to be pruned, after backups were deleted at `retained_at`.
 pub fn needs_prune(retained_at: Option<Timestamp>, pruned_at: Option<Timestamp>, now: Timestamp) -> bool {
+    let pruned_at = pruned_at.filter(|at| is_past(*at, now));
     retained_at > pruned_at && pruned_at.is_none_or(|at| now.since_ms(at) >= PRUNE_INTERVAL_MS)
 }
 
@@ -64,6 +82,8 @@ mod tests {
         assert_eq!(next_backup(&status, "0 * * * *", 0, now), Some(Timestamp(2 * HOUR)));
         status.cancelled_at = Some(now);
         assert_eq!(next_backup(&status, "0 * * * *", 0, now), Some(Timestamp(101 * HOUR)));
+        status.due = Some(Timestamp(101 * HOUR));
+        assert_eq!(next_backup(&status, "0 * * * *", 0, Timestamp(0)), Some(Timestamp(0)), "the clock was set back");
     }
 
     #[test]

@@ -158,10 +158,8 @@ pub struct RestoredVolume {
 /// A change of a repository.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RepositoryTask {
-    /// Deletes one backup.
-    Delete(String),
-    /// Deletes the backups with this tag that no rule keeps. Each rule has a period of restic and a count.
-    Retain(String, Vec<(&'static str, u32)>),
+    /// Deletes the backups with these ids.
+    Delete(Vec<String>),
     /// Frees the data that no backup refers to.
     Prune,
     /// Removes the locks of processes that have ended.

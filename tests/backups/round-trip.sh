@@ -84,7 +84,8 @@ section "verification, retention and the database"
 expect 0 'is intact' seedbed backup verify law901-main
 expect 0 '' seedbed config set law901-main backups.keep=last=2
 expect 0 '' seedbed backup create law901-main
-within "$PATIENCE" counts 2 law901-main
+# The last backup before the restore stays too.
+within "$PATIENCE" counts 3 law901-main
 expect 0 '' seedbed backup pull --database --file database.tar
 expect 0 'is intact: revision' seedbed backup verify database.tar
 expect 5 'used' seedbed backup target remove offsite
@@ -101,6 +102,14 @@ section "restic alone restores the files"
 last=$(seedbed backup list law901-main -f json | json 'it[-1]["id"]')
 plain_restic restore --no-lock "$last" --target plain >/dev/null
 same "$(cat plain/root/rootfs/newer plain/volumes/one/data/files/file | xargs)" "newer one"
+
+section "the backups follow a move to another pool"
+expect 0 '' seedbed stop --force law901-main
+expect 0 '' seedbed move law901-main --storage two
+expect 0 '' seedbed backup create law901-main
+series='{tag for backup in it for tag in backup["tags"] if tag.startswith("series=")}'
+same "$(plain_restic snapshots --no-lock --json --tag "data=$data" | json "len($series)")" 1
+await_clean
 
 section "a damaged repository fails the verification"
 find repository/data -type f -exec chmod u+w {} + -exec shred -n 1 --exact {} +

@@ -145,3 +145,12 @@ class ThinLvm(KeptData, GuestTest):
 
 class ThickLvm(KeptData, GuestTest):
     form = test_volumes.ThickLvm
+
+    def test_a_root_that_is_larger_than_new_volumes_is_kept(self):
+        self.declare("busybox")
+        self.guest.run("seedbed exec c1 -- dd if=/dev/urandom of=/root/noise bs=1M count=20")
+        size = self.guest.run(f"seedbed storage get {self.pool} volume.size").strip()
+        self.guest.run(f"seedbed storage set {self.pool} volume.size=16MiB")
+        self.addCleanup(self.guest.run, f"seedbed storage set {self.pool} volume.size={size}")
+        self.declare("other")
+        self.assertEqual(self.kept("cause"), ["rebuilt"])

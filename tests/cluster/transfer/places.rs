@@ -143,3 +143,13 @@ fn the_keys_of_a_root_go_with_snapshots_copies_and_backups() {
         assert_eq!(key("c4"), "early");
     });
 }
+
+#[test]
+fn only_a_person_moves_an_instance_to_a_namesake_of_its_volume_and_is_told() {
+    with_cluster(|lab| {
+        run(lab, &["storage volume create data v --target node1", "storage volume create data v --target node2"]);
+        run(lab, &["init busybox c1 --target node2", "config device add c1 v disk pool=data source=v path=/srv"]);
+        assert_eq!(run(lab, &["cluster evacuate node2 --force", "list c1 -f csv -c L"]), "node2");
+        lab.sh(0, "seedbed move c1 --target node1", &["without the files of storage-volume/data/custom/v@node2"]);
+    });
+}

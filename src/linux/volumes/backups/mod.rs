@@ -79,10 +79,9 @@ fn short(id: &str) -> String {
 
 async fn maintain(restic: &Restic<'_>, task: &RepositoryTask, context: &StepContext) -> Result<(), HostError> {
     let call = match task {
-        RepositoryTask::Delete(id) => ResticCall::new("delete a backup of", ["forget", id]),
-        RepositoryTask::Retain(tag, rules) => {
-            let mut call = ResticCall::new("delete old backups of", ["forget", "--group-by", "", "--tag", tag]);
-            call.args.extend(rules.iter().map(|(period, count)| format!("--keep-{period}={count}")));
+        RepositoryTask::Delete(ids) => {
+            let mut call = ResticCall::new("delete a backup of", ["forget"]);
+            call.args.extend(ids.iter().cloned());
             call
         }
         RepositoryTask::Prune => ResticCall::new("prune", ["prune"]),

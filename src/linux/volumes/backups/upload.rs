@@ -39,7 +39,7 @@ pub async fn upload(
 /// restic may have saved an incomplete backup before it was stopped.
 async fn delete(restic: &Restic<'_>, attempt: &str) -> Result<(), HostError> {
     for backup in list(restic, attempt).await? {
-        maintain(restic, &RepositoryTask::Delete(backup.id), &StepContext::detached()).await?;
+        maintain(restic, &RepositoryTask::Delete(vec![backup.id]), &StepContext::detached()).await?;
     }
     Ok(())
 }
