@@ -10,10 +10,10 @@ use seedbed_host::archive::{self, ArchiveError, EntryKind};
 use seedbed_host::{HostError, HostFuture, MetadataFile, MetadataFiles, VolumeId, VolumeSource, VolumeStep};
 
 /// The files of one volume, by their paths.
-pub(super) type FakeFiles = BTreeMap<String, Vec<u8>>;
+pub(super) type FakeVolumeFiles = BTreeMap<String, Vec<u8>>;
 
 /// The files beside the roots of a fake machine.
-pub struct FakeMetadata(Persisted<String, FakeFiles>);
+pub struct FakeMetadata(Persisted<String, FakeVolumeFiles>);
 
 impl FakeMetadata {
     /// None, or those that are kept below `persisted`.
@@ -21,11 +21,11 @@ impl FakeMetadata {
         Self(Persisted::new(persisted, "fake-metadata.json"))
     }
 
-    pub(super) fn all(&self, volume: &VolumeId) -> FakeFiles {
+    pub(super) fn all(&self, volume: &VolumeId) -> FakeVolumeFiles {
         self.0.get().get(&volume.to_string()).cloned().unwrap_or_default()
     }
 
-    pub(super) fn replace(&self, volume: &VolumeId, files: FakeFiles) -> Result<(), HostError> {
+    pub(super) fn replace(&self, volume: &VolumeId, files: FakeVolumeFiles) -> Result<(), HostError> {
         self.0.change(&[volume.to_string()], |all| Ok(all.insert(volume.to_string(), files))).map(drop)
     }
 
@@ -61,9 +61,9 @@ pub(super) fn changed_by(volume: &VolumeId, step: &VolumeStep) -> Vec<String> {
     changed
 }
 
-fn of_image(first_file: Vec<u8>) -> Result<FakeFiles, ArchiveError> {
-    let Some(form) = archive::form(&mut first_file.as_slice())? else { return Ok(FakeFiles::new()) };
-    let (mut entries, mut files) = (form.entries(Cursor::new(first_file))?, FakeFiles::new());
+fn of_image(first_file: Vec<u8>) -> Result<FakeVolumeFiles, ArchiveError> {
+    let Some(form) = archive::form(&mut first_file.as_slice())? else { return Ok(FakeVolumeFiles::new()) };
+    let (mut entries, mut files) = (form.entries(Cursor::new(first_file))?, FakeVolumeFiles::new());
     while let Some(entry) = entries.next_entry()? {
         if matches!(entry.kind, EntryKind::File { .. }) && !entry.path.starts_with("rootfs") {
             let bytes = files.entry(entry.path.display().to_string()).or_default();

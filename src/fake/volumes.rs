@@ -7,7 +7,7 @@ use std::sync::Arc;
 use seedbed_host::archive::Section;
 use serde::{Deserialize, Serialize};
 
-use super::metadata::{FakeFiles, FakeMetadata, changed_by};
+use super::metadata::{FakeMetadata, FakeVolumeFiles, changed_by};
 use super::persisted::Persisted;
 use super::{FakeImages, FakeStorage, Faults, archives};
 use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport, bad_archive};
@@ -45,7 +45,7 @@ struct FakeVolume {
 pub(super) struct FakeContent {
     pub snapshots: BTreeSet<String>,
     pub fulfilled: Revision,
-    pub files: FakeFiles,
+    pub files: FakeVolumeFiles,
 }
 
 impl FakeVolumes {
