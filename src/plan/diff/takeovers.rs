@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use crate::context::PlanInput;
+use crate::succession::namesakes::namesakes;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::replication::{Takeover, followed_instance};
@@ -24,11 +25,16 @@ pub fn location(key: &Key, declared: &Declared, desired: &Desired, state: &Clust
 
 /// The declaration of an instance, with the member that has taken it over in place of the one that it names.
 pub fn declaration<'a>(key: &Key, declared: &'a Declared, state: &ClusterState) -> Cow<'a, Declared> {
-    let Some(stored) = state.get(key).filter(|stored| Takeover::of(stored).is_some()) else {
+    let Some(stored) = stored(key, declared, state).filter(|stored| Takeover::of(stored).is_some()) else {
         return Cow::Borrowed(declared);
     };
     let place = |(named, own)| (instead_of(stored, &named).unwrap_or(named), own);
     Cow::Owned(Declared { members: declared.members.clone().into_iter().map(place).collect_map(), ..declared.clone() })
+}
+
+/// The stored object of a declaration, which may still have its earlier name.
+fn stored<'a>(key: &Key, declared: &Declared, state: &'a ClusterState) -> Option<&'a Object> {
+    state.get(key).or_else(|| VolumeName::of(key).is_none().then(|| namesakes(key, declared, state).pop())?)
 }
 
 /// The member that has an object, if it has failed over from the `named` one.
@@ -40,7 +46,7 @@ fn instead_of(object: &Object, named: &MemberName) -> Option<MemberName> {
 fn of_user(volume: &Key, named: &MemberName, desired: &Desired, state: &ClusterState) -> Option<MemberName> {
     let reference = VolumeName::of(volume).map(|_| volume.unlocated())?;
     desired.objects.iter().filter(|(_, it)| it.members.contains_key(named)).find_map(|(key, declared)| {
-        let member = instead_of(state.get(key)?, named)?;
+        let member = instead_of(stored(key, declared, state)?, named)?;
         seedbed_kinds::references(key, &declared.spec).contains(&reference).then_some(member)
     })
 }
