@@ -39,6 +39,11 @@ pub trait VolumeReplicas: Send + Sync {
         context: &'a StepContext,
     ) -> HostFuture<'a, Vec<ReplicaContent>>;
 
+    /// Gives the pieces of a volume to its new name in the same pool. Where that is not done, they are sent again.
+    fn rename<'a>(&'a self, _from: &'a VolumeId, _to: &'a VolumeId) -> HostFuture<'a, ()> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     /// Deletes all other pieces of a volume.
     fn retain<'a>(&'a self, volume: &'a VolumeId, pieces: &'a BTreeSet<String>) -> HostFuture<'a, ()>;
 

@@ -102,6 +102,13 @@ impl VolumeReplicas for LinuxReplicas {
         })
     }
 
+    fn rename<'a>(&'a self, from: &'a VolumeId, to: &'a VolumeId) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            let (stores, _held) = self.lock(&[from.clone(), to.clone()]).await?;
+            stores[0].pass_to(&stores[1]).await
+        })
+    }
+
     fn retain<'a>(&'a self, volume: &'a VolumeId, pieces: &'a BTreeSet<String>) -> HostFuture<'a, ()> {
         Box::pin(async move {
             let _held = self.lock(std::slice::from_ref(volume)).await?;

@@ -119,6 +119,18 @@ impl PieceStore {
         self.driver.sync(&slot, context).await
     }
 
+    /// Gives all pieces to another volume of the pool, unless that has its own.
+    pub async fn pass_to(&self, other: &Self) -> Result<(), HostError> {
+        if let Some((from, to)) = self.zfs().zip(other.zfs()) {
+            return from.pass_to(&to).await;
+        }
+        if !self.at.exists() || other.at.exists() {
+            return Ok(());
+        }
+        std::fs::rename(&self.at, &other.at).doing("name", &other.at)?;
+        sync_parent(&other.at).await
+    }
+
     /// Deletes all but these pieces, and the directory if none is to stay.
     pub async fn retain(&self, ids: &BTreeSet<String>) -> Result<(), HostError> {
         if let Some(replica) = self.zfs() {

@@ -90,7 +90,9 @@ impl ZfsReplica<'_> {
     pub async fn current(&self) -> Result<Option<String>, HostError> {
         let last = self.pool.session().await?.datasets().snapshots(&self.volume).last().cloned();
         let Some(id) = last.as_ref().and_then(|name| name.strip_prefix(REPLICA)) else { return Ok(None) };
-        Ok((self.pool.values("written", &[&self.volume]).await? == ["0"]).then(|| id.to_owned()))
+        // Plain `written` counts from the last snapshot, which another tool may have just taken.
+        Ok((self.pool.values(&format!("written@{REPLICA}{id}"), &[&self.volume]).await? == ["0"])
+            .then(|| id.to_owned()))
     }
 
     /// Takes a snapshot of each volume, and returns the id that all these pieces have.
@@ -191,6 +193,16 @@ impl ZfsReplica<'_> {
         going.extend(others.into_iter().map(|it| it.name));
         for name in going {
             session.discard(&name).await?;
+        }
+        Ok(())
+    }
+
+    /// Gives the received data sets to another volume. The captured pieces are snapshots, and follow their volume anyway.
+    pub async fn pass_to(&self, other: &Self) -> Result<(), HostError> {
+        self.pool.must_fit(&other.slot)?;
+        let mut session = self.pool.session().await?;
+        for dataset in received(session.datasets(), &self.volume) {
+            session.rename(&dataset, &NAMING.suffixed(&other.volume, &format!("{REPLICA}{}", unique()))).await?;
         }
         Ok(())
     }
