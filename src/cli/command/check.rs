@@ -45,6 +45,7 @@ pub async fn tools(state_dir: &Path) -> Vec<Prerequisite> {
     needs.push(containers(state_dir).await);
     needs.push(program("images: squashfs", false, "mksquashfs", "-version").await);
     needs.push(program("backups: restic", false, "restic", "version").await);
+    needs.push(program("failover: arping", false, "arping", "-V").await);
     needs.push(program("sources: git", false, "git", "--version").await);
     needs
 }

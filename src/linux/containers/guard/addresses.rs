@@ -60,18 +60,19 @@ impl LinuxGuard {
         let seconds = until.map(|until| until.saturating_sub(leases::now()).as_secs().max(1).to_string());
         let lifetime = seconds.as_deref().unwrap_or("forever");
         if address.is_ipv6() && is_new {
-            // The kernel then announces it after duplicate address detection.
+            // The kernel then announces it.
             let setting = std::path::Path::new("/proc/sys/net/ipv6/conf").join(link).join("ndisc_notify");
             std::fs::write(&setting, "1").doing("write", &setting)?;
         }
         // A deprecated address is not chosen as the source of the machine's own connections.
-        self.ip(&["address", "replace", &alone(address), "dev", link, "valid_lft", lifetime, "preferred_lft", "0"])
-            .await?;
+        let args = ["address", "replace", &alone(address), "dev", link, "valid_lft", lifetime, "preferred_lft", "0"];
+        // The earlier holder may still have it, and the kernel never repeats a failed detection of duplicates.
+        self.ip(&Vec::from_iter(args.into_iter().chain(address.is_ipv6().then_some("nodad")))).await?;
         if address.is_ipv4() && is_new {
             let (runner, arping) =
                 (self.runner.clone(), ToolCommand::new("arping", ["-U", "-c", "3", "-I", link, &address.to_string()]));
             task::spawn(async move {
-                if let Err(error) = runner.run(arping).await {
+                if let Err(error) = runner.run(arping).await.and_then(|it| it.checked("run arping")) {
                     tracing::warn!(%error, %address, "the address is not announced, so neighbours find it later");
                 }
             });
