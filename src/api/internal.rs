@@ -18,6 +18,10 @@ pub const INCREMENTS: &str = "/internal/increments";
 
 /// Asks a standby to promise that it does not take over.
 pub const PROMISES: &str = "/internal/promises";
+/// Asks a standby for the switchover of an instance, and waits for it.
+pub const SWITCHOVER: &str = "/internal/switchover";
+/// Asks a standby for a round of replication, and waits for it.
+pub const ROUND: &str = "/internal/round";
 
 /// The ages of a standby's replicas.
 pub const REPLICAS: &str = "/internal/replicas";

@@ -86,6 +86,8 @@ pub struct FailoverPost {
     pub instance: String,
     /// Whether the replica may be promoted although the active member does not answer.
     pub accept_loss: bool,
+    /// Whether the replica is promoted as it is, although the active member answers.
+    pub force: bool,
 }
 
 /// The request to boot a clone of a replica.

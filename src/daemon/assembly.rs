@@ -30,6 +30,7 @@ pub struct Assembly {
     pub membership: Arc<Membership>,
     pub workloads: Arc<Workloads>,
     pub frontend: Arc<Frontend>,
+    pub replication: Arc<ReplicationService>,
     /// The whole API with the web page.
     pub router: Router,
 }
@@ -89,10 +90,10 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
     let membership = Arc::new(Membership::new(server, dir, stores, start_loops));
     let router = seedbed_http::router(
         &frontend,
-        routes(&membership, &workloads, backups).merge(seedbed_replication::routes(replication)),
+        routes(&membership, &workloads, backups).merge(seedbed_replication::routes(Arc::clone(&replication))),
     );
     ports.serve(&frontend, router.clone());
-    Ok(Assembly { membership, workloads, frontend, router })
+    Ok(Assembly { membership, workloads, frontend, replication, router })
 }
 
 fn cluster_services(

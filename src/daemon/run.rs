@@ -5,15 +5,16 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seedbed_replication::ReplicationService;
 use tokio::net::UnixListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::assembly::{Assembly, assemble};
-use crate::notify;
 use crate::options::DaemonOptions;
 use crate::released::Server;
+use crate::{halt, notify};
 use seedbed_api::ApiError;
 use seedbed_host::task;
 use seedbed_http::serve_unix;
@@ -38,6 +39,7 @@ const RESERVE_INTERVAL: Duration = Duration::from_secs(10);
 pub struct Daemon {
     server: Arc<Server>,
     pub(crate) membership: Arc<Membership>,
+    replication: Arc<ReplicationService>,
     /// The loops that outlive a store.
     loops: Option<LoopDriver>,
     stop: watch::Sender<bool>,
@@ -49,10 +51,9 @@ pub struct Daemon {
 /// # Errors
 /// When it cannot start, or when its store has stopped, as with a full disk.
 pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
-    let mut terminate =
-        signal(SignalKind::terminate()).map_err(|source| DaemonError::disk("wait for signals of", "/", source))?;
-    let mut interrupt =
-        signal(SignalKind::interrupt()).map_err(|source| DaemonError::disk("wait for signals of", "/", source))?;
+    let listen = |kind| signal(kind).map_err(|source| DaemonError::disk("wait for signals of", "/", source));
+    let (mut terminate, mut interrupt) = (listen(SignalKind::terminate())?, listen(SignalKind::interrupt())?);
+    let mut power = listen(SignalKind::from_raw(halt::SIGPWR))?;
     limits::prepare();
     seedbed_host::tool_group::enable();
     task::spawn(limits::trim_after_growth());
@@ -62,11 +63,19 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
     if let Some(loops) = &mut daemon.loops {
         loops.start(reserve);
     }
-    if let Some(socket) = notify_socket {
-        notify::ready(&socket);
+    if let Some(socket) = &notify_socket {
+        notify::ready(socket);
     }
+    let mut is_halting = false;
     let ended = tokio::select! {
-        _ = terminate.recv() => Ok(()),
+        _ = terminate.recv() => {
+            is_halting = notify_socket.is_some() && halt::is_systemd_stopping().await;
+            Ok(())
+        }
+        _ = power.recv() => {
+            is_halting = true;
+            Ok(())
+        }
         () = daemon.membership.shutdown_requested.notified() => Ok(()),
         _ = interrupt.recv() => Ok(()),
         () = until_restart(daemon.server()), if !daemon.server().peers.is_isolated => {
@@ -83,6 +92,9 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
         why = store_stopped(daemon.server()) => Err(DaemonError::Stopped(why)),
     };
     tracing::info!("stopping");
+    if is_halting {
+        seedbed_replication::hand_over(&daemon.replication).await;
+    }
     daemon.stop().await;
     ended
 }
@@ -149,8 +161,8 @@ impl Daemon {
         seedbed_recovery::start_loops(membership, &mut loops);
         task::spawn(serve_unix(Arc::clone(server), router.clone(), listener, stopped));
         tracing::info!(member = %server.replica.node().name, socket = %socket.display(), "ready");
-        let membership = Arc::clone(membership);
-        Ok(Self { server: Arc::new(Server::of(assembly)), membership, loops: Some(loops), stop, socket })
+        let (membership, replication) = (Arc::clone(membership), Arc::clone(&assembly.replication));
+        Ok(Self { server: Arc::new(Server::of(assembly)), membership, replication, loops: Some(loops), stop, socket })
     }
 
     /// The server inside the daemon, for tests that need more than the API.
@@ -176,6 +188,7 @@ impl Daemon {
             joining.store.shutdown().await;
         }
         self.membership.end_loops().await;
+        seedbed_replication::last_rounds(&self.replication).await;
         if let Err(error) = self.server.listeners.set(&Config::default()).await {
             tracing::warn!(error = %error.message, "cannot close the ports");
         }

@@ -37,6 +37,7 @@ pub mod secrets;
 pub mod server;
 pub mod snapshots;
 pub mod source;
+pub mod standby;
 pub mod storage_bucket;
 pub mod storage_pool;
 pub mod storage_volume;

@@ -152,6 +152,11 @@ fn has_argument(line: &str, argument: &str) -> bool {
     line.split('\0').any(|part| part == argument)
 }
 
+/// The present life of the machine.
+pub(crate) fn boot_id() -> String {
+    fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default()
+}
+
 #[cfg(test)]
 mod tests {
     use std::io::{Read, Write};

@@ -11,28 +11,20 @@ use super::diff::projected::Projected;
 use super::diff::subject::{ObjectFinding, PlanFindings};
 use super::diff::takeovers;
 use super::impact::liveness::offline;
-use super::projects;
 use super::report::{FORMAT_VERSION, Plan, PlannedWrite, Summary};
 use super::rollout::arrange::{arrange, resumed};
 use super::rollout::turns;
-use super::rules::addresses;
-use super::rules::adopted_image;
-use super::rules::effective;
-use super::rules::grant;
-use super::rules::lost;
 use super::rules::order::order;
-use super::rules::overlap;
-use super::rules::ownership;
 use super::rules::preconditions::Preconditions;
 use super::rules::prune::{Pruned, prune};
-use super::rules::references;
-use super::rules::start_order;
-use super::secrets;
+use super::rules::{addresses, adopted_image, effective, grant, lost, overlap, ownership, references, start_order};
 use super::succession::{Completed, Successions};
+use super::{projects, secrets};
 use crate::kept::returning::Returning;
 use crate::kept::roots;
 use crate::overlay::Overlay;
 use crate::rollback::prior_state::PriorState;
+use crate::rules::failover;
 use seedbed_kinds::hold::Hold;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _, Rng, variant};
@@ -220,7 +212,7 @@ fn violations(
             own.or_else(|| changed().find(|it| it.action == Action::Update && effective::is_inherited(&it.key)));
         Finding { place: cause.and_then(|it| it.at.clone()), ..violation.finding() }
     });
-    of_projects.chain(of_instances).collect()
+    of_projects.chain(of_instances).chain(failover::notes(&all, input.state)).collect()
 }
 
 fn input<'a>(

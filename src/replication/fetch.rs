@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use seedbed_host::replication::{IncrementFormat, ReplicaContent, WantedVolume};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::timeout;
 
+use crate::records::ALL_KINDS;
 use crate::state::ReplicationService;
+use crate::{records, renames};
 use seedbed_api::{ApiError, internal};
 use seedbed_client::{BodyReader, Client};
-use seedbed_host::replication::{ReplicaContent, WantedVolume};
 use seedbed_host::{ByteStream, DesiredVolume, Host, HostError, StepContext, VolumeId, shut_down_users, task};
 use seedbed_model::{Key, MemberName, ReasonCode};
 use seedbed_service::machine::failed;
@@ -82,6 +84,12 @@ pub async fn answer(service: &ReplicationService, request: IncrementRequest) -> 
         let object = server.replica.store().get(key).map_err(store_failed)?;
         if object.map(|object| is_leaving(&server.replica, &object)).transpose()? != Some(true) {
             return Err(ApiError::conflict(format!("{key} is not moving away from this member")));
+        }
+    }
+    for wanted in request.volumes.iter().filter(|it| it.format == Some(IncrementFormat::Btrfs) && !it.pieces.is_empty())
+    {
+        if host.replicas.pieces(&wanted.volume.id).await.is_ok_and(|own| own.is_empty()) {
+            renames::follow(service, &records::read(&server.replica, &ALL_KINDS)?).await?;
         }
     }
     let new_pieces = service.new_pieces.clone();

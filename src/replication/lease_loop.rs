@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use crate::fetch::client;
-use crate::lease::{LEASE, LeaseVerdict, RENEWAL, verdict};
+use crate::lease::{LEASE, LeaseVerdict, RENEWAL, STANDBY_SILENCE_MAX, verdict};
 use crate::records::{self, CheckedChange, OWN_KINDS, StoredReplication, VOTERS_MIN, member_of};
 use crate::standby::claims::Tenure;
 use crate::state::ReplicationService;
@@ -32,8 +32,6 @@ use seedbed_store::TopicSubscription;
 const ANSWER_MAX: Duration = Duration::from_millis(1500);
 /// The time limit for disarming at a clean stop.
 const DISARM_MAX: Duration = Duration::from_secs(4);
-/// A standby that has promised nothing for this long protects nothing, and the lease would only be a risk.
-const STANDBY_SILENCE_MAX: Duration = Duration::from_secs(30);
 
 type Leases = BTreeMap<String, ContainerLease>;
 
@@ -44,6 +42,8 @@ pub struct LeaseLoop {
     promised_at: BTreeMap<Key, Duration>,
     /// Whether a linearizable read has succeeded since the start.
     is_confirmed: bool,
+    /// Whether the guard has refused the last leases. This member then asks for no promise, so that its standbys take over.
+    is_guard_broken: bool,
 }
 
 /// The answers of one renewal.
@@ -59,7 +59,7 @@ struct Renewal {
 impl LeaseLoop {
     pub fn new(service: Arc<ReplicationService>) -> Self {
         service.is_stopping.store(false, Ordering::Relaxed);
-        Self { service, promised_at: BTreeMap::new(), is_confirmed: false }
+        Self { service, promised_at: BTreeMap::new(), is_confirmed: false, is_guard_broken: false }
     }
 
     /// The records of this member's instances that are armed, or are to be.
@@ -73,7 +73,7 @@ impl LeaseLoop {
     async fn ask(&mut self, local: ClusterState, begun: Duration) -> Renewal {
         let server = &self.service.server;
         let mut by_standby: BTreeMap<MemberName, Vec<Tenure>> = BTreeMap::new();
-        for StoredReplication { it, .. } in self.guarded(&local) {
+        for StoredReplication { it, .. } in self.guarded(&local).into_iter().filter(|_| !self.is_guard_broken) {
             by_standby.entry(it.standby).or_default().push((it.instance, it.uid));
         }
         let promises = by_standby.iter().map(async |(standby, tenures)| {
@@ -96,6 +96,7 @@ impl LeaseLoop {
             let arms = it.phase == ReplicationPhase::Ready
                 && *is_current
                 && has_voters
+                && it.hindrance().is_none()
                 && promised.contains(&(it.instance.clone(), it.uid));
             if arms || it.needs_lease() {
                 let (arming, until) = (arms.then_some(view.version), Duration::ZERO);
@@ -126,10 +127,13 @@ impl LeaseLoop {
             let verdict = verdict(
                 stored.as_ref().map(|it| it.view),
                 lease.arming,
-                kept.is_some_and(|it| it.stage == KeptStage::Pending),
+                kept.is_some_and(|it| it.stage == KeptStage::Pending)
+                    || stored.as_ref().is_some_and(|it| it.it.is_forced),
             );
-            let is_unprotected = !has_voters || begun.saturating_sub(*promised_at) > STANDBY_SILENCE_MAX;
+            let is_hindered = stored.as_ref().is_some_and(|it| it.it.hindrance().is_some());
+            let is_unprotected = !has_voters || is_hindered || begun.saturating_sub(*promised_at) > STANDBY_SILENCE_MAX;
             let next = match verdict {
+                LeaseVerdict::Withdraw if is_unprotected => Some(ReplicationPhase::Ready),
                 LeaseVerdict::Arm | LeaseVerdict::Withdraw => Some(ReplicationPhase::Armed),
                 LeaseVerdict::Renew => is_unprotected.then_some(ReplicationPhase::Ready),
                 LeaseVerdict::Release | LeaseVerdict::Expire => None,
@@ -176,9 +180,10 @@ impl LeaseLoop {
         }
         let (renewal, mut leases) = (self.ask(local, begun).await, before.clone());
         let changes = self.decide(&mut leases, &renewal);
-        if !(leases.is_empty() && before.is_empty()) {
-            server.host.guard.set_leases(&leases).await.map_err(failed)?;
-        }
+        let stored =
+            if leases.is_empty() && before.is_empty() { Ok(()) } else { server.host.guard.set_leases(&leases).await };
+        self.is_guard_broken = stored.is_err();
+        stored.map_err(failed)?;
         let addressed = self.set_addresses(&renewal.state, &leases).await;
         if let Ok(Err(error)) = timeout(ANSWER_MAX, records::commit(&server, changes)).await {
             tracing::debug!(error = error.message, "the next renewal decides again");
@@ -189,10 +194,11 @@ impl LeaseLoop {
     /// Lets the instances of this member, and those whose standby it is, run without leases.
     async fn disarm(&mut self) -> Result<(), ApiError> {
         let (server, me) = (Arc::clone(&self.service.server), self.service.me());
+        let left_armed = self.service.left_armed.lock().clone();
         let is_armed = |stored: &StoredReplication| {
             let (it, lease) = (&stored.it, server.host.guard.leases().remove(&machine_name(&stored.it.instance)));
             let is_arming = lease.is_some_and(|lease| lease.arming == Some(stored.view.version));
-            it.active == me && (it.needs_lease() || is_arming)
+            it.active == me && (it.needs_lease() || is_arming) && !it.is_forced && !left_armed.contains(&it.instance)
                 || it.standby == me && it.phase == ReplicationPhase::Armed
         };
         let mut state = records::read(&server.replica, &OWN_KINDS)?;

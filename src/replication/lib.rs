@@ -8,6 +8,7 @@
 mod collector;
 mod failover;
 mod fetch;
+mod halt;
 mod kept;
 mod leader;
 mod lease;
@@ -15,6 +16,7 @@ mod lease_loop;
 mod moves;
 mod overview;
 mod records;
+mod renames;
 mod routes;
 mod standby;
 mod state;
@@ -25,6 +27,7 @@ use std::sync::Arc;
 use seedbed_reconcile::background::LoopDriver;
 
 pub use collector::advance as collect;
+pub use halt::{hand_over, last_rounds};
 pub use moves::MemberReplication;
 pub use overview::metrics;
 pub use routes::routes;
@@ -37,6 +40,7 @@ pub fn start_loops(service: &Arc<ReplicationService>, driver: &mut LoopDriver) {
     driver.start(lease_loop::LeaseLoop::new(service()));
     driver.start(standby::rounds::RoundLoop::new(service()));
     driver.start(standby::claims::ClaimLoop(service()));
+    driver.start(standby::reports::ReadinessLoop(service()));
     driver.start(collector::Collector::new(service()));
     driver.start(sweep::SweepLoop::new(service()));
 }

@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
 use crate::fetch::{IncrementRequest, fetch};
-use crate::leader::wanted::{InstanceFiles, part_of_volume};
 use crate::records::{self, ALL_KINDS, StoredReplication, member_of};
 use seedbed_host::replication::{ReplicaContent, ReplicationServices};
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, Host, HostError, HostFuture, Locks, StepContext, VolumeId};
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::replication::{ReplicatedPart, Replication};
+use seedbed_kinds::standby::{InstanceFiles, part_of_volume};
 use seedbed_model::{Assignment, ClusterState, Generation, Key, MemberName, Object, ReasonCode, Revision};
 use seedbed_service::{Peers, Replica};
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use seedbed_model::{ClusterState, CollectMap as _, Key, millis};
 use serde::{Deserialize, Serialize};
 
 use crate::kept;
@@ -16,8 +17,7 @@ use seedbed_kinds::data;
 use seedbed_kinds::data::{KeptData, KeptRecord, LossCause};
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_kinds::replication::{MAX_LOSS, Replication, ReplicationPhase};
-use seedbed_model::{ClusterState, CollectMap as _, Key, millis};
+use seedbed_kinds::replication::{Replication, ReplicationPhase};
 use seedbed_service::peers::fanout;
 use seedbed_status::time::{rfc3339, spoken};
 
@@ -36,9 +36,9 @@ pub struct MemberReplicas {
     /// As a standby, why it cannot take an instance over.
     takeover_failures: Vec<(Key, String)>,
     /// The instances here whose leases have ended.
-    frozen: Vec<Key>,
+    pub frozen: Vec<Key>,
     /// Why its leases or addresses are not renewed.
-    lease_failure: Option<String>,
+    pub lease_failure: Option<String>,
 }
 
 /// What this member knows.
@@ -68,17 +68,25 @@ pub async fn everywhere(service: &ReplicationService) -> Result<ReplicationOverv
     let answers: BTreeMap<_, _> =
         answers.into_iter().filter_map(|(member, answer)| Some((member, answer.ok()?))).collect_map();
     let voters = records::voter_count(&server.replica);
-    let replicas =
-        all.iter().map(|it| status(it, (answers.get(&it.active), answers.get(&it.standby)), voters)).collect();
+    let replicas = all
+        .iter()
+        .map(|it| status(it, (answers.get(&it.active), answers.get(&it.standby)), voters, failed_start(service, it)))
+        .collect();
     let (kept, retired) = kept_statuses(service)?;
     Ok(ReplicationOverview { replicas, kept, retired })
 }
 
 type BothMembers<'a> = (Option<&'a MemberReplicas>, Option<&'a MemberReplicas>);
 
-fn status(record: &Replication, (active, standby): BothMembers<'_>, voters: usize) -> ReplicaStatus {
+fn status(
+    record: &Replication,
+    (active, standby): BothMembers<'_>,
+    voters: usize,
+    failed_start: Option<(String, String)>,
+) -> ReplicaStatus {
     let age = standby.and_then(|it| it.ages.get(&record.instance.to_string())).copied();
-    let (problem, advice) = problem(record, (active, standby), age, voters).unwrap_or_default();
+    let (problem, advice) =
+        failed_start.or_else(|| problem(record, (active, standby), age, voters)).unwrap_or_default();
     let mode = match (record.is_automatic, record.is_paused) {
         (false, _) => "manual",
         (true, false) => "auto",
@@ -95,6 +103,16 @@ fn status(record: &Replication, (active, standby): BothMembers<'_>, voters: usiz
         problem,
         advice,
     }
+}
+
+/// Why an instance has not run since its takeover, and what to do.
+fn failed_start(service: &ReplicationService, record: &Replication) -> Option<(String, String)> {
+    let instance = service.server.replica.store().get(&record.instance).ok()??;
+    let (member, cause) = (&record.active, records::start_failure(&instance)?);
+    Some((
+        format!("{} has failed over to {member}, and does not start: {cause}", instance.key),
+        format!("To switch it back to {}: seedbed failover {}", record.standby, record.arguments()),
+    ))
 }
 
 /// What is wrong with a replica, and what to do.
@@ -115,16 +133,23 @@ fn problem(
             ),
         );
     }
-    if let Some(obstacle) = &record.obstacle {
-        return advised(
-            format!("{instance} cannot fail over: {obstacle}"),
-            "Remove the cause, or name another standby in `replication.members`",
+    let is_only_stale = record.obstacle.is_none() && record.standby_fault.is_none();
+    if let Some(hindrance) = record.hindrance().filter(|_| record.is_automatic || !is_only_stale) {
+        let failure =
+            of_standby.and_then(|it| it.failures.get(&instance.to_string())).filter(|_| record.obstacle.is_none());
+        let problem = format!(
+            "{instance} cannot fail over: {hindrance}{}",
+            failure.map(|it| format!(": {it}")).unwrap_or_default()
         );
+        return match is_only_stale {
+            true => advised(problem, &format!("To accept the loss: seedbed failover {arguments} --force")),
+            false => advised(problem, "Remove the cause, or name another standby in `replication.members`"),
+        };
     }
     let Some(of_standby) = of_standby else {
         return advised(
             format!("{instance} is unprotected: its standby {standby} does not answer"),
-            "To see the members: seedbed cluster list",
+            "A further member in `replication.members` replaces it after a minute. To see the members: seedbed cluster list",
         );
     };
     if let Some((_, failure)) = of_standby.takeover_failures.iter().find(|(key, _)| key == instance) {
@@ -135,21 +160,7 @@ fn problem(
     let Some(of_active) = of_active else {
         let problem =
             format!("{instance} is on {active}, which does not answer; its replica on {standby} is {shown_age}");
-        return match record.phase {
-            ReplicationPhase::Seeding => {
-                advised(problem, &format!("It can run again when {active} is back, or from a backup"))
-            }
-            ReplicationPhase::Claimed => advised(problem, &format!("{standby} takes over when the lease has ended")),
-            ReplicationPhase::Armed => advised(
-                problem,
-                &format!(
-                    "{standby} takes over by itself unless the replica exceeds `{MAX_LOSS}`. At any age: seedbed failover {arguments}"
-                ),
-            ),
-            ReplicationPhase::Ready => {
-                advised(problem, &format!("If {active} is switched off: seedbed failover {arguments}"))
-            }
-        };
+        return Some((problem, advice_after_loss(record)));
     };
     if age.map_or(failure.is_some(), |age| age > record.interval + GRACE) {
         let cause = failure.map_or("its round is still running", String::as_str);
@@ -169,6 +180,16 @@ fn problem(
     );
     advised(problem, "Add a member, or set `failover.mode` to manual")
         .filter(|_| record.is_to_be_armed() && voters < VOTERS_MIN)
+}
+
+fn advice_after_loss(record: &Replication) -> String {
+    let Replication { active, standby, .. } = record;
+    match record.phase {
+        ReplicationPhase::Seeding => format!("It can run again when {active} is back, or from a backup"),
+        ReplicationPhase::Ready => format!("If {active} is switched off: seedbed failover {}", record.arguments()),
+        ReplicationPhase::Armed => format!("{standby} takes over by itself"),
+        ReplicationPhase::Claimed => format!("{standby} takes over when the lease has ended"),
+    }
 }
 
 /// The kept data of failovers, and the retired data. The oldest comes first.
@@ -226,7 +247,7 @@ pub fn metrics(service: &ReplicationService) -> Result<Vec<MetricFamily>, ApiErr
         gauge(
             "seedbed_failover_armed",
             "1 if the standby takes over by itself.",
-            of_all(|it| f64::from(u8::from(it.needs_lease()))),
+            of_all(|it| f64::from(u8::from(it.needs_lease() && it.hindrance().is_none()))),
         ),
         gauge("seedbed_kept_data", "1 for each failover whose earlier data is not deleted.", kept.collect()),
     ];

@@ -1,5 +1,12 @@
 //! Reads the state that this feature depends on, and writes its records.
 
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_kinds::replication::{MEMBERS, Replication, ReplicationPhase, ReplicationSettings};
+use seedbed_kinds::standby::InstanceFiles;
+use seedbed_model::{
+    Change, ClusterState, CollectMap as _, Expect, Generation, Key, MemberName, Object, PlacementPhase, ReadSet,
+    ReasonCode, Spec,
+};
 use serde::Serialize;
 use serde_json::json;
 
@@ -11,9 +18,7 @@ use seedbed_kinds::instance::Instance;
 use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
-use seedbed_kinds::replication::{MEMBERS, Replication, ReplicationPhase};
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_model::{Change, ClusterState, CollectMap as _, Expect, Key, MemberName, Object, ReadSet, Spec};
 use seedbed_service::blocking::block_in_place;
 use seedbed_service::commit::commit_once;
 use seedbed_service::objects::records::record;
@@ -30,7 +35,8 @@ pub const VOTERS_MIN: usize = 3;
 /// The kinds that leases and addresses depend on.
 pub const OWN_KINDS: [&str; 3] = [Replication::KIND, KeptData::KIND, NetworkForward::KIND];
 /// The kinds from which the records are derived.
-pub const ALL_KINDS: [&str; 8] = [
+pub const ALL_KINDS: [&str; 9] = [
+    Evacuation::KIND,
     Replication::KIND,
     KeptData::KIND,
     NetworkForward::KIND,
@@ -66,7 +72,13 @@ impl StoredReplication {
         if state.get(instance).is_none() {
             return Err(ApiError::not_found(format!("there is no {instance}; to see all: seedbed list")));
         }
-        let text = || format!("{instance} has no replica: set `{MEMBERS}`, and see: seedbed failover list");
+        let is_declared = || ReplicationSettings::of(&InstanceFiles::of(state.get(instance)?, state)?.expanded.config);
+        let text = || match is_declared() {
+            Some(_) => {
+                format!("{instance} has no replica while it is being created or moved; see: seedbed status {instance}")
+            }
+            None => format!("{instance} has no replica: set `{MEMBERS}`, and see: seedbed failover list"),
+        };
         state.get(&Replication::key(instance)).and_then(Self::of).ok_or_else(|| ApiError::bad_request(text()))
     }
 
@@ -77,7 +89,7 @@ impl StoredReplication {
     }
 
     pub fn in_phase(&self, phase: ReplicationPhase) -> CheckedChange {
-        self.change_to(&Replication { phase, ..self.it.clone() })
+        self.change_to(&self.it.in_phase(phase))
     }
 }
 
@@ -115,4 +127,11 @@ pub fn member_of(object: &Object) -> Option<&MemberName> {
 
 pub fn voter_count(replica: &Replica) -> usize {
     replica.store().peers().iter().filter(|peer| peer.role == Role::Voter).count()
+}
+
+/// Why an instance that is new on its member has not started; `None` while its member has not said so.
+pub fn start_failure(instance: &Object) -> Option<&str> {
+    let (_, it) = instance.assigned().find(|(_, it)| it.applied_generation == Generation(0))?;
+    (it.phase == PlacementPhase::Errored || it.condition.reason == ReasonCode::AwaitsOthers)
+        .then_some(&it.condition.message)
 }

@@ -8,10 +8,13 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
+use seedbed_kinds::replication::{Replication, ReplicationPhase};
+use seedbed_model::{Key, MemberName, Revision};
+use tokio::sync::Semaphore;
 
-use crate::failover::{self, pause, rehearsal};
+use crate::failover::{self, FailoverManner, pause, rehearsal, switchover};
 use crate::records::{self, ALL_KINDS, OWN_KINDS, StoredReplication};
-use crate::standby::claims;
+use crate::standby::{claims, rounds};
 use crate::state::ReplicationService;
 use crate::{fetch, kept, overview};
 use seedbed_api::replication::{FailoverPausePost, FailoverPost, FailoverTestPost, KeptRestorePost};
@@ -20,7 +23,6 @@ use seedbed_http::server::forwarding;
 use seedbed_http::server::query::RequestQuery;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_http::server::streaming::body_of;
-use seedbed_model::{Key, MemberName};
 use seedbed_service::Caller;
 use seedbed_service::wire::parse;
 
@@ -39,6 +41,8 @@ pub fn routes(service: Arc<ReplicationService>) -> Router {
         .route(paths::KEPT, get(export_kept).post(restore_kept).delete(delete_kept))
         .route(internal::INCREMENTS, post(increments))
         .route(internal::PROMISES, post(promises))
+        .route(internal::SWITCHOVER, post(switch_over))
+        .route(internal::ROUND, post(round))
         .route(internal::REPLICAS, get(replicas))
         .with_state(service)
 }
@@ -69,7 +73,14 @@ async fn forwarded(
 async fn promotable(service: &ReplicationService, instance: &str) -> Result<StoredReplication, ApiError> {
     let state = records::read_current(&service.server.replica, &ALL_KINDS).await?;
     let stored = StoredReplication::named(&instance_key(instance)?, &state)?;
-    failover::promotable(&stored.it, &state).map(|_| stored.clone())
+    failover::promotable(&stored.it, &state)?;
+    let Replication { instance, standby, phase, .. } = &stored.it;
+    if *phase == ReplicationPhase::Seeding {
+        return Err(ApiError::conflict(format!(
+            "{instance} cannot fail over to {standby}: its first replica is not complete; see: seedbed failover list"
+        )));
+    }
+    Ok(stored)
 }
 
 async fn list((State(service), Extension(caller)): RouteInput) -> ApiResult {
@@ -80,7 +91,8 @@ async fn list((State(service), Extension(caller)): RouteInput) -> ApiResult {
 async fn fail_over((State(service), Extension(caller)): RouteInput, request: Request) -> RouteResult {
     caller.trusted()?;
     let (server, (head, body)) = (Arc::clone(&service.server), forwarding::read(request).await?);
-    let FailoverPost { instance, accept_loss } = parse(&body)?;
+    let FailoverPost { instance, accept_loss, force } = parse(&body)?;
+    force.then(|| failover::must_allow_force(&server)).transpose()?;
     let stored = promotable(&service, &instance).await?;
     if let Some(answer) =
         forwarded(&service, &caller, &stored.it.standby, Request::from_parts(head, Body::from(body))).await
@@ -92,15 +104,18 @@ async fn fail_over((State(service), Extension(caller)): RouteInput, request: Req
     for _ in (0..SILENCE_SECONDS).take_while(|_| accept_loss && answers()) {
         tokio::time::sleep(std::time::Duration::from_secs(1)).await;
     }
-    let is_planned = answers();
-    if !is_planned && !accept_loss {
+    let manner = match answers() {
+        true if force => FailoverManner::Forced,
+        true => FailoverManner::Planned,
+        false => FailoverManner::AfterLoss,
+    };
+    if manner == FailoverManner::AfterLoss && !accept_loss && !force {
         let (active, arguments) = (&stored.it.active, stored.it.arguments());
         return Err(ApiError::conflict(format!(
             "{active} does not answer, so the latest writes would be missing; to accept that: seedbed failover {arguments}"
         )));
     }
-    let work =
-        async move |handle| Box::pin(failover::run(&service, &stored, (&caller.audit(), is_planned), &handle)).await;
+    let work = async move |handle| Box::pin(failover::run(&service, &stored, (&caller.audit(), manner), &handle)).await;
     Ok(ApiResponse::operation(&server.operations.start(server.subject("Failing over"), work))?.into_response())
 }
 
@@ -168,6 +183,20 @@ async fn increments((State(service), Extension(caller)): RouteInput, body: Bytes
 async fn promises((State(service), Extension(caller)): RouteInput, body: Bytes) -> ApiResult {
     caller.member()?;
     ApiResponse::of(&claims::promise(&service, parse(&body)?)?)
+}
+
+/// A failure is part of the answer, so that the caller can tell it from a broken connection.
+async fn switch_over((State(service), Extension(caller)): RouteInput, body: Bytes) -> ApiResult {
+    caller.member()?;
+    let (key, uid, by, cause): (Key, Revision, String, _) = parse(&body)?;
+    ApiResponse::of(&switchover::run(&service, (key, uid), (&by, cause)).await.map_err(|error| error.message))
+}
+
+async fn round((State(service), Extension(caller)): RouteInput, body: Bytes) -> ApiResult {
+    caller.member()?;
+    let key: Key = parse(&body)?;
+    rounds::scheduled(&service, &key, &Semaphore::new(1)).await?;
+    ApiResponse::done()
 }
 
 async fn replicas((State(service), Extension(caller)): RouteInput) -> ApiResult {

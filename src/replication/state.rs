@@ -5,12 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
+use seedbed_api::ApiError;
 use tokio::sync::{Notify, watch};
 
 use crate::lease::StandbyClock;
 use seedbed_host::{Held, Locks};
 use seedbed_model::{Key, MemberName, Revision};
 use seedbed_service::ServerCore;
+
+type SwitchoverResult = watch::Receiver<Option<Result<(), ApiError>>>;
 
 /// The state.
 pub struct ReplicationService {
@@ -27,6 +30,12 @@ pub struct ReplicationService {
     pub(crate) alone: Mutex<BTreeSet<Key>>,
     /// Whether the daemon is stopping, and so promises nothing.
     pub(crate) is_stopping: AtomicBool,
+    /// Whether the machine is halting, and so takes over no instance.
+    pub(crate) is_halting: AtomicBool,
+    /// The instances that a halt could not switch over. They stay armed.
+    pub(crate) left_armed: Mutex<BTreeSet<Key>>,
+    /// As a standby, the running switchovers. Each tells its result to all who wait for it.
+    pub(crate) switchovers: Mutex<BTreeMap<(Key, Revision), SwitchoverResult>>,
     /// Tells that this member may have new pieces.
     pub(crate) new_pieces: Arc<Notify>,
     /// Held while the replica of an instance is changed or used.
@@ -48,6 +57,9 @@ impl ReplicationService {
             lease_failure,
             alone,
             is_stopping,
+            is_halting: AtomicBool::default(),
+            left_armed: Mutex::default(),
+            switchovers: Mutex::default(),
             new_pieces,
             locks,
             urgent,
@@ -56,6 +68,11 @@ impl ReplicationService {
 
     pub(crate) fn me(&self) -> MemberName {
         self.server.replica.node().name.clone()
+    }
+
+    /// Waits until no other task renames replicas.
+    pub(crate) async fn lock_names(&self) -> Held {
+        self.locks.hold("names").await
     }
 
     /// Waits until no round changes the replica of an instance.

@@ -4,15 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::leader::wanted::{InstanceFiles, part_of_volume};
 use crate::records::{self, ALL_KINDS, StoredReplication};
+use crate::renames;
 use crate::standby::files;
 use crate::state::ReplicationService;
 use seedbed_api::{ApiError, internal};
 use seedbed_host::VolumeId;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::replication::{ReplicatedPart, ReplicationSettings, Takeover};
+use seedbed_kinds::replication::{ReplicatedPart, Replication, ReplicationPhase, ReplicationSettings, Takeover};
+use seedbed_kinds::standby::{InstanceFiles, part_of_volume};
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_model::{ClusterState, MemberName, Phase};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
@@ -107,11 +108,17 @@ impl BackgroundLoop for SweepLoop {
         objects.mark_seen();
         self.objects = Some(objects);
         let state = records::read_current(&server.replica, &ALL_KINDS).await?;
+        renames::follow(&self.service, &state).await?;
         let mut needed = needed(&me, &state);
         let last_copies = self.last_copies(&needed, &state).await?;
         needed.extend(last_copies.iter().map(|part| part.volume.id.clone()));
         let own = StoredReplication::all(&state).filter(|it| it.it.standby == me).map(|it| (it.it.instance, it.it.uid));
-        let sets_in_use = own.chain(last_copies.iter().map(|part| (part.key.clone(), part.volume.uid)));
+        let between_records =
+            InstanceFiles::all(&state).into_iter().filter(|it| *it.member != me).filter_map(|it| it.root());
+        let between_records =
+            between_records.filter(|it| needed.contains(&it.volume.id)).map(|it| (it.key, it.volume.uid));
+        let sets_in_use =
+            own.chain(between_records).chain(last_copies.iter().map(|part| (part.key.clone(), part.volume.uid)));
         let in_use: BTreeSet<_> = sets_in_use.map(|(key, uid)| files::path_of(&server.host, &key, uid)).collect();
         for path in sets.iter().filter(|path| !in_use.contains(*path)) {
             std::fs::remove_file(path)
@@ -127,13 +134,16 @@ impl BackgroundLoop for SweepLoop {
     }
 }
 
-/// The volumes whose pieces a member needs. Between two records of an instance they stay, as the base of the next replica.
+/// The volumes whose pieces a member needs. They stay on each named member until one has a complete replica.
 fn needed(me: &MemberName, state: &ClusterState) -> BTreeSet<VolumeId> {
     let records = StoredReplication::all(state).filter(|it| [&it.it.active, &it.it.standby].contains(&me));
     let mut parts: Vec<_> = records.flat_map(|it| it.it.parts).collect();
     for files in InstanceFiles::all(state) {
         let settings = ReplicationSettings::of(&files.expanded.config);
-        let is_replicated = settings.is_some_and(|it| [files.member, it.standby(files.member)].contains(&me));
+        let record = state.get(&Replication::key(&files.instance.key)).and_then(Replication::of);
+        let has_replica =
+            record.is_some_and(|it| it.uid == files.instance.uid && it.phase != ReplicationPhase::Seeding);
+        let is_replicated = settings.is_some_and(|it| files.member == me || !has_replica && it.members.contains(me));
         if is_replicated || files.instance.is_moving() && files.instance.placements.contains_key(me) {
             parts.extend(files.parts().unwrap_or_default());
         }

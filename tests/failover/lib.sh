@@ -109,4 +109,9 @@ check_live_data() {
     same "$(awk -v gaps="$(boots "$1")" '$1 <= last || $1 - NR >= gaps; { last = $1 }' volume)" ""
 }
 
+# has_lost_nothing NAME: no number was reported twice, as it would be after a takeover that lacks writes.
+has_lost_nothing() { same "$(awk -v name="$1" '$3 == name && seen[$4]++' reports)" ""; }
+# downtime NAME: the seconds between its last report from the earlier member and the first from the present one.
+downtime() { awk -v name="$1" '$3 == name { if ($2 != member) gap = $1 - last; member = $2; last = $1 } END { print gap }' reports; }
+
 passed() { echo "passed in $SECONDS s"; }

@@ -24,6 +24,9 @@ pub struct FailoverArgs {
     /// The instance that is to run on its standby. If its member answers, it is stopped first, and no data is lost
     #[arg(required = true)]
     name: Option<String>,
+    /// Use the replica as it is, although the member answers; for a member that is broken
+    #[arg(long)]
+    force: bool,
     /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,
@@ -145,14 +148,14 @@ async fn fail_over(args: &FailoverArgs, session: &Session) -> Result<(), Failure
     let replica =
         overview(session).await?.replicas.into_iter().find(|it| it.instance == instance && it.age_ms.is_some());
     if let Some(replica) = &replica {
-        session.screen.say(&consequences(replica));
+        session.screen.say(&consequences(replica, args.force));
         let objects = session.client.objects(&[]).await.map_err(failure)?.objects;
         let records = objects.iter().filter_map(Replication::of).filter(|it| it.instance.to_string() == instance);
         let parts: Vec<String> = records.flat_map(|it| it.parts).map(|part| part.key.to_string()).collect();
         session.screen.say(&format!("Any staged backups of {} stay on {}.", parts.join(", "), replica.active));
         ask(args.yes, session)?;
     }
-    let post = FailoverPost { instance, accept_loss: replica.is_some_and(|it| !it.active_answers) };
+    let post = FailoverPost { instance, force: args.force, accept_loss: replica.is_some_and(|it| !it.active_answers) };
     let result = work(session, paths::FAILOVER, &json!(post), "Failing over").await?;
     let [from, to, kept] = ["from", "to", "kept"].map(|field| result[field].as_str().unwrap_or_default());
     let rest =
@@ -160,9 +163,14 @@ async fn fail_over(args: &FailoverArgs, session: &Session) -> Result<(), Failure
     report(&result, &format!("{} is on {to}; {rest}", post.instance), session)
 }
 
-fn consequences(replica: &ReplicaStatus) -> String {
+fn consequences(replica: &ReplicaStatus, is_forced: bool) -> String {
     let ReplicaStatus { instance, active, standby, .. } = replica;
     let age = format!("The replica of {instance} on {standby} is {}.", replicas::age(replica));
+    if replica.active_answers && is_forced {
+        return format!(
+            "{age} What was written since then will be missing.\nThe instance is frozen on {active}, and starts on {standby} in 20 s."
+        );
+    }
     if replica.active_answers {
         return format!("{age} {active} answers, so the instance is stopped there, and moves with all its data.");
     }

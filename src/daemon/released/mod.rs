@@ -103,7 +103,7 @@ pub struct Server {
 }
 
 impl Server {
-    pub(crate) fn of(Assembly { membership, workloads, frontend, router }: Assembly) -> Self {
+    pub(crate) fn of(Assembly { membership, workloads, frontend, router, .. }: Assembly) -> Self {
         let core = &membership.server;
         Self {
             replica: Arc::clone(&core.replica),

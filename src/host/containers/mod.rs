@@ -125,6 +125,16 @@ pub trait Containers: Send + Sync {
     /// How well a container stays up.
     fn stability(&self, name: &str) -> Stability;
 
+    /// Fails if this machine could start no container at all.
+    fn check_machine(&self) -> HostFuture<'_, ()> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    /// Stops all containers in order, for a halt of the machine.
+    fn halt(&self) -> HostFuture<'_, ()> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     /// Fails for settings with which this machine would refuse to start a container. It changes nothing.
     fn check_start(&self, _container: &DesiredContainer) -> Result<(), crate::HostError> {
         Ok(())

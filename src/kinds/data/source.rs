@@ -6,8 +6,8 @@ use super::disposal;
 use super::fields::FROM_KEPT;
 use super::restore::KeptRestore;
 use crate::Local;
-use crate::backups::BackupRestore;
-use crate::replication::Takeover;
+use crate::backups::{BackupRestore, FROM_BACKUP};
+use crate::replication::{TAKEOVER, Takeover};
 use seedbed_host::transfer::{Transfer, receive_volume};
 use seedbed_host::{DesiredVolume, HostError, MemberServices, ObservedVolume, StepContext, VolumeSource, VolumeStep};
 use seedbed_model::{Key, Revision, Spec};
@@ -69,6 +69,11 @@ impl DataSource {
     /// Removes the stored sources that would take precedence over the one that a spec gets next.
     pub fn clear(spec: &mut Spec) {
         spec.0.retain(|field, _| !["origin", "transfer", FROM_KEPT].contains(&field.as_str()));
+    }
+
+    /// Whether a volume with this spec gets its files from somewhere.
+    pub fn is_named_in(spec: &Spec) -> bool {
+        ["origin", "transfer", FROM_KEPT, FROM_BACKUP, TAKEOVER].iter().any(|field| spec.0.contains_key(*field))
     }
 
     /// Whether filling may take long, and can be given up.

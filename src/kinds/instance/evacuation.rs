@@ -2,6 +2,7 @@
 
 use super::InstanceSpec;
 use super::check::expanded;
+use crate::replication::ReplicationSettings;
 use seedbed_host::HaltPolicy;
 use seedbed_model::{ClusterState, Config, Object};
 
@@ -30,7 +31,7 @@ impl EvacuationPolicy {
     pub fn of(instance: &Object, state: &ClusterState, mode: &str) -> Result<Self, String> {
         let spec: InstanceSpec = instance.spec.read().map_err(|cause| format!("it cannot be read: {cause}"))?;
         let all = expanded(&instance.key, &spec, state);
-        let mode = if mode.is_empty() { all.config.value("cluster.evacuate").unwrap_or("auto") } else { mode };
+        let mode = mode_of(&all.config, mode);
         let stays = match mode {
             "auto" => {
                 let local = all.devices.iter().find(|(_, device)| !is_portable(device));
@@ -62,4 +63,14 @@ fn is_portable(device: &Config) -> bool {
         Some("nic") => device.value("network").is_some(),
         other => other == Some("none"),
     }
+}
+
+fn mode_of<'a>(config: &'a Config, requested: &'a str) -> &'a str {
+    if requested.is_empty() { config.value("cluster.evacuate").unwrap_or("auto") } else { requested }
+}
+
+/// Whether an instance with these keys is switched over before planned work on its member.
+pub fn switches_over(config: &Config, mode: &str) -> bool {
+    ReplicationSettings::of(config).is_some_and(|it| it.is_automatic)
+        && ["auto", "migrate"].contains(&mode_of(config, mode))
 }

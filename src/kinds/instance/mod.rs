@@ -84,7 +84,7 @@ pub use actuator::{cloud_init_id, reserved_addresses};
 pub use check::{expanded, obstacles};
 pub use complete::{image_of, is_fingerprint};
 pub use desired::{ROOT_ELSEWHERE, start_obstacle};
-pub use evacuation::EvacuationPolicy;
+pub use evacuation::{EvacuationPolicy, switches_over};
 pub use expand::{Expanded, expand, expand_with};
 pub use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_image_keys};
 pub use names::dns_name;

@@ -1,5 +1,6 @@
 //! The record of a replication: the roles of an instance's two members.
 
+use crate::instance::PowerState;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -33,6 +34,18 @@ pub struct Replication {
     pub is_paused: bool,
     /// Why the standby cannot take over.
     pub obstacle: Option<String>,
+    /// Why the standby could not start the instance, as it has reported itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standby_fault: Option<String>,
+    /// Whether the standby has reported that a failover would lose more than `max_loss`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_stale: bool,
+    /// Whether an operator has made a claim that the active member must not withdraw.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_forced: bool,
+    /// While a switchover keeps the instance stopped: the state that it is to have again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resumes_as: Option<PowerState>,
 }
 
 /// An instance or a volume, with its files on both members.
@@ -75,6 +88,19 @@ impl Replication {
     /// Whether the instance may run only under a lease.
     pub fn needs_lease(&self) -> bool {
         matches!(self.phase, ReplicationPhase::Armed | ReplicationPhase::Claimed)
+    }
+
+    /// Why a failover would not bring the instance up with recent data. Arming, claims, lists, metrics and webhooks go by this.
+    pub fn hindrance(&self) -> Option<String> {
+        let stale =
+            || self.is_stale.then(|| format!("its replica on {} is older than `failover.max_loss`", self.standby));
+        self.obstacle.clone().or_else(|| self.standby_fault.clone()).or_else(stale)
+    }
+
+    /// The record in another phase.
+    #[must_use]
+    pub fn in_phase(&self, phase: ReplicationPhase) -> Self {
+        Self { phase, is_forced: self.is_forced && phase == ReplicationPhase::Claimed, ..self.clone() }
     }
 
     /// Whether the standby is to take over by itself.

@@ -4,6 +4,7 @@
 mod obstacles;
 mod takeover;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::registry::Problem;
@@ -12,9 +13,9 @@ use seedbed_model::{Code, Config, Key, MemberName, ProjectName, read_duration};
 
 pub use crate::records::replication::{ReplicatedPart, Replication, ReplicationPhase};
 pub use obstacles::{obstacles, sends_increments};
-pub use takeover::{TAKEOVER, Takeover};
+pub use takeover::{SwitchoverCause, TAKEOVER, Takeover};
 
-/// The two members. Without it, the other keys have no effect.
+/// The members that may have the replica. Without it, the other keys have no effect.
 pub const MEMBERS: &str = "replication.members";
 /// The time from the start of one round to that of the next.
 pub const INTERVAL: &str = "replication.interval";
@@ -34,7 +35,7 @@ const TIME_MAX: Duration = Duration::from_secs(24 * 3600);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicationSettings {
     /// See [`MEMBERS`].
-    pub members: [MemberName; 2],
+    pub members: Vec<MemberName>,
     /// See [`INTERVAL`].
     pub interval: Duration,
     /// See [`MODE`].
@@ -55,7 +56,7 @@ impl ReplicationSettings {
         })
     }
 
-    /// The standby of an instance on this member: the first of the two that is another one.
+    /// The first choice for the standby of an instance on this member.
     pub fn standby(&self, active: &MemberName) -> &MemberName {
         &self.members[usize::from(self.members[0] == *active)]
     }
@@ -74,10 +75,11 @@ pub fn followed_instance(config: &Config) -> Option<Key> {
     is_valid.then(|| Key::in_project("instance", &ProjectName(project.to_owned()), name))
 }
 
-fn read_members(text: &str) -> Option<[MemberName; 2]> {
-    let names = <[&str; 2]>::try_from(Vec::from_iter(text.split(',').map(str::trim))).ok()?;
-    let is_valid = names[0] != names[1] && names.iter().all(|name| member_name_fault(name).is_none());
-    is_valid.then(|| names.map(MemberName::from))
+fn read_members(text: &str) -> Option<Vec<MemberName>> {
+    let names = Vec::from_iter(text.split(',').map(str::trim));
+    let are_distinct = names.len() >= 2 && BTreeSet::from_iter(&names).len() == names.len();
+    (are_distinct && names.iter().all(|name| member_name_fault(name).is_none()))
+        .then(|| names.into_iter().map(MemberName::from).collect())
 }
 
 fn read_time(text: &str) -> Option<Duration> {
@@ -87,7 +89,7 @@ fn read_time(text: &str) -> Option<Duration> {
 /// The problems of the keys that their forms do not show.
 pub fn check(config: &Config) -> Vec<Problem> {
     let fault = |key: &str, text: &str| match key {
-        MEMBERS => read_members(text).is_none().then_some("name two different members, as in node1,node2"),
+        MEMBERS => read_members(text).is_none().then_some("name two or more different members, as in node1,node2"),
         INTERVAL | MAX_LOSS => read_time(text).is_none().then_some("write a time from 1s to 24h, such as 10s or 5m"),
         _ => followed_instance(config).is_none().then_some("name an instance, as NAME or PROJECT/NAME"),
     };
@@ -111,7 +113,7 @@ mod tests {
 
     #[test]
     fn malformed_values_are_refused() {
-        let members = ["a", "a,a", "a,b,c", "a,", "a,b c"].map(|text| (MEMBERS, text));
+        let members = ["a", "a,a", "a,b,a", "a,", "a,b c"].map(|text| (MEMBERS, text));
         let others = [(INTERVAL, "10"), (INTERVAL, "500ms"), (MAX_LOSS, "25h"), (TARGET_INSTANCE, "a/b/c")];
         for pair in members.into_iter().chain(others) {
             assert_eq!(check(&Config::from([pair])).len(), 1, "{pair:?}");

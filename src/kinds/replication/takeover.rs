@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_model::{MemberName, Object, Revision};
 use serde::{Deserialize, Serialize};
 
 use seedbed_host::VolumeId;
 use seedbed_host::replication::ReplicaContent;
-use seedbed_model::{MemberName, Object};
 
 /// The field of the stored spec. No manifest or request can write it.
 pub const TAKEOVER: &str = "takeover";
@@ -23,12 +23,32 @@ pub struct Takeover {
     pub replica: VolumeId,
     /// Its pieces.
     pub content: ReplicaContent,
+    /// Only after a switchover, which loses nothing: the revision of the last failover before it, or 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier_failover: Option<Revision>,
 }
 
 impl Takeover {
+    /// The revision at which an object has last continued from a replica that may have lacked writes.
+    pub fn last_failover(object: &Object) -> Option<Revision> {
+        Some(Self::deserialize(object.spec.0.get(TAKEOVER)?).ok()?.earlier_failover.unwrap_or(object.uid))
+    }
+
     /// The takeover of an object that is still on that member.
     pub fn of(object: &Object) -> Option<Self> {
         let takeover = Self::deserialize(object.spec.0.get(TAKEOVER)?).ok()?;
         object.assigned().any(|(member, _)| *member == takeover.member).then_some(takeover)
     }
+}
+
+/// Who wants a switchover.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SwitchoverCause {
+    /// `seedbed failover`. Only this never kills the instance.
+    Operator,
+    /// An evacuation or its restore. It leaves an instance running whose `after` would keep it from starting.
+    Evacuation,
+    /// A halt of the machine.
+    Halt,
 }

@@ -41,7 +41,7 @@ pub struct WebhookSpec {
     /// The URL that messages are posted to: http or https.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub url: String,
-    /// The events to send; all when it is empty.
+    /// The events to send; `apply`, `drift`, `heal`, `source` and `member` when it is empty.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<String>,
     /// The trusted certificate authorities (PEM) for the endpoint; those of the host when it is left out.
@@ -84,6 +84,48 @@ impl EventKind {
             Self::Member => "member",
             Self::Test => "test",
         }
+    }
+}
+
+/// The types of events that a webhook gets only if it names them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OptInEvent {
+    /// An instance has failed over, or was switched over.
+    Failover,
+    /// An instance can no longer fail over, or can again.
+    Protection,
+    /// The backups of an object fail, or work again.
+    Backup,
+    /// The health check of an instance fails, or passes again.
+    Health,
+}
+
+impl OptInEvent {
+    /// All of them.
+    pub const ALL: [Self; 4] = [Self::Failover, Self::Protection, Self::Backup, Self::Health];
+
+    /// The name in data and on the command line.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Failover => "failover",
+            Self::Protection => "protection",
+            Self::Backup => "backup",
+            Self::Health => "health",
+        }
+    }
+}
+
+/// The name of a type of either sort.
+///
+/// # Errors
+/// When there is no such type.
+pub fn read_event(text: &str) -> Result<String, String> {
+    let words =
+        Vec::from_iter(EventKind::ALL.map(EventKind::word).into_iter().chain(OptInEvent::ALL.map(OptInEvent::word)));
+    if words.contains(&text) {
+        Ok(text.to_owned())
+    } else {
+        Err(format!("`{text}` is not an event: choose from {}", words.join(", ")))
     }
 }
 
@@ -158,7 +200,7 @@ impl Resource for Webhook {
             problems.push(Problem::in_key(Code::MissingField, &["config", SECRET], text));
         }
         for (index, word) in spec.events.iter().enumerate() {
-            if let Err(fault) = word.parse::<EventKind>() {
+            if let Err(fault) = read_event(word) {
                 problems.push(Problem::in_value(Code::InvalidServerValue, &["events", &index.to_string()], fault));
             }
         }
@@ -228,7 +270,12 @@ mod tests {
         assert!(some.wants(EventKind::Drift) && some.wants(EventKind::Test) && !some.wants(EventKind::Apply));
         assert!(EventKind::ALL.iter().all(|kind| spec("", "").wants(*kind)));
         let wrong = WebhookSpec { events: vec!["drfit".to_owned()], ..some };
-        assert_eq!(messages(&wrong), ["`drfit` is not an event: choose from apply, drift, heal, source, member"]);
+        assert_eq!(
+            messages(&wrong),
+            [
+                "`drfit` is not an event: choose from apply, drift, heal, source, member, failover, protection, backup, health"
+            ]
+        );
     }
 
     #[test]

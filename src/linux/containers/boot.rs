@@ -9,8 +9,10 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::LinuxContainers;
-use super::record::{self, Folder, boot_id};
+use super::guard::leases;
+use super::record::{self, Folder};
 use crate::files::Files;
+use crate::process::boot_id;
 use seedbed_host::{ContainerStep, DesiredContainer, HostError, Power};
 
 /// The ID of the last boot after which the member has brought its objects back.
@@ -33,7 +35,7 @@ fn record_boot(state: &Path, id: &str) {
 }
 
 impl LinuxContainers {
-    /// Stops all containers by descending priority. The next daemon starts them as after a boot. No daemon may run meanwhile.
+    /// Stops all containers by descending priority. The next daemon starts them as after a boot. No controller may run meanwhile.
     ///
     /// # Errors
     /// The first container that could not even be killed. The others are stopped nevertheless.
@@ -42,6 +44,7 @@ impl LinuxContainers {
         let mut by_priority: BTreeMap<i64, Vec<(Folder, u32)>> = BTreeMap::new();
         // `power` also makes the control groups visible, without which a frozen container is not thawed.
         for folder in record::all(&self.state)?.into_iter().filter(|it| self.power(it.running()) != Power::Stopped) {
+            leases::allow_shutdown(&folder);
             let policy = folder.settings().unwrap_or_default().halt;
             by_priority.entry(policy.priority).or_default().push((folder, policy.timeout_s));
         }

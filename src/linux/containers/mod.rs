@@ -43,11 +43,10 @@ use guest_sockets::GuestSockets;
 use logs::{clear_log, read_log};
 use observe::medium;
 use record::{Folder, Running};
-use seedbed_host::Locks;
 use seedbed_host::{
     ByteSink, ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers, DesiredContainer,
-    Disturbance, Engine, ExecRequest, Execution, FoundFile, GuestSocket, HostError, HostFuture, IdRange, NewFile,
-    ObservedContainer, Power, Stability, TerminalSize,
+    Disturbance, Engine, ExecRequest, Execution, FoundFile, GuestSocket, HostError, HostFuture, IdRange, Locks,
+    NewFile, ObservedContainer, Power, Stability, TerminalSize,
 };
 use seedbed_model::{CollectMap as _, ReasonCode};
 
@@ -352,6 +351,14 @@ impl Containers for LinuxContainers {
 
     fn check_start(&self, container: &DesiredContainer) -> Result<(), HostError> {
         prepare::check_settings(&container.settings, &format!("restart the container `{}`", container.name)).map(drop)
+    }
+
+    fn check_machine(&self) -> HostFuture<'_, ()> {
+        Box::pin(self.must_run_containers("run a container"))
+    }
+
+    fn halt(&self) -> HostFuture<'_, ()> {
+        Box::pin(self.stop_for_halt())
     }
 
     fn has_booted(&self) -> bool {

@@ -28,6 +28,11 @@ const INTERFACE_STEPS: u32 = 200;
 const STEP: Duration = Duration::from_millis(10);
 
 impl LinuxContainers {
+    pub(super) async fn must_run_containers(&self, doing: &str) -> Result<(), HostError> {
+        engine::must_fit(&self.engine_now().await, doing)?;
+        self.cgroups.must_be_there()
+    }
+
     /// Writes the files that the engine starts a container from. Returns the disks to mount, outer ones first.
     pub(super) async fn prepare<'a>(
         &self,
@@ -35,8 +40,7 @@ impl LinuxContainers {
         desired: &'a DesiredContainer,
         doing: &str,
     ) -> Result<Vec<PreparedDisk<'a>>, HostError> {
-        engine::must_fit(&self.engine_now().await, doing)?;
-        self.cgroups.must_be_there()?;
+        self.must_run_containers(doing).await?;
         for nic in desired.nics() {
             self.must_be_free(nic, doing).await?;
         }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Doing;
 use crate::files::Files;
-use crate::process::Process;
+use crate::process::{Process, boot_id};
 use seedbed_host::{
     ContainerSettings, DesiredContainer, Device, DeviceNode, DirectNic, Ending, HostError, IdRange, Mac, StartOptions,
     VolumeId,
@@ -352,11 +352,6 @@ impl Folder {
         let hook = read("hook.log").trim().replace('\n', "; ");
         if hook.is_empty() { complaint(&read("lxc.log")) } else { Some(hook) }
     }
-}
-
-/// The present life of the machine.
-pub fn boot_id() -> String {
-    fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default()
 }
 
 /// What the hook has written down when a container ended: how, and the machine's life.

@@ -3,19 +3,22 @@
 use std::time::Duration;
 
 use super::situation;
-use seedbed_api::ApiError;
+use seedbed_api::{ApiError, internal};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase};
-use seedbed_model::{Command, Key};
+use seedbed_kinds::replication::SwitchoverCause;
+use seedbed_model::{Command, Key, MemberName, Object};
 use seedbed_plan::AcceptedLosses;
-use seedbed_plan::maintenance::{Situation, next_step};
+use seedbed_plan::maintenance::{Situation, due_switchover, next_step};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
+use seedbed_service::Channel;
 use seedbed_service::commit::commit_once_losing;
 use seedbed_service::error::store_failed;
 use seedbed_service::loop_context::LoopContext;
 use seedbed_service::server::ServerCore;
 use seedbed_store::TopicSubscription;
+use serde_json::json;
 
 /// How often liveness and time limits are checked while a member is evacuated.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -23,6 +26,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const SETTLE: Duration = Duration::from_millis(20);
 /// For how long a request that was decided before the evacuation may still place an instance.
 const LATECOMERS_MS: u64 = 60_000;
+/// A switchover that takes longer is asked for again, after the other evacuations have had a step.
+const SWITCHOVER_WAIT: Duration = Duration::from_secs(30);
 
 /// The loop.
 pub struct Evacuator {
@@ -72,7 +77,14 @@ async fn advance(server: &ServerCore, key: &Key) -> Result<(), ApiError> {
     }
     let now = situation::read(&server.replica, Situation::of_instances, "")?;
     let Some(evacuation) = stored(&now, key) else { return Ok(()) };
-    let Some(step) = next_step(&now, &evacuation) else { return Ok(()) };
+    let step = match due_switchover(&now, &evacuation) {
+        Some((instance, standby)) => {
+            let error = switch_over(server, instance, &standby, &evacuation.by).await?;
+            error.map(|error| Evacuation { error: Some(error), ..evacuation.clone() }.into())
+        }
+        None => next_step(&now, &evacuation),
+    };
+    let Some(step) = step else { return Ok(()) };
     let (mut expect, mut changes) = situation::replace(&now, key.clone(), step.evacuation.as_ref())?;
     if let Some(Command::Write(write)) = step.command {
         expect.extend(write.expect);
@@ -81,6 +93,31 @@ async fn advance(server: &ServerCore, key: &Key) -> Result<(), ApiError> {
     // With `migrate`, an instance may get the volumes that have the same names on its next member.
     let losses = AcceptedLosses::Listed([].into(), evacuation.current.iter().map(|it| it.key.clone()).collect());
     commit_once_losing(server, &evacuation.by, (expect, changes), &losses).await.map(drop)
+}
+
+/// Asks a standby to take an instance over, and returns why that has failed. A repeated request joins the running one.
+async fn switch_over(
+    server: &ServerCore,
+    instance: &Object,
+    standby: &MemberName,
+    by: &str,
+) -> Result<Option<String>, ApiError> {
+    let client = server.peers.client(server.replica.member(standby)?.spec.text("address"), Channel::Calls)?;
+    let begun = std::time::Instant::now();
+    let answer = client
+        .with_timeout(SWITCHOVER_WAIT)
+        .post::<Result<(), String>>(
+            internal::SWITCHOVER,
+            &json!([instance.key, instance.uid, by, SwitchoverCause::Evacuation]),
+        )
+        .await;
+    match answer {
+        Ok(outcome) => Ok(outcome.err()),
+        Err(_) if begun.elapsed() >= SWITCHOVER_WAIT => Ok(None),
+        Err(error) => {
+            Err(ApiError::unavailable(format!("cannot ask {standby} to take {} over: {error}", instance.key)))
+        }
+    }
 }
 
 /// A member may stay evacuated for weeks: this tells so without reading the instances of all others.

@@ -4,9 +4,12 @@ use super::situation::Situation;
 use crate::scheduler::{self, Load, Request, SchedulerInput};
 use seedbed_kinds::Kind;
 use seedbed_kinds::data::attached_volumes;
-use seedbed_kinds::instance::{EvacuationPolicy, Instance};
+use seedbed_kinds::instance::{EvacuationPolicy, Instance, switches_over};
 use seedbed_kinds::records::maintenance::Evacuation;
-use seedbed_model::{MemberName, Object, PlacementPolicy};
+use seedbed_kinds::replication::{Replication, Takeover};
+use seedbed_kinds::standby::InstanceFiles;
+use seedbed_kinds::tables::level;
+use seedbed_model::{Key, Level, MemberName, Object, PlacementPolicy};
 
 /// What becomes of an instance.
 pub enum Destination {
@@ -14,6 +17,10 @@ pub enum Destination {
     Member(MemberName),
     /// It is stopped where it is, for this reason.
     Stays(String),
+    /// It is switched over to this member.
+    Standby(MemberName),
+    /// It was switched over, and another member than its earlier one has its replica by now.
+    Settled,
     /// It is where it belongs.
     Reached,
     /// That depends on a member which is silent, and not yet offline.
@@ -31,12 +38,45 @@ pub fn destination(
 ) -> Result<Destination, String> {
     let is_home = instance.assigned().any(|(member, _)| member == home);
     match (evacuation.is_cordoned(), is_home) {
-        (true, true) => away(now, instance, home, EvacuationPolicy::of(instance, &now.state, &evacuation.mode)?),
+        (true, true) => {
+            let moved = || away(now, instance, home, EvacuationPolicy::of(instance, &now.state, &evacuation.mode)?);
+            match standby(now, instance, &evacuation.mode) {
+                Some(Ok(standby)) => Ok(standby),
+                Some(Err(why)) => {
+                    moved().map(|it| if matches!(it, Destination::Stays(_)) { Destination::Stays(why) } else { it })
+                }
+                None => moved(),
+            }
+        }
         (true, false) | (false, true) => Ok(Destination::Reached),
         (false, false) if evacuation.mode == Evacuation::SKIP => Ok(Destination::Reached),
         (false, false) if !now.answers(home) => Ok(Destination::Undecided),
-        (false, false) => choose(now, instance, std::slice::from_ref(home), Some(home)),
+        (false, false) => match Takeover::of(instance).and_then(|_| standby(now, instance, "auto")) {
+            Some(Ok(Destination::Standby(other))) if other != *home => Ok(Destination::Settled),
+            Some(back) => back,
+            None => choose(now, instance, std::slice::from_ref(home), Some(home)),
+        },
     }
+}
+
+/// The standby of an instance that is switched over for planned work, or why that is impossible; `None` for other instances.
+fn standby(now: &Situation, instance: &Object, mode: &str) -> Option<Result<Destination, String>> {
+    let files = InstanceFiles::of(instance, &now.state).filter(|it| switches_over(&it.expanded.config, mode))?;
+    let record = now.state.get(&Replication::key(&instance.key)).and_then(Replication::of);
+    let Some(Replication { standby, .. }) = record.filter(|it| (it.uid, &it.active) == (instance.uid, files.member))
+    else {
+        // The leader is about to write the record.
+        return instance.is_converged().then_some(Ok(Destination::Undecided));
+    };
+    let spoken = || Some(Level(now.state.get(&Key::member(&standby))?.spec.0.get("schema")?.as_u64()?));
+    let why = match files.obstacle(&standby, &InstanceFiles::all(&now.state), &now.state) {
+        Some(obstacle) => obstacle,
+        None if spoken() < Some(level::RETIRING) => format!("{standby} runs an older release"),
+        None if now.is_offline(&standby) => format!("{standby} is offline"),
+        None if !now.answers(&standby) => return Some(Ok(Destination::Undecided)),
+        None => return Some(Ok(Destination::Standby(standby))),
+    };
+    Some(Err(format!("it cannot be switched over: {why}")))
 }
 
 fn away(

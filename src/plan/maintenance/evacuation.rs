@@ -4,9 +4,11 @@ use super::destination::destination;
 use super::relocation::{EvacuationStep, Relocator};
 use super::situation::Situation;
 use crate::lxd::Refusal;
+use seedbed_kinds::data;
 use seedbed_kinds::instance::{EvacuationPolicy, PowerState};
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, Relocation, RelocationStage};
+use seedbed_kinds::replication::Takeover;
 use seedbed_model::{Key, MemberName, Object, Phase, Revision};
 
 /// The record with which the evacuation of a member begins, or goes on after a failure.
@@ -65,6 +67,10 @@ fn answering(now: &Situation, member: &Object) -> Result<MemberName, Refusal> {
 
 /// The next step of an evacuation; `None` while it has to wait, or has nothing to do.
 pub fn next_step(now: &Situation, evacuation: &Evacuation) -> Option<EvacuationStep> {
+    let followed = with_present_uids(now, evacuation.clone());
+    if followed != *evacuation {
+        return Some(followed.into());
+    }
     let home = now.name_of(evacuation.member);
     let Some(current) = &evacuation.current else {
         return home.map_or(Some(EvacuationStep::END), |home| next_instance(now, evacuation, &home));
@@ -73,6 +79,25 @@ pub fn next_step(now: &Situation, evacuation: &Evacuation) -> Option<EvacuationS
         Some(instance) => Relocator { now, evacuation, home: home.as_ref(), current, instance }.next(),
         None => Some(Evacuation { current: None, ..evacuation.clone() }.into()),
     }
+}
+
+/// The instance whose switchover an evacuation waits for, and the standby to ask for it.
+pub fn due_switchover<'a>(now: &'a Situation, evacuation: &Evacuation) -> Option<(&'a Object, MemberName)> {
+    let (current, home) = (evacuation.current.as_ref()?, now.name_of(evacuation.member));
+    let instance = existing(now, &current.key, current.uid)?;
+    Some((instance, Relocator { now, evacuation, home: home.as_ref(), current, instance }.due_switchover()?))
+}
+
+/// A switchover or a failover gives an instance a new uid.
+fn with_present_uids(now: &Situation, mut evacuation: Evacuation) -> Evacuation {
+    let current = evacuation.current.iter_mut().map(|it| (&it.key, &mut it.uid));
+    for (key, uid) in current.chain(evacuation.displaced.iter_mut().map(|it| (&it.key, &mut it.uid))) {
+        let succeeds = |it: &&Object| {
+            Takeover::of(it).is_some() && data::predecessors(it).iter().any(|it| (&it.key, it.uid) == (key, *uid))
+        };
+        *uid = now.state.get(key).filter(succeeds).map_or(*uid, |it| it.uid);
+    }
+    evacuation
 }
 
 fn next_instance(now: &Situation, evacuation: &Evacuation, home: &MemberName) -> Option<EvacuationStep> {

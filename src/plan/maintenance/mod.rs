@@ -10,7 +10,7 @@ mod relocation;
 mod rolling_restart;
 mod situation;
 
-pub use evacuation::{evacuate, next_step, restore};
+pub use evacuation::{due_switchover, evacuate, next_step, restore};
 pub use relocation::EvacuationStep;
 pub use rolling_restart::{RestartStep, next_restart_step};
 pub use situation::Situation;

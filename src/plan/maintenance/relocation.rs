@@ -62,6 +62,7 @@ impl Relocator<'_> {
             }
             Stage::Stopping | Stage::Killing if is_done => self.proceed(),
             Stage::Stopping | Stage::Killing => self.while_stopping(),
+            Stage::Moving if self.due_switchover().is_some() => None,
             Stage::Moving | Stage::Returning if is_done => self.start(),
             Stage::Moving if self.instance.is_moving() => self.while_moving(),
             Stage::Starting if is_done => Some(self.finish(None)),
@@ -74,6 +75,14 @@ impl Relocator<'_> {
         }
     }
 
+    /// The standby that is to take the instance over now.
+    pub fn due_switchover(&self) -> Option<MemberName> {
+        let is_due =
+            self.current.stage == Stage::Moving && !self.instance.is_moving() && self.evacuation.error.is_none();
+        let decided = destination(self.now, (self.evacuation, self.home.filter(|_| is_due)?), self.instance);
+        if let Ok(Destination::Standby(standby)) = decided { Some(standby) } else { None }
+    }
+
     /// Where it goes is decided before it is stopped, and again afterwards.
     fn proceed(&self) -> Option<EvacuationStep> {
         let is_off = self.instance.is_converged() && !power::is_up(self.instance);
@@ -81,6 +90,12 @@ impl Relocator<'_> {
         let cause = match decided.unwrap_or(Ok(Destination::Reached)) {
             Ok(Destination::Undecided) => return None,
             Ok(Destination::Reached) => return self.start(),
+            Ok(Destination::Standby(_)) => return Some(self.enter(Stage::Moving).into()),
+            Ok(Destination::Settled) => {
+                let mut evacuation = Evacuation { current: None, ..self.evacuation.clone() };
+                evacuation.displaced.retain(|it| it.key != self.current.key);
+                return Some(evacuation.into());
+            }
             Ok(Destination::Member(to)) if self.moves_while_running() => {
                 return lxd::move_with_restart(&self.now.request(&self.current.key), &to)
                     .map_or_else(|_| self.stop(self.timeout_s()), |command| Some(self.step(Stage::Moving, command)));
@@ -158,9 +173,13 @@ impl Relocator<'_> {
         Some(self.step(Stage::Starting, command))
     }
 
-    fn step(&self, stage: Stage, command: Command) -> EvacuationStep {
+    fn enter(&self, stage: Stage) -> Evacuation {
         let current = Some(Relocation { stage, since: self.now.stamp.at, ..self.current.clone() });
-        EvacuationStep { evacuation: Some(Evacuation { current, ..self.evacuation.clone() }), command: Some(command) }
+        Evacuation { current, ..self.evacuation.clone() }
+    }
+
+    fn step(&self, stage: Stage, command: Command) -> EvacuationStep {
+        EvacuationStep { evacuation: Some(self.enter(stage)), command: Some(command) }
     }
 
     /// Ends its turn, and notes what a restore has to undo.

@@ -10,6 +10,7 @@ use seedbed_kinds::member::{VotePreference, id_of};
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::records::maintenance::{Evacuation, Finalization, RollingRestart};
+use seedbed_kinds::replication::Replication;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_model::{ClusterState, Key, KindName, Liveness, MemberId, MemberName, ReadSet};
@@ -42,8 +43,15 @@ impl Situation {
     /// The read set of all others.
     pub fn of_instances() -> ReadSet {
         let mut reads = Self::of_members();
-        let kinds =
-            [Instance::KIND, Profile::KIND, Project::KIND, StoragePool::KIND, StorageVolume::KIND, ClusterGroup::KIND];
+        let kinds = [
+            Instance::KIND,
+            Profile::KIND,
+            Project::KIND,
+            StoragePool::KIND,
+            StorageVolume::KIND,
+            ClusterGroup::KIND,
+            Replication::KIND,
+        ];
         reads.kinds.extend(kinds.map(KindName::from));
         reads
     }

@@ -4,6 +4,7 @@ pub mod addresses;
 pub mod adopted_image;
 pub mod constraints;
 pub mod effective;
+pub mod failover;
 pub mod grant;
 pub mod lookalike;
 pub mod lost;

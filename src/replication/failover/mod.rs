@@ -3,70 +3,96 @@
 pub mod pause;
 mod promotion;
 pub mod rehearsal;
+pub mod switchover;
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::{Map, json};
-
-use crate::kept;
-use crate::lease::WAIT;
-use crate::records::{self, ALL_KINDS, StoredReplication};
-use crate::standby::files::{self, SnapshotSet};
-use crate::standby::rounds;
-use crate::state::ReplicationService;
-use seedbed_api::ApiError;
-use seedbed_kinds::Resource as _;
-use seedbed_kinds::data::KeptData;
-use seedbed_kinds::hold::{self, Hold};
-use seedbed_kinds::instance::{PowerState, StopRequest, power, with_power};
-use seedbed_kinds::replication::{Replication, ReplicationPhase};
-use seedbed_model::{Change, Expect, Key, Object, Timestamp, millis};
+use seedbed_api::{ApiError, internal};
+use seedbed_kinds::replication::{Replication, ReplicationPhase, SwitchoverCause};
+use seedbed_kinds::tables::level;
 use seedbed_service::commit::{self, commit_changes, commit_once};
-use seedbed_service::objects::records::revised;
+use seedbed_service::{Channel, ServerCore};
+use serde_json::{Map, json};
+use tokio::time::{sleep, timeout};
+
+use crate::fetch::client;
+use crate::lease::WAIT;
+use crate::overview::MemberReplicas;
+use crate::records::{self, ALL_KINDS, StoredReplication};
+use crate::standby::readiness;
+use crate::state::ReplicationService;
+use seedbed_kinds::data::KeptData;
+use seedbed_model::Object;
 use seedbed_service::operations::follow::follow;
 use seedbed_service::operations::handle::{OperationHandle, Outcome};
-use seedbed_service::{ServerCore, store_failed};
 
 pub use promotion::promotable;
+use switchover::set_of;
 
-/// How long sources leave an instance alone that is stopped for a switchover.
-const HOLD_MS: i64 = 10 * 60_000;
 /// How long an operator's claim may take beyond its wait.
 const CLAIM_MARGIN: Duration = Duration::from_secs(40);
-
-/// The set of a record, and when it was taken.
-fn set_of(service: &ReplicationService, record: &Replication) -> Result<(SnapshotSet, Timestamp), ApiError> {
-    let missing = || ApiError::conflict(format!("{} has no replica of {}", record.standby, record.instance));
-    let (set, as_of) = SnapshotSet::read(&service.server.host, record).ok_or_else(missing)?;
-    Ok((
-        set,
-        Timestamp(
-            service.server.replica.now().0.saturating_sub_unsigned(millis(files::age(&service.server.host, as_of))),
-        ),
-    ))
-}
 
 /// Promotes the replica as it is, if the record has not changed.
 pub async fn take_over(service: &ReplicationService, stored: &StoredReplication, by: &str) -> Result<(), ApiError> {
     let _held = service.lock_at_once(&stored.it.instance).await;
-    let ((set, at), state) = (set_of(service, &stored.it)?, records::read(&service.server.replica, &ALL_KINDS)?);
-    commit_once(&service.server, by, promotion::entry(stored, (&set, at), None, &state)?).await?;
+    switchover::promote(service, stored, &records::read(&service.server.replica, &ALL_KINDS)?, (by, false)).await?;
     tracing::warn!(object = %stored.it.instance, member = %stored.it.active, "it has failed over from its member to this one");
     Ok(())
 }
 
+/// How an operator lets the standby take over.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum FailoverManner {
+    /// With all data, from a member that answers.
+    Planned,
+    /// From the replica, while the member is silent.
+    AfterLoss,
+    /// From the replica, although the member answers.
+    Forced,
+}
+
+/// Refuses [`FailoverManner::Forced`] while a member may run a release that would withdraw the claim.
+pub fn must_allow_force(server: &ServerCore) -> Result<(), ApiError> {
+    commit::level_check::require(&server.replica, "`failover --force`", level::RETIRING)
+}
+
 /// The failover that an operator has asked for. It ends when the instance runs here.
 pub async fn run(
-    service: &ReplicationService,
+    service: &Arc<ReplicationService>,
     stored: &StoredReplication,
-    (by, is_planned): (&str, bool),
+    (by, manner): (&str, FailoverManner),
     handle: &OperationHandle,
 ) -> Outcome {
     let (server, Replication { instance, uid, active, standby, .. }) = (&service.server, &stored.it);
-    match stored.it.phase {
-        _ if is_planned => switch_over(service, &stored.it, by, handle).await?,
-        ReplicationPhase::Armed | ReplicationPhase::Claimed => claim(server, stored, by).await?,
-        ReplicationPhase::Seeding | ReplicationPhase::Ready => take_over(service, stored, by).await?,
+    let is_planned = manner == FailoverManner::Planned;
+    let is_fit = readiness::machine_fault(service, &stored.it).await.is_none();
+    let with_way_out = |error: ApiError| {
+        if !is_fit {
+            return error;
+        }
+        let arguments = stored.it.arguments();
+        ApiError {
+            message: format!(
+                "{}. If {active} is broken, use the replica as it is: seedbed failover {arguments} --force",
+                error.message
+            ),
+            ..error
+        }
+    };
+    if manner == FailoverManner::Forced
+        && let Some(fault) = readiness::examined(service, &stored.it).await.standby_fault
+    {
+        return Err(ApiError::conflict(format!("{instance} cannot fail over: {fault}; see: seedbed failover list")));
+    }
+    match manner {
+        FailoverManner::Planned => switchover::run(service, (instance.clone(), *uid), (by, SwitchoverCause::Operator))
+            .await
+            .map_err(with_way_out)?,
+        FailoverManner::AfterLoss if !stored.it.needs_lease() => take_over(service, stored, by).await?,
+        FailoverManner::AfterLoss | FailoverManner::Forced => {
+            claim(server, stored, manner == FailoverManner::Forced, by).await?
+        }
     }
     let volumes = stored.it.parts.iter().skip(1).map(|part| part.key.unlocated().located(standby));
     for key in volumes.chain([instance.clone()]) {
@@ -77,24 +103,28 @@ pub async fn run(
     }
     let kept = KeptData::key(instance, *uid);
     if is_planned {
-        kept::delete(server, &kept.name, by).await?;
+        switchover::release(server, (instance, *uid), by).await?;
     }
     let shown = [("from", json!(active)), ("to", json!(standby)), ("kept", json!((!is_planned).then_some(kept.name)))];
     Ok(Map::from_iter(shown.map(|(name, value)| (name.to_owned(), value))))
 }
 
-/// Claims an instance that runs under a lease, and waits for the loop of claims.
-async fn claim(server: &ServerCore, stored: &StoredReplication, by: &str) -> Result<(), ApiError> {
+/// Claims an instance, and waits for the loop of claims. A member that sees a forced claim freezes the instance.
+async fn claim(server: &ServerCore, stored: &StoredReplication, is_forced: bool, by: &str) -> Result<(), ApiError> {
     let Replication { instance, uid, active, phase, .. } = &stored.it;
-    if *phase == ReplicationPhase::Armed {
-        commit_once(server, by, [stored.in_phase(ReplicationPhase::Claimed)].into_iter().unzip()).await?;
+    if is_forced || *phase == ReplicationPhase::Armed {
+        let claimed = Replication { is_forced, ..stored.it.in_phase(ReplicationPhase::Claimed) };
+        commit_once(server, by, [stored.change_to(&claimed)].into_iter().unzip()).await?;
+    }
+    if is_forced && !stored.it.needs_lease() {
+        must_freeze(server, &stored.it, by).await?;
     }
     let is_over = |now: Option<&Object>| {
         (!now.and_then(Replication::of).is_some_and(|it| it.uid == *uid && it.phase == ReplicationPhase::Claimed))
             .then_some(Ok(()))
     };
     commit::wait(&server.replica.store(), &[Replication::key(instance)], WAIT + CLAIM_MARGIN, is_over).await?;
-    match stored_object(server, instance)?.uid == *uid {
+    match switchover::stored_object(server, instance)?.uid == *uid {
         true => Err(ApiError::conflict(format!(
             "{instance} stays on {active}, which has answered in time, or failover was paused"
         ))),
@@ -102,73 +132,31 @@ async fn claim(server: &ServerCore, stored: &StoredReplication, by: &str) -> Res
     }
 }
 
-/// Stops the instance on a member that answers, and promotes a replica that has all its data. After a failure it runs where it was.
-async fn switch_over(
-    service: &ReplicationService,
-    record: &Replication,
-    by: &str,
-    handle: &OperationHandle,
-) -> Result<(), ApiError> {
-    let (server, key) = (&service.server, &record.instance);
-    let _held = service.lock(key).await;
-    rounds::round(service, record).await?;
-    let (instance, hold) = (stored_object(server, key)?, Hold::key(&hold::name_of(key)));
-    let before = Some(power::wanted(&instance)).filter(|power| *power != PowerState::Stopped);
-    let is_held =
-        hold::held(&server.replica.store().get(&hold).map_err(store_failed)?, server.replica.now()).contains_key(key);
-    let own_hold = (before.is_some() && !is_held).then_some(hold);
-    if before.is_some() {
-        // As part of a restart, so that an ephemeral instance is not deleted.
-        let stop = StopRequest { restart: true, ..StopRequest::default() };
-        let until = Timestamp(server.replica.now().0 + HOLD_MS);
-        let spec = json!({"key": key.to_string(), "description": "switchover", "until": until, "config": {}});
-        let changes = own_hold.iter().map(|hold| records::put(hold.clone(), &spec)).chain([with_state(
-            &instance,
-            PowerState::Stopped,
-            Some(stop),
-        )]);
-        commit_once(server, by, (vec![Expect::unchanged(&instance)], changes.collect())).await?;
-    }
-    let end_hold = || own_hold.iter().map(|key| Change::Forget { key: key.clone() });
-    let promote = async {
-        follow(server, key, handle).await?;
-        let state = records::read_current(&server.replica, &ALL_KINDS).await?;
-        if !state
-            .get(key)
-            .is_some_and(|now| now.is_converged() && power::wanted(now) == PowerState::Stopped && !power::is_up(now))
-        {
-            return Err(ApiError::conflict("it was changed or started meanwhile"));
+/// Withdraws a forced claim unless the member confirms the freeze. Without a lease, nothing else would stop the instance.
+async fn must_freeze(server: &ServerCore, record: &Replication, by: &str) -> Result<(), ApiError> {
+    let Replication { instance, active, .. } = record;
+    let known = async || {
+        client(&server.replica, &server.peers, active, Channel::Calls)
+            .ok()?
+            .get::<MemberReplicas>(internal::REPLICAS)
+            .await
+            .ok()
+    };
+    let frozen = async {
+        while !known().await.is_some_and(|it| it.frozen.contains(instance) && it.lease_failure.is_none()) {
+            sleep(Duration::from_millis(200)).await;
         }
-        // The entry expects the instance as it is in this state, so it has not run since.
-        rounds::round(service, record).await?;
-        let stored = StoredReplication::named(key, &records::read_current(&server.replica, &ALL_KINDS).await?)?;
-        let (set, at) = set_of(service, record)?;
-        let (expect, changes) = promotion::entry(&stored, (&set, at), before, &state)?;
-        commit_once(server, by, (expect, changes.into_iter().chain(end_hold()).collect())).await
     };
-    let Err(error) = promote.await else { return Ok(()) };
-    let restart = || {
-        let now = stored_object(server, key)?;
-        let start = before.filter(|_| now.uid == record.uid).map(|power| with_state(&now, power, None));
-        Ok((vec![Expect::unchanged(&now)], start.into_iter().chain(end_hold()).collect()))
+    if timeout(WAIT / 2, frozen).await.is_ok() {
+        return Ok(());
+    }
+    let withdraw = || {
+        let stored = StoredReplication::named(instance, &records::read(&server.replica, &ALL_KINDS)?)?;
+        Ok(stored.it.is_forced.then(|| stored.in_phase(ReplicationPhase::Ready)).into_iter().unzip())
     };
-    let left = match commit_changes(server, by, restart).await {
-        Ok(_) => format!("it stays on {}", record.active),
-        Err(_) => format!("see: seedbed status {key}"),
-    };
-    Err(ApiError { message: format!("the switchover of {key} has failed: {}; {left}", error.message), ..error })
-}
-
-/// The change that asks for a state anew.
-fn with_state(instance: &Object, state: PowerState, stop: Option<StopRequest>) -> Change {
-    let mut placements = instance.member_configs();
-    placements
-        .values_mut()
-        .filter(|_| state != PowerState::Stopped)
-        .for_each(|own| drop(own.remove(power::LAST_POWER)));
-    revised(instance, with_power(&instance.spec, state, stop), placements)
-}
-
-fn stored_object(server: &ServerCore, key: &Key) -> Result<Object, ApiError> {
-    seedbed_service::machine::stored(&server.replica.store(), key, &format!("{key} was deleted"))
+    commit_changes(server, by, withdraw).await?;
+    Err(ApiError::conflict(format!(
+        "{active} has not frozen {instance}; switch that member off, then: seedbed failover {}",
+        record.arguments()
+    )))
 }

@@ -29,7 +29,7 @@ pub async fn set_paused(
         }
         let change = |stored: &StoredReplication| {
             let phase = if is_paused && stored.it.needs_lease() { ReplicationPhase::Ready } else { stored.it.phase };
-            stored.change_to(&Replication { is_paused, phase, ..stored.it.clone() })
+            stored.change_to(&Replication { is_paused, ..stored.it.in_phase(phase) })
         };
         Ok(all.iter().filter(|stored| stored.it.is_paused != is_paused).map(change).unzip())
     };

@@ -1,12 +1,11 @@
 //! The entry of a failover: the instance and its volumes become new objects on the standby. Pure.
 
-use crate::leader::wanted::InstanceFiles;
 use crate::records::StoredReplication;
 use crate::standby::files::SnapshotSet;
 use seedbed_api::ApiError;
-use seedbed_kinds::instance::PowerState;
-use seedbed_kinds::replication::{ReplicatedPart, Replication, ReplicationPhase, Takeover};
-use seedbed_model::{Change, ClusterState, Expect, Object, Timestamp};
+use seedbed_kinds::replication::{ReplicatedPart, Replication, Takeover};
+use seedbed_kinds::standby::InstanceFiles;
+use seedbed_model::{Change, ClusterState, Expect, Object, Put, Stage, Timestamp};
 use seedbed_plan::failover::{self, ReplicatedObject};
 
 /// The instance and then its volumes, if the replica has all of them.
@@ -22,8 +21,13 @@ pub fn objects<'a>(
                 record.standby, part.key
             ))
         })?;
-        let takeover =
-            Takeover { member: record.standby.clone(), came_from: [].into(), replica: part.volume.id.clone(), content };
+        let takeover = Takeover {
+            member: record.standby.clone(),
+            came_from: [].into(),
+            replica: part.volume.id.clone(),
+            content,
+            earlier_failover: None,
+        };
         Ok(ReplicatedObject { object, part, takeover })
     };
     [files.instance]
@@ -49,22 +53,29 @@ pub fn promotable<'a>(record: &Replication, state: &'a ClusterState) -> Result<I
     if let Some(obstacle) = files.obstacle(&record.standby, &all, state) {
         return Err(refused(&obstacle));
     }
-    if record.phase == ReplicationPhase::Seeding {
-        return Err(refused("its first replica is not complete; see: seedbed failover list"));
-    }
     Ok(files)
 }
 
-/// The entry. `power` is the state that the instance is to have, unless it is to keep its own.
+/// The entry. That of a switchover `is_planned`.
 pub fn entry(
     stored: &StoredReplication,
     (set, replica_at): (&SnapshotSet, Timestamp),
-    power: Option<PowerState>,
+    is_planned: bool,
     state: &ClusterState,
 ) -> Result<(Vec<Expect>, Vec<Change>), ApiError> {
     let (record, key) = (&stored.it, Replication::key(&stored.it.instance));
-    let all = objects(&promotable(record, state)?, record, set)?;
-    let (mut expect, mut changes) = failover::entry(&all, (&record.active, replica_at), power);
+    let files = promotable(record, state)?;
+    let mut all = objects(&files, record, set)?;
+    for it in all.iter_mut().filter(|_| is_planned) {
+        it.takeover.earlier_failover = Some(Takeover::last_failover(it.object).unwrap_or_default());
+    }
+    let (mut expect, mut changes) = failover::entry(&all, (&record.active, replica_at), record.resumes_as);
+    for volume in files.blank {
+        let there = volume.key.unlocated().located(&record.standby);
+        expect.extend([Expect::unchanged(volume), Expect::absent(there.clone())]);
+        let put = Put { stage: Stage::Live, ..failover::successor(volume, there, &record.standby) };
+        changes.extend([Change::Forget { key: volume.key.clone() }, Change::Put(put)]);
+    }
     expect.push(Expect::at(key.clone(), Some(stored.view.version)));
     changes.insert(0, Change::Forget { key });
     Ok((expect, changes))

@@ -1,30 +1,31 @@
 //! The loop of the leader: it keeps the replication records as the keys say, and forwards with their instances.
 
-pub mod wanted;
+mod wanted;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::failover::switchover;
 use crate::records::{self, ALL_KINDS, CheckedChange, StoredReplication};
 use crate::state::ReplicationService;
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::replication::{MEMBERS, Replication, TARGET_INSTANCE};
+use seedbed_kinds::standby::InstanceFiles;
 use seedbed_model::{ClusterState, Expect, Key, Liveness, Object, Revision};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::commit::read_kinds;
 use seedbed_service::store_failed;
 use seedbed_store::{TopicSubscription, block_in_place};
-use wanted::InstanceFiles;
 
 use seedbed_kinds::profile::is_heritable;
 
 /// The pause between two rounds, in which a burst of changes ends.
 const SETTLE: Duration = Duration::from_millis(300);
 /// Whether a member answers is no change of the state.
-const RECHECK: Duration = Duration::from_secs(30);
+const RECHECK: Duration = Duration::from_secs(10);
 
 /// The loop.
 pub struct RecordLoop {
@@ -88,6 +89,11 @@ impl BackgroundLoop for RecordLoop {
             state.of_kind(NetworkForward::KIND).map(|it| wanted::follow(it, &state)).find(|it| !it.is_empty());
         records::commit(server, forwards.into_iter().flatten().chain(changes(&state, &server.replica.liveness())))
             .await?;
+        for StoredReplication { it, .. } in StoredReplication::all(&state) {
+            if it.resumes_as.is_some() && !server.replica.liveness().is_reachable(&it.standby) {
+                switchover::abandon(server, &it, records::AUTHOR).await?;
+            }
+        }
         Ok(NextRound::After(RECHECK))
     }
 }
@@ -98,8 +104,7 @@ fn changes(state: &ClusterState, liveness: &Liveness) -> Vec<CheckedChange> {
     for files in &all {
         let key = Replication::key(&files.instance.key);
         let stored = state.get(&key).and_then(StoredReplication::of);
-        let answers = liveness.is_reachable(files.member);
-        let Some(record) = wanted::record(files, stored.as_ref().map(|it| &it.it), (&all, state), answers) else {
+        let Some(record) = wanted::record(files, stored.as_ref().map(|it| &it.it), (&all, state), liveness) else {
             continue;
         };
         match stored {

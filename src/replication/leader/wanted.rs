@@ -1,117 +1,44 @@
 //! The record that an instance is to have, and the member that a forward is to be on. Pure.
 
-use std::collections::BTreeMap;
-
-use crate::records::{CheckedChange, member_of};
-use seedbed_host::{DesiredVolume, VolumeId, VolumeKind};
-use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::instance::{self, Expanded, Instance, machine_name};
-use seedbed_kinds::replication::{
-    ReplicatedPart, Replication, ReplicationPhase, ReplicationSettings, followed_instance,
-};
-use seedbed_kinds::{Resource as _, effective_key_of};
-use seedbed_model::{
-    Change, ClusterState, CollectMap as _, Config, Expect, Generation, Key, MemberName, Object, Phase,
-};
+use crate::records::{CheckedChange, member_of, start_failure};
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_kinds::replication::{Replication, ReplicationPhase, ReplicationSettings, Takeover, followed_instance};
+use seedbed_kinds::standby::InstanceFiles;
+use seedbed_model::{Change, ClusterState, Expect, Generation, Key, Liveness, MemberName, Object, Phase};
 use seedbed_plan::failover::successor;
 
-/// An instance with its keys and devices, and the volumes that it has attached.
-pub struct InstanceFiles<'a> {
-    pub instance: &'a Object,
-    pub expanded: Expanded,
-    /// The member that has it, or that it was lost with.
-    pub member: &'a MemberName,
-    pub volumes: Vec<&'a Object>,
-}
-
-impl<'a> InstanceFiles<'a> {
-    pub fn of(instance: &'a Object, state: &'a ClusterState) -> Option<Self> {
-        let member = member_of(instance).or_else(|| instance.placements.keys().next())?;
-        let expanded = instance::expanded(&instance.key, &instance.spec.read().ok()?, state);
-        let volume = |device| state.get(&attached(device, &instance.key, state)?.located(member));
-        let volumes: BTreeMap<&Key, &Object> =
-            expanded.devices.values().filter_map(volume).map(|it| (&it.key, it)).collect_map();
-        Some(Self { instance, member, volumes: volumes.into_values().collect(), expanded })
-    }
-
-    pub fn all(state: &'a ClusterState) -> Vec<Self> {
-        state
-            .of_kind(Instance::KIND)
-            .filter(|it| it.phase != Phase::Deleting)
-            .filter_map(|it| Self::of(it, state))
-            .collect()
-    }
-
-    pub fn root(&self) -> Option<ReplicatedPart> {
-        let pool = self.expanded.roots().find_map(|root| root.value("pool"))?.to_owned();
-        let id = VolumeId { pool, kind: VolumeKind::Container, name: machine_name(&self.instance.key) };
-        Some(part(self.instance, id))
-    }
-
-    /// The root, then the volumes.
-    pub fn parts(&self) -> Option<Vec<ReplicatedPart>> {
-        Some([self.root()?].into_iter().chain(self.volumes.iter().filter_map(|it| part_of_volume(it))).collect())
-    }
-
-    /// Why the standby cannot take over, whatever its replica has. `all` are all instances.
-    pub fn obstacle(&self, standby: &MemberName, all: &[Self], state: &ClusterState) -> Option<String> {
-        if state.get(&Key::member(standby)).is_none_or(|record| record.phase != Phase::Created) {
-            return Some(format!("{standby} is not a member of the cluster"));
-        }
-        self.volumes.iter().find_map(|Object { key, spec, phase, .. }| {
-            let shares = |other: &&Self| {
-                other.instance.key != self.instance.key && other.volumes.iter().any(|it| it.key == *key)
-            };
-            let there = key.unlocated().located(standby);
-            match all.iter().find(shares) {
-                Some(other) => Some(format!("{} uses {key} too, and would be left without it", other.instance.key)),
-                None if state.get(&there).is_some() => Some(format!("{there} exists already")),
-                None if FollowUp::of(spec).is_some() || *phase == Phase::Deleting => {
-                    Some(format!("{key} is being moved or deleted"))
-                }
-                None => None,
-            }
-        })
-    }
-}
-
-/// The key of the volume that a device of an instance attaches, without its member.
-pub fn attached(device: &Config, instance: &Key, state: &ClusterState) -> Option<Key> {
-    let named = VolumeName::attached(|key| device.value(key))?.key(&instance.project);
-    effective_key_of(&named, |key| Ok::<_, ()>(state.get(key).cloned())).ok()
-}
-
-pub fn part_of_volume(volume: &Object) -> Option<ReplicatedPart> {
-    Some(part(volume, VolumeName::of(&volume.key)?.id(&volume.key.project)))
-}
-
-fn part(object: &Object, id: VolumeId) -> ReplicatedPart {
-    ReplicatedPart { key: object.key.clone(), volume: DesiredVolume { id, uid: object.uid, size: None } }
-}
+/// A standby that has been silent for this long is replaced, if `replication.members` names another.
+const LOST_AFTER_MS: u64 = 60_000;
 
 /// The record of an instance; `None` for one that is not replicated, has no root yet, or is moving.
 pub fn record(
     files: &InstanceFiles<'_>,
     stored: Option<&Replication>,
     (all, state): (&[InstanceFiles<'_>], &ClusterState),
-    active_answers: bool,
+    liveness: &Liveness,
 ) -> Option<Replication> {
     let InstanceFiles { instance, member, .. } = *files;
     let settings = ReplicationSettings::of(&files.expanded.config)?;
     let is_paused = stored.is_some_and(|it| it.is_paused);
     let stored = stored.filter(|it| it.uid == instance.uid && it.active == *member);
-    let has_root = instance.assigned().any(|(_, placement)| placement.applied_generation > Generation(0));
+    // A promoted instance has its files also if it fails to start.
+    let is_promoted = Takeover::of(instance).is_some() && start_failure(instance).is_some();
+    let has_root = instance.assigned().any(|(_, it)| it.applied_generation > Generation(0)) || is_promoted;
+    let active_answers = liveness.is_reachable(member);
     if instance.is_moving() || !(has_root || stored.is_some()) {
         return None;
     }
     // The replica may be all that is left, so it is not given up for one that cannot be seeded.
-    let (named, is_member) = (settings.standby(member), |name: &MemberName| state.get(&Key::member(name)).is_some());
-    let stays = |it: &&Replication| !active_answers || !is_member(named) && is_member(&it.standby);
+    let (named, is_member) = (choose(files, &settings, stored, (all, state), liveness), |name: &MemberName| {
+        state.get(&Key::member(name)).is_some()
+    });
+    let stays = |it: &&Replication| {
+        !active_answers && it.phase != ReplicationPhase::Seeding || !is_member(named) && is_member(&it.standby)
+    };
     let standby = stored.filter(stays).map_or(named, |it| &it.standby);
     let has_standby = is_member(standby);
-    let phase =
-        stored.filter(|it| it.standby == *standby && has_standby).map_or(ReplicationPhase::Seeding, |it| it.phase);
+    let reported = stored.filter(|it| it.standby == *standby && has_standby);
+    let phase = reported.map_or(ReplicationPhase::Seeding, |it| it.phase);
     let mut record = Replication {
         instance: instance.key.clone(),
         uid: instance.uid,
@@ -123,12 +50,42 @@ pub fn record(
         max_loss: settings.max_loss,
         is_automatic: settings.is_automatic,
         is_paused,
-        obstacle: files.obstacle(if active_answers { named } else { standby }, all, state),
+        obstacle: files.obstacle_after_crash(if active_answers { named } else { standby }, all, state),
+        standby_fault: reported.and_then(|it| it.standby_fault.clone()),
+        is_stale: reported.is_some_and(|it| it.is_stale),
+        is_forced: reported.is_some_and(|it| it.is_forced)
+            && liveness.is_reachable(standby)
+            && files.obstacle(standby, all, state).is_none(),
+        resumes_as: stored.and_then(|it| it.resumes_as),
     };
-    if record.needs_lease() && !record.is_to_be_armed() {
+    if record.needs_lease() && !record.is_to_be_armed() && !record.is_forced {
         record.phase = ReplicationPhase::Ready;
     }
     Some(record)
+}
+
+/// The member that is to be the standby. Among more than two, it is the present one until that is lost, and after a takeover
+/// one that the instance came from, which has a base for increments.
+fn choose<'a>(
+    files: &InstanceFiles<'_>,
+    settings: &'a ReplicationSettings,
+    stored: Option<&Replication>,
+    (all, state): (&[InstanceFiles<'_>], &ClusterState),
+    liveness: &Liveness,
+) -> &'a MemberName {
+    let came_from = Takeover::of(files.instance).map(|it| it.came_from).unwrap_or_default();
+    let rank = |name: &&MemberName| {
+        let (is_present, answers) = (stored.is_some_and(|it| it.standby == **name), liveness.is_reachable(name));
+        let is_there = answers || is_present && liveness.silent_ms(name).is_none_or(|ms| ms < LOST_AFTER_MS);
+        // An evacuation passes, and its member is to get the instance back.
+        let is_awaited = Evacuation::of(state, name).is_some() && (is_present || came_from.contains(*name));
+        let is_usable = is_there && (is_awaited || files.obstacle(name, all, state).is_none());
+        // One that is still seeding gives way to an earlier choice that has returned.
+        let stays = is_present && (!is_usable || stored.is_some_and(|it| it.phase != ReplicationPhase::Seeding));
+        (!is_usable, !stays, !is_awaited, !came_from.contains(*name))
+    };
+    let others = settings.members.iter().filter(|name| *name != files.member && settings.members.len() > 2);
+    others.min_by_key(rank).unwrap_or_else(|| settings.standby(files.member))
 }
 
 /// The changes that bring a forward to the member of the instance that it follows.

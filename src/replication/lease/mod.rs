@@ -21,6 +21,10 @@ pub const RENEWAL: Duration = Duration::from_secs(2);
 pub const LEASE: Duration = Duration::from_secs(15);
 /// After this silence of the active member, the standby claims the instance.
 pub const SILENCE: Duration = Duration::from_secs(10);
+/// A standby that has promised nothing for this long protects nothing, and the lease would only be a risk.
+pub const STANDBY_SILENCE_MAX: Duration = Duration::from_secs(30);
+/// A member that works has disarmed the instance by then. One that has not gets no lease, even if the leader hears it.
+pub const BROKEN_AFTER: Duration = Duration::from_secs(34);
 /// How long the standby waits after it has seen a claim. The excess over [`LEASE`] is for the drift of clocks and the guard.
 pub const WAIT: Duration = Duration::from_secs(20);
 
@@ -63,6 +67,8 @@ pub fn verdict(record: Option<RecordView>, arming: Option<Version>, is_supersede
 pub struct StandbyClock {
     /// When the active member last asked for a promise.
     heard: Duration,
+    /// Whether it has asked at all.
+    has_heard: bool,
     /// The claim, and when its wait began.
     claim: Option<(Version, Duration)>,
 }
@@ -81,13 +87,13 @@ pub enum StandbyStep {
 
 impl StandbyClock {
     pub fn new(now: Duration) -> Self {
-        Self { heard: now, claim: None }
+        Self { heard: now, has_heard: false, claim: None }
     }
 
     /// Answers the active member. `record` is from the state at `revision`, and `recorded` is the revision on the disk: a power
     /// cut may have rolled the state back to before a claim.
     pub fn promise(&mut self, record: RecordView, revision: Revision, recorded: Revision, now: Duration) -> bool {
-        self.heard = now;
+        (self.heard, self.has_heard) = (now, true);
         matches!(record.phase, Phase::Ready | Phase::Armed) && revision >= recorded
     }
 
@@ -96,7 +102,12 @@ impl StandbyClock {
         now.saturating_sub(self.heard)
     }
 
-    /// `may_claim` says that the leader does not hear the active member either, and that the replica is recent enough.
+    /// The writes that a replica of this age lacks; `None` if the member was silent already when this clock began.
+    pub fn loss(&self, age: Duration, now: Duration) -> Option<Duration> {
+        self.has_heard.then(|| age.saturating_sub(self.silence(now)))
+    }
+
+    /// `may_claim` says that the active member is silent for the leader too, or broken, and that nothing hinders a failover.
     pub fn step(&self, record: RecordView, may_claim: bool, now: Duration) -> StandbyStep {
         match (record.phase, self.claim.filter(|(version, _)| *version == record.version)) {
             (Phase::Armed, _) if may_claim && self.silence(now) >= SILENCE => StandbyStep::Claim,

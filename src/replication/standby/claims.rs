@@ -5,13 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::files::{self, SnapshotSet};
+use super::files::{self};
 use crate::failover;
-use crate::lease::{StandbyClock, StandbyStep};
+use crate::lease::{BROKEN_AFTER, StandbyClock, StandbyStep};
 use crate::records::{self, AUTHOR, StoredReplication};
+use crate::standby::readiness;
 use crate::state::ReplicationService;
 use seedbed_api::ApiError;
 use seedbed_kinds::replication::{Replication, ReplicationPhase};
+use seedbed_kinds::tables::level;
 use seedbed_model::{Key, Revision};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_store::TopicSubscription;
@@ -41,24 +43,20 @@ pub fn promise(service: &ReplicationService, requested: Vec<Tenure>) -> Result<V
 pub struct ClaimLoop(pub Arc<ReplicationService>);
 
 impl ClaimLoop {
-    fn next_step(&self, StoredReplication { it, view }: &StoredReplication) -> StandbyStep {
+    async fn next_step(&self, StoredReplication { it, view }: &StoredReplication) -> StandbyStep {
         let (server, now) = (&self.0.server, self.0.server.host.guard.now());
         let clock =
             *self.0.clocks.lock().entry((it.instance.clone(), it.uid)).or_insert_with(|| StandbyClock::new(now));
-        let is_recent = || {
-            let set = SnapshotSet::read(&server.host, it)
-                .filter(|(set, _)| it.parts.iter().all(|part| set.content_of(part).is_some()));
-            set.is_some_and(|(_, as_of)| {
-                files::age(&server.host, as_of).saturating_sub(clock.silence(now)) <= it.max_loss
-            })
-        };
-        clock.step(*view, !server.replica.liveness().is_reachable(&it.active) && is_recent(), now)
+        // A member of an earlier level would withdraw the claim again and again, and renew nothing meanwhile.
+        let is_broken = clock.silence(now) >= BROKEN_AFTER && server.replica.store().level() >= level::RETIRING;
+        let is_gone = is_broken || !server.replica.liveness().is_reachable(&it.active);
+        clock.step(*view, is_gone && readiness::examined(&self.0, it).await.hindrance().is_none(), now)
     }
 
     /// `revision` is that of the state with the record.
     async fn act(&self, stored: &StoredReplication, revision: Revision) -> Result<(), ApiError> {
         let (server, Replication { instance, uid, active, .. }) = (&self.0.server, &stored.it);
-        match self.next_step(stored) {
+        match self.next_step(stored).await {
             StandbyStep::Nothing => {}
             StandbyStep::Claim => {
                 records::commit(server, [stored.in_phase(ReplicationPhase::Claimed)]).await?;

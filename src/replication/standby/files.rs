@@ -27,18 +27,21 @@ pub struct SnapshotSet {
 impl SnapshotSet {
     /// The set of an instance, and the last time at which the instance was known to have these files.
     pub fn read(host: &Host, record: &Replication) -> Option<(Self, SystemTime)> {
-        let path = path_of(host, &record.instance, record.uid);
-        Some((serde_json::from_slice(&fs::read(&path).ok()?).ok()?, path.metadata().ok()?.modified().ok()?))
+        Self::at(&path_of(host, &record.instance, record.uid))
+    }
+
+    /// The same from its file.
+    pub fn at(path: &Path) -> Option<(Self, SystemTime)> {
+        Some((serde_json::from_slice(&fs::read(path).ok()?).ok()?, path.metadata().ok()?.modified().ok()?))
     }
 
     /// Stores the set. The time is that of the file, so that a round without changes need not wait for the disk.
-    pub fn save(&self, host: &Host, record: &Replication, as_of: SystemTime) -> Result<(), ApiError> {
-        let path = path_of(host, &record.instance, record.uid);
-        let saved = match Self::read(host, record).is_some_and(|(stored, _)| stored == *self) {
-            true => File::open(&path).and_then(|file| file.set_modified(as_of)),
-            false => block_in_place(|| replace(&path, &serde_json::to_vec(self)?, as_of)),
+    pub fn save(&self, path: &Path, as_of: SystemTime) -> Result<(), ApiError> {
+        let saved = match Self::at(path).is_some_and(|(stored, _)| stored == *self) {
+            true => File::open(path).and_then(|file| file.set_modified(as_of)),
+            false => block_in_place(|| replace(path, &serde_json::to_vec(self)?, as_of)),
         };
-        saved.map_err(|cause| unwritten(&path, &cause))
+        saved.map_err(|cause| unwritten(path, &cause))
     }
 
     pub fn content_of(&self, part: &ReplicatedPart) -> Option<&ReplicaContent> {

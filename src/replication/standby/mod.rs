@@ -2,4 +2,6 @@
 
 pub mod claims;
 pub mod files;
+pub mod readiness;
+pub mod reports;
 pub mod rounds;

@@ -10,7 +10,8 @@ use tokio::time::{Instant, sleep_until};
 
 use super::files::SnapshotSet;
 use crate::fetch::{IncrementRequest, fetch};
-use crate::records::{self, StoredReplication};
+use crate::records::{self, ALL_KINDS, StoredReplication};
+use crate::renames;
 use crate::state::ReplicationService;
 use seedbed_api::ApiError;
 use seedbed_host::replication::ReplicaContent;
@@ -90,7 +91,8 @@ async fn repeat(service: Arc<ReplicationService>, instance: Key, interval: Durat
     }
 }
 
-async fn scheduled(service: &ReplicationService, instance: &Key, seeds: &Semaphore) -> Result<(), ApiError> {
+/// One round, with the change of phase that it brings.
+pub async fn scheduled(service: &ReplicationService, instance: &Key, seeds: &Semaphore) -> Result<(), ApiError> {
     let server = &service.server;
     let read = || {
         let record = server.replica.store().get(&Replication::key(instance)).map_err(store_failed)?;
@@ -116,6 +118,10 @@ async fn scheduled(service: &ReplicationService, instance: &Key, seeds: &Semapho
 pub async fn round(service: &ReplicationService, record: &Replication) -> Result<(), ApiError> {
     let host = &service.server.host;
     let own: Vec<VolumeId> = record.parts.iter().map(|part| part.volume.id.clone()).collect();
+    if SnapshotSet::read(host, record).is_none_or(|(set, _)| record.parts.iter().any(|it| set.content_of(it).is_none()))
+    {
+        renames::follow(service, &records::read(&service.server.replica, &ALL_KINDS)?).await?;
+    }
     let mut before = Vec::new();
     for id in &own {
         before.push(host.replicas.pieces(id).await.map_err(failed)?);
@@ -132,7 +138,7 @@ pub async fn round(service: &ReplicationService, record: &Replication) -> Result
         Err(error) => return Err(failed(discard_earlier_attempts(host, record, &before).await.err().unwrap_or(error))),
     };
     let set = SnapshotSet { parts: record.parts.iter().cloned().zip(contents).collect() };
-    set.save(host, record, as_of)?;
+    set.save(&super::files::path_of(host, &record.instance, record.uid), as_of)?;
     for (part, content) in &set.parts {
         host.replicas.retain(&part.volume.id, &content.pieces()).await.map_err(failed)?;
     }

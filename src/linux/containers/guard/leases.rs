@@ -5,17 +5,21 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use seedbed_model::decode;
 use serde::{Deserialize, Serialize};
 
 use crate::background::in_background;
-use crate::containers::record::{Folder, boot_id};
+use crate::containers::record::Folder;
 use crate::files::Files;
+use crate::process::boot_id;
 use seedbed_host::replication::{ContainerLease, no_lease};
 use seedbed_host::{HostError, StepContext};
 
 const LEASES: &str = "leases.json";
 /// The same leases as ended ones, on the disk.
 const AFTER_BOOT: &str = "after-boot.json";
+/// The file in a container's folder with the init that is shutting down for a halt of the machine.
+const HALTING: &str = "halting.json";
 
 #[derive(Serialize, Deserialize)]
 struct LeaseFile {
@@ -61,7 +65,7 @@ pub fn has_ended(folder: &Folder) -> bool {
 
 /// Refuses to start or to thaw such a container.
 pub fn must_hold(folder: &Folder, doing: &str) -> Result<(), HostError> {
-    if has_ended(folder) { Err(no_lease(doing)) } else { Ok(()) }
+    if has_ended(folder) && !is_halting(folder) { Err(no_lease(doing)) } else { Ok(()) }
 }
 
 /// The machine's ends of the interfaces that a container has, or is about to get.
@@ -72,4 +76,16 @@ pub fn links_of(folder: &Folder) -> Vec<String> {
     names.sort();
     names.dedup();
     names
+}
+
+/// Lets a container finish its shutdown when its lease ends. It still loses its network.
+pub fn allow_shutdown(folder: &Folder) {
+    let _it_is_killed_otherwise =
+        folder.write(HALTING, &serde_json::json!(folder.running().map(|it| it.init)).to_string());
+}
+
+/// Whether that holds for its present run.
+pub fn is_halting(folder: &Folder) -> bool {
+    let marked = std::fs::read_to_string(folder.path(HALTING)).unwrap_or_default();
+    folder.running().is_some_and(|it| decode::text(&marked).ok() == Some(it.init))
 }

@@ -71,7 +71,7 @@ fn freeze(state: &Path, folder: &Folder, cgroups: &Cgroups) -> Vec<String> {
         let fencing = Fencing { init, has_frozen: !cgroups.is_frozen(init.pid), links: links.clone() };
         let _a_full_disk_must_not_prevent_the_freeze = fenced(state).write(&folder.name, &fencing);
     }
-    cgroups.set_frozen(init.pid, true);
+    cgroups.set_frozen(init.pid, !leases::is_halting(folder));
     links
 }
 
