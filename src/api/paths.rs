@@ -70,6 +70,10 @@ pub const BACKUPS: &str = "/1.0/seedbed/backups";
 pub const BACKUP_FILE: &str = "/1.0/seedbed/backups/file";
 /// Verifies one.
 pub const BACKUP_VERIFY: &str = "/1.0/seedbed/backups/verify";
+/// Checks the repository of a backup target.
+pub const BACKUP_CHECK: &str = "/1.0/seedbed/backups/check";
+/// The backups of an object, with the rules that keep them.
+pub const BACKUP_RETENTION: &str = "/1.0/seedbed/backups/retention";
 /// Restores one.
 pub const BACKUP_RESTORE: &str = "/1.0/seedbed/backups/restore";
 /// Gives up a restore.

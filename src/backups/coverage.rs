@@ -1,14 +1,15 @@
 //! What is backed up: the objects that name a target, each with the volumes that belong to it. Pure, but for [`read`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, TARGET, covers_all, exclusions};
+use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use serde_json::json;
 
 use crate::layout::{BackupDescription, BackupPart, DescribedObject};
 use seedbed_api::ApiError;
 use seedbed_host::backups::BackupRepository;
 use seedbed_kinds::backup_target::{BackupTarget, BackupTargetSpec};
-use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, TARGET};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{self, Expanded, Instance};
 use seedbed_kinds::profile::Profile;
@@ -36,6 +37,7 @@ pub const KINDS: [&str; 8] = [
 
 /// The fields that a restored object gets.
 const DESCRIBED: [&str; 6] = ["description", "architecture", directives::IMAGE, "profiles", "config", "devices"];
+const OF_SERVICES: [&str; 3] = [FILES, HEALTH, AFTER];
 
 /// The objects of [`KINDS`].
 pub fn read(replica: &Replica) -> Result<ClusterState, ApiError> {
@@ -49,19 +51,31 @@ pub struct BackupSet<'a> {
     /// Its keys and devices, with those of its profiles.
     pub expanded: Expanded,
     pub volumes: Vec<&'a Object>,
+    /// The attached volumes that `backups.exclude` covers as a whole. They are neither backed up nor restored with it.
+    pub skipped: Vec<&'a Object>,
 }
 
 impl<'a> BackupSet<'a> {
     pub fn of(subject: &'a Object, state: &'a ClusterState) -> Self {
         let Some(spec) = is_instance(&subject.key).then(|| subject.spec.read().ok()).flatten() else {
             let expanded = Expanded { config: subject.spec.config(), ..Expanded::default() };
-            return Self { subject, expanded, volumes: Vec::new() };
+            return Self { subject, expanded, volumes: Vec::new(), skipped: Vec::new() };
         };
         let expanded = instance::expanded(&subject.key, &spec, state);
         let volume = |device| state.get(&attached(device, &subject.key.project, state)?.located(member_of(subject)?));
-        let volumes: BTreeMap<&Key, &Object> =
-            expanded.devices.values().filter_map(volume).map(|it| (&it.key, it)).collect_map();
-        Self { subject, volumes: volumes.into_values().collect(), expanded }
+        let is_skipped = |device: &Config| {
+            device.value("path").is_some_and(|path| {
+                exclusions(&expanded.config)
+                    .filter_map(|it| it.strip_prefix(path.trim_end_matches('/')))
+                    .any(covers_all)
+            })
+        };
+        let [volumes, skipped] = [false, true].map(|skips| {
+            let devices = expanded.devices.values().filter(|device| is_skipped(device) == skips);
+            let by_key: BTreeMap<&Key, &Object> = devices.filter_map(volume).map(|it| (&it.key, it)).collect_map();
+            by_key.into_values().collect()
+        });
+        Self { subject, volumes, skipped, expanded }
     }
 
     /// The sets that name a target.
@@ -87,11 +101,37 @@ impl<'a> BackupSet<'a> {
         self.objects().map(|object| BackupPart::of(object, cluster)).collect()
     }
 
+    /// The patterns that are left out, as paths in the backup. One of an instance that begins with the path of a volume is
+    /// about that volume.
+    pub fn excluded(&self, state: &ClusterState) -> Vec<String> {
+        let below = |object, pattern: &str| format!("{}{pattern}", BackupPart::of(object, "").top());
+        let mut all: BTreeSet<String> = exclusions(&self.expanded.config).map(|it| below(self.subject, it)).collect();
+        for volume in &self.volumes {
+            all.extend(exclusions(&volume.spec.config()).map(|it| below(volume, it)));
+            let attaches =
+                |device: &&Config| attached(device, &self.subject.key.project, state) == Some(volume.key.unlocated());
+            for path in self.expanded.devices.values().filter(attaches).filter_map(|it| it.value("path")) {
+                let inner =
+                    exclusions(&self.expanded.config).filter_map(|it| it.strip_prefix(path.trim_end_matches('/')));
+                all.extend(inner.filter(|it| it.starts_with('/')).map(|it| below(volume, it)));
+            }
+        }
+        all.into_iter().collect()
+    }
+
     pub fn description(&self) -> BackupDescription {
         let describe = |object: &Object| {
-            let fields = DESCRIBED.into_iter().filter_map(|it| Some((it.to_owned(), json!(object.spec.0.get(it)?))));
+            let fields = |names: &[&str]| {
+                Spec(
+                    names
+                        .iter()
+                        .filter_map(|it| Some(((*it).to_owned(), json!(object.spec.0.get(*it)?))))
+                        .collect_map(),
+                )
+            };
             let mut described = DescribedObject {
-                spec: Spec(fields.collect_map()),
+                spec: fields(&DESCRIBED),
+                service: fields(&OF_SERVICES),
                 secrets: object.applied.iter().flat_map(secrets::marked).map(str::to_owned).collect(),
                 ..DescribedObject::default()
             };
@@ -160,4 +200,14 @@ pub fn repository_of(target: Option<&Object>, name: &str) -> Result<BackupReposi
 /// The same by its name.
 pub fn repository(state: &ClusterState, name: &str) -> Result<BackupRepository, ApiError> {
     repository_of(state.get(&BackupTarget::key(name)), name)
+}
+
+/// The same for a change of its content.
+pub fn writable(state: &ClusterState, name: &str) -> Result<BackupRepository, ApiError> {
+    let refusal = || {
+        ApiError::conflict(format!(
+            "the backup target `{name}` has `read_only: true`; see: seedbed backup target show {name}"
+        ))
+    };
+    Some(repository(state, name)?).filter(|it| !it.is_read_only).ok_or_else(refusal)
 }

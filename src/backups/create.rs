@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Map, json};
+use seedbed_model::{ClusterState, CollectMap as _, Key, Object, Timestamp, millis};
+use seedbed_service::operations::handle::{Outcome, with_warnings};
+use serde_json::json;
 
 use crate::coverage::{self, BackupSet, has_files, is_instance, member_of, with_data};
 use crate::journal::{JobJournal, Leftovers, run_hook, unwritten};
@@ -17,9 +19,7 @@ use seedbed_kinds::backups::{
 };
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{is_fingerprint, machine_name, written_root};
-use seedbed_model::{ClusterState, Key, Object, Timestamp, millis};
 use seedbed_service::machine::failed;
-use seedbed_service::operations::handle::Outcome;
 use seedbed_service::{ServerCore, rfc3339};
 
 /// Who wants a backup.
@@ -48,6 +48,7 @@ pub fn ready_set<'a>(key: &Key, state: &'a ClusterState) -> Result<BackupSet<'a>
             next.unwrap_or_default()
         )));
     }
+    coverage::writable(state, set.target().unwrap_or_default())?;
     if let Some(it) = set.objects().find(|it| !has_files(it) || it.is_moving() || BackupRestore::is_open(it)) {
         return Err(ApiError::conflict(format!("{} is being created, moved or restored; see: seedbed status", it.key)));
     }
@@ -76,7 +77,7 @@ pub async fn back_up_database(job: JobContext, target: Object, database: Databas
         let (path, member) = (journal.tree().join(DATABASE), service.server.replica.node().name.to_string());
         let copy = async { tokio::io::copy(&mut stream, &mut tokio::fs::File::create(&path).await?).await };
         copy.await.map_err(unwritten(&path))?;
-        let backup = BackupUpload { directory: journal.tree(), trees: Vec::new(), tags, member, parent: None };
+        let backup = BackupUpload { directory: journal.tree(), tags, member, ..BackupUpload::default() };
         let uploaded = service.server.host.backups.upload(&repository, &backup, &job.step).await;
         journal.end();
         Ok(Written { summary: uploaded.map_err(failed)?, taken_at, frozen_ms: 0 })
@@ -92,11 +93,17 @@ async fn conclude(
     written: Result<Written, ApiError>,
 ) -> Outcome {
     let (server, subject) = (&job.service.server, objects[0]);
-    let Written { summary: UploadSummary { id, bytes, added_bytes }, taken_at, frozen_ms } = match written {
+    let Written { summary: UploadSummary { id, bytes, added_bytes, warnings }, taken_at, frozen_ms } = match written {
         Ok(written) => written,
         Err(error) => return Err(records::failed(job, (subject, to), BackupActivity::Backup, error).await),
     };
-    let last = GoodBackup { id: id.clone(), taken_at, finished_at: server.replica.now(), is_inherited: false };
+    let last = GoodBackup {
+        id: id.clone(),
+        taken_at,
+        finished_at: server.replica.now(),
+        warnings: warnings.clone(),
+        ..GoodBackup::default()
+    };
     let edit = |status: &mut BackupStatus| {
         status.record(BackupActivity::Backup, None, last.finished_at);
         // The loops compute when the next one is due.
@@ -112,7 +119,7 @@ async fn conclude(
         ("added_bytes", json!(added_bytes)),
         ("frozen_ms", json!(frozen_ms)),
     ];
-    Ok(Map::from_iter(shown.map(|(name, value)| (name.to_owned(), value))))
+    Ok(shown.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(with_warnings(warnings)).collect_map())
 }
 
 async fn write_set(
@@ -131,7 +138,8 @@ async fn write_set(
     let _no_other_backup_runs = service.lock_files(names).await;
     job.step.report("opening the repository", 0, None);
     repository::ensure(service, &repository.target).await?;
-    let (parts, listed) = (set.parts(&cluster), search::list(&server.host, std::slice::from_ref(repository)).await?);
+    let (parts, listed) =
+        (set.parts(&cluster), search::list(&server.host, std::slice::from_ref(repository)).await?.backups);
     if requester == BackupTrigger::Schedule {
         refuse_namesakes(set, &listed, (state, &cluster))?;
     }
@@ -144,14 +152,17 @@ async fn write_set(
         std::fs::write(&path, format!("{:#}\n", json!(set.description()))).map_err(unwritten(&path))?;
         let (captured, taken_at) = capture(job, &volumes, hook(BEFORE), (&journal, &mut leftovers)).await?;
         let image = Some(set.subject.spec.text("image")).filter(|image| is_fingerprint(image));
+        let excluded = set.excluded(state);
         let backup = BackupUpload {
             directory: journal.tree(),
             trees: parts.iter().map(BackupPart::directory).zip(captured.directories()).collect(),
             tags: [
                 layout::tags(&parts, image.unwrap_or_default()),
                 layout::origin_tags(&Vec::from_iter(set.objects()), &cluster),
+                Vec::from_iter(layout::exclusion_tag(&excluded)),
             ]
             .concat(),
+            excluded,
             member: server.replica.node().name.to_string(),
             parent: listed.iter().rfind(|it| it.parts[0].series == parts[0].series).map(|it| it.id.clone()),
         };

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use data_encoding::HEXLOWER;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
-use seedbed_kinds::replication::TAKEOVER;
+use seedbed_kinds::replication::Takeover;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -35,7 +35,7 @@ pub struct BackupPart {
 }
 
 /// A backup in a target.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ListedBackup {
     pub target: String,
     pub id: String,
@@ -49,6 +49,8 @@ pub struct ListedBackup {
     pub writer: String,
     /// The last revision at which a failover or a restore has given earlier files to one of its objects.
     pub rewound_at: u64,
+    /// The digest of its exclusions; empty without any.
+    pub excluded: String,
 }
 
 /// What is needed to create the objects of a backup without their manifests.
@@ -64,6 +66,8 @@ pub struct BackupDescription {
 pub struct DescribedObject {
     /// The fields that a request to create it would have.
     pub spec: Spec,
+    /// The fields that only manifests have: `files`, `health` and `after`.
+    pub service: Spec,
     /// The keys that its manifest marks as secret.
     pub secrets: Vec<String>,
     /// Its storage pool.
@@ -117,6 +121,11 @@ impl BackupPart {
         VolumeName::of(&self.key).map_or_else(|| "root".to_owned(), of_volume)
     }
 
+    /// The directory that is `/` in the instance or the volume.
+    pub fn top(&self) -> String {
+        format!("{}/{}", self.directory(), if VolumeName::of(&self.key).is_some() { "files" } else { "rootfs" })
+    }
+
     /// The tag of the backups that are made of this object.
     fn subject_tag(&self) -> String {
         format!("series={}", self.series)
@@ -146,11 +155,16 @@ pub fn origin_tags(objects: &[&Object], cluster: &str) -> Vec<String> {
     ids.chain(rewound).chain([format!("cluster={}", writer(cluster))]).collect()
 }
 
+/// The tag of a backup that leaves these paths out.
+pub fn exclusion_tag(excluded: &[String]) -> Option<String> {
+    (!excluded.is_empty()).then(|| format!("excluded={}", digest(&excluded.join(","))))
+}
+
 /// See [`ListedBackup::rewound_at`]. A rebuild does not count: whoever asks for one gives the root up.
 fn rewound_at(object: &Object) -> Option<Revision> {
     let mut spec = object.spec.clone();
     spec.0.retain(|field, value| field != "restore" || value["snapshot"].as_u64().is_some_and(|it| it > 0));
-    data::last_overwrite(&spec).max(spec.0.contains_key(TAKEOVER).then_some(object.uid))
+    data::last_overwrite(&spec).max(Takeover::last_failover(object))
 }
 
 impl ListedBackup {
@@ -177,7 +191,13 @@ impl ListedBackup {
             image,
             writer,
             rewound_at,
+            excluded: value("excluded=").to_owned(),
         })
+    }
+
+    /// Whether the cluster with this id has written it. One without that tag counts if the cluster `has_begun` its series.
+    pub fn is_written_by(&self, cluster: &str, has_begun: bool) -> bool {
+        if self.writer.is_empty() { has_begun } else { self.writer == writer(cluster) }
     }
 
     /// The backup as the API shows it.
@@ -190,6 +210,7 @@ impl ListedBackup {
             member: self.member.clone(),
             object: keys.next().unwrap_or_default(),
             volumes: keys.collect(),
+            cluster: self.writer.clone(),
         }
     }
 }

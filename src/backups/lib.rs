@@ -4,8 +4,10 @@
 //! old backups. A restore is a request in the object, which its member fulfils like any other: see `kinds::backups`.
 
 mod catalog;
+mod check;
 mod coverage;
 mod create;
+mod expiry;
 mod journal;
 mod layout;
 mod leader_loop;

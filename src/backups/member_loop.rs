@@ -9,7 +9,7 @@ use crate::coverage::{self, BackupSet, has_files, member_of};
 use crate::create::{self, BackupTrigger, ready_set};
 use crate::layout::BackupPart;
 use crate::records::{self, AUTHOR, CHANGES_MAX};
-use crate::schedule::{may_begin, next_backup};
+use crate::schedule::{is_past, may_begin, next_backup};
 use crate::state::BackupService;
 use crate::{journal, verify};
 use seedbed_api::ApiError;
@@ -122,11 +122,11 @@ fn examine(
     let repository = coverage::repository(state, &target.key.name).ok()?;
     let mut status = records::current(state.get(&BackupStatus::key(&subject.key)), subject, &repository);
     let seed = BackupPart::of(subject, cluster).seed();
-    (status.within, status.due) =
-        (None, next_backup(&status, set.value(SCHEDULE).unwrap_or(SCHEDULE_DEFAULT), seed, now));
-    let verified_at = status.verified_at.unwrap_or(subject.created_at);
+    let next = next_backup(&status, set.value(SCHEDULE).unwrap_or(SCHEDULE_DEFAULT), seed, now);
+    (status.within, status.due) = (None, next.filter(|_| !repository.is_read_only));
+    let verified_at = status.verified_at.filter(|at| is_past(*at, now)).unwrap_or(subject.created_at);
     let verification =
-        set.value(VERIFY).filter(|_| status.last.is_some()).and_then(|it| next_time(it, seed, verified_at));
+        set.value(VERIFY).filter(|_| status.good().is_some()).and_then(|it| next_time(it, seed, verified_at));
     let changed_at = set.objects().chain([target]).map(|object| object.updated_at).max()?;
     // The command before a backup may need the service.
     let is_starting = subject.assigned().any(|(_, placement)| placement.condition.reason == ReasonCode::Starting);

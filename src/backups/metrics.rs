@@ -20,10 +20,10 @@ pub fn metrics(replica: &Replica) -> Result<Vec<MetricFamily>, ApiError> {
     let failing = all.iter().flat_map(|status| {
         BackupActivity::ALL.map(|activity| {
             let labels = [labels(status), vec![("activity", activity.word().to_owned())]].concat();
-            (labels, f64::from(u8::from(status.failures.contains_key(&activity))))
+            (labels, f64::from(u8::from(status.is_failing(activity))))
         })
     });
-    let last = times(|status| Some(status.last.as_ref()?.taken_at));
+    let last = times(|status| Some(status.good()?.taken_at));
     let families = [
         gauge("seedbed_backup_last_success_timestamp_seconds", "When the last complete backup was taken.", last),
         gauge("seedbed_backup_due_timestamp_seconds", "When the next backup is due.", times(|status| status.due)),

@@ -9,15 +9,17 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
+use seedbed_kinds::backup_target::{BackupTarget, BackupTargetSpec};
+use seedbed_service::{Caller, ServerCore, store_failed, typed};
 use serde_json::Map;
 use tokio::io::AsyncReadExt as _;
 
-use crate::coverage::{self, attached, is_instance, member_of};
+use crate::coverage::{self, attached, member_of};
 use crate::create::{self, BackupTrigger};
 use crate::layout::{DATABASE, database_key};
 use crate::search::{self, ChosenBackup, NamedObject};
 use crate::state::{BackupService, DatabaseSource};
-use crate::{repository, restore, verify};
+use crate::{check, expiry, repository, restore, verify};
 use seedbed_api::backup_targets::{BackupSelector, BackupVerifyPost};
 use seedbed_api::{ApiError, Operation, internal, paths};
 use seedbed_host::backups::RepositoryTask;
@@ -26,11 +28,9 @@ use seedbed_http::server::query::RequestQuery;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_http::server::streaming::body_of;
 use seedbed_kinds::Resource as _;
-use seedbed_kinds::backup_target::BackupTarget;
 use seedbed_model::{ClusterState, MemberName};
 use seedbed_service::machine::failed;
 use seedbed_service::wire::parse;
-use seedbed_service::{Caller, ServerCore, store_failed};
 
 /// What the handlers get.
 #[derive(Clone)]
@@ -47,6 +47,8 @@ pub fn routes(service: Arc<BackupService>, database: DatabaseSource) -> Router {
         .route(paths::BACKUPS, get(list).post(back_up).delete(delete))
         .route(paths::BACKUP_FILE, get(file))
         .route(paths::BACKUP_VERIFY, post(verify))
+        .route(paths::BACKUP_CHECK, post(check))
+        .route(paths::BACKUP_RETENTION, get(retention))
         .route(paths::BACKUP_RESTORE, post(restore))
         .route(paths::BACKUP_CANCEL, post(cancel))
         .route(paths::BACKUP_SITE, post(site))
@@ -81,7 +83,13 @@ async fn list(State(it): Routed, Extension(caller): Extension<Caller>, query: Re
     let (server, BackupSelector { object, from, .. }) = (&it.service.server, selector(&query));
     let (state, cluster) = (coverage::read(&server.replica)?, server.replica.cluster_id()?);
     let object = (!object.is_empty()).then(|| NamedObject::of(&object, &state)).transpose()?;
-    let mut all = search::list(&server.host, &search::repositories(&state, &from, object.as_ref())?).await?;
+    let repositories = search::repositories(&state, &from, object.as_ref())?;
+    let contents = search::list(&server.host, &repositories).await?;
+    check::note_missing(server, &state, &contents, false).await;
+    for repository in repositories.iter().filter(|_| contents.damage().is_some()) {
+        let _the_status_shows_it = check::compare(server, &repository.target).await;
+    }
+    let mut all = contents.backups;
     all.retain(|backup| {
         object.as_ref().is_none_or(|object| backup.parts.iter().any(|part| object.matches(part, &cluster)))
     });
@@ -103,6 +111,7 @@ async fn back_up(
             names.first().filter(|_| names.len() == 1).and_then(|it| state.get(&BackupTarget::key(&it.target)));
         let target =
             target.ok_or_else(|| ApiError::bad_request("there are several backup targets: name one with --to"))?;
+        coverage::writable(&state, &target.key.name)?;
         let work = |job| create::back_up_database(job, target.clone(), it.database);
         return started(&it.service.start("Backing up the database", &target.key, work));
     }
@@ -134,6 +143,20 @@ async fn verify(
     started(&it.service.start("Verifying backup", &object.key, |job| verify::verify(job, post)))
 }
 
+async fn check(State(it): Routed, Extension(caller): Extension<Caller>, body: Bytes) -> Result<Response, ApiError> {
+    caller.trusted()?;
+    let (BackupSelector { from, .. }, state) = (parse(&body)?, current(&it.service.server).await?);
+    let missing =
+        || ApiError::not_found(format!("there is no backup target `{from}`; to see all: seedbed backup target list"));
+    let target = state.get(&BackupTarget::key(&from)).ok_or_else(missing)?;
+    started(&it.service.start("Checking backup target", &target.key, |job| check::check(job, target.clone())))
+}
+
+async fn retention(State(it): Routed, Extension(caller): Extension<Caller>, query: RequestQuery) -> ApiResult {
+    caller.trusted()?;
+    ApiResponse::of(&expiry::preview(&it.service.server, &selector(&query), query.value("keep")).await?)
+}
+
 async fn delete(
     State(it): Routed,
     Extension(caller): Extension<Caller>,
@@ -143,11 +166,18 @@ async fn delete(
     let (server, BackupSelector { backup: id, from, .. }) = (&it.service.server, selector(&query));
     let state = current(server).await?;
     let all = search::list(&server.host, &search::repositories(&state, &from, None)?).await?;
-    let backup = all.into_iter().find(|backup| search::is_id_of(&id, backup));
+    let backup = all.backups.into_iter().find(|backup| search::is_id_of(&id, backup));
     let backup = backup.ok_or_else(|| {
         ApiError::not_found(format!("there is no backup `{id}`; to see all: seedbed backup list --all"))
     })?;
-    let repository = coverage::repository(&state, &backup.target)?;
+    let repository = coverage::writable(&state, &backup.target)?;
+    let target = state.get(&BackupTarget::key(&backup.target)).map(typed::<BackupTargetSpec>).transpose()?;
+    if target.is_some_and(|it| it.protects(&backup.id)) {
+        return Err(ApiError::conflict(format!(
+            "the backup {id} is protected: first remove it from `protected_backups` of the target `{}`",
+            backup.target
+        )));
+    }
     started(&it.service.start("Deleting backup", &BackupTarget::key(&backup.target), async move |job| {
         let server = &job.service.server;
         server
@@ -195,15 +225,12 @@ async fn path_in(
     if part.key == database_key() {
         return Ok(DATABASE.to_owned());
     }
-    let mut mounts =
-        vec![(Vec::new(), format!("{}/{}", part.directory(), if is_instance(&part.key) { "rootfs" } else { "files" }))];
+    let mut mounts = vec![(Vec::new(), part.top())];
     let described = chosen.description(&server.host).await?.objects.remove(&part.key.to_string()).unwrap_or_default();
     for device in described.disks.values() {
         let key = attached(device, &part.key.project, state);
         let volume = chosen.parts().iter().find(|it| Some(it.key.unlocated()) == key);
-        mounts.extend(
-            volume.map(|it| (steps(device.value("path").unwrap_or_default()), format!("{}/files", it.directory()))),
-        );
+        mounts.extend(volume.map(|it| (steps(device.value("path").unwrap_or_default()), it.top())));
     }
     let (at, top) = mounts.into_iter().filter(|(at, _)| path.starts_with(at)).max().unwrap_or_default();
     Ok([&[top], &path[at.len()..]].concat().join("/"))

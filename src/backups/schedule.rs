@@ -21,8 +21,7 @@ pub fn is_past(at: Timestamp, now: Timestamp) -> bool {
 pub fn next_backup(status: &BackupStatus, schedule: &str, seed: u64, now: Timestamp) -> Option<Timestamp> {
     // A new site finds backups by the present name.
     match status
-        .last
-        .as_ref()
+        .good()
         .filter(|last| !last.is_inherited)
         .map(|last| last.taken_at)
         .into_iter()
@@ -77,7 +76,7 @@ mod tests {
             id: "1".into(),
             taken_at: Timestamp(HOUR),
             finished_at: Timestamp(HOUR),
-            is_inherited: false,
+            ..GoodBackup::default()
         });
         assert_eq!(next_backup(&status, "0 * * * *", 0, now), Some(Timestamp(2 * HOUR)));
         status.cancelled_at = Some(now);

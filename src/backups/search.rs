@@ -34,6 +34,59 @@ pub struct ChosenBackup {
     pub repository: BackupRepository,
 }
 
+/// The content of some targets.
+#[derive(Default)]
+pub struct TargetContents {
+    /// The oldest comes first.
+    pub backups: Vec<ListedBackup>,
+    /// The target and the id of each backup that cannot be read.
+    unreadable: Vec<(String, String)>,
+    targets: Vec<String>,
+}
+
+impl TargetContents {
+    /// The message about the backups that cannot be read.
+    pub fn damage(&self) -> Option<String> {
+        let (target, id) = self.unreadable.first()?;
+        Some(match self.unreadable.len() - 1 {
+            0 => format!("the backup {id} in {target} cannot be read"),
+            more => format!("the backup {id} in {target} and {more} more cannot be read"),
+        })
+    }
+
+    /// Whether it lacks the last backup of a status that was read before it; `None` if the status is about another target.
+    pub fn lacks(&self, status: &BackupStatus) -> Option<bool> {
+        let last = status.last.as_ref().filter(|_| self.targets.contains(&status.target))?;
+        Some(!self.backups.iter().any(|it| it.id == last.id && it.target == status.target))
+    }
+
+    /// Why the latest backup of an object may not be among these.
+    pub fn doubt(&self, key: &Key, state: &ClusterState) -> Option<String> {
+        let statuses = state.of_kind(BackupStatus::KIND).filter_map(BackupStatus::of);
+        let mut own = statuses.filter(|it| it.object.unlocated() == key.unlocated());
+        let missing = own.find(|it| self.lacks(it) == Some(true)).and_then(|it| Some((it.last?.id, it.target)));
+        let damage = self.damage().map(|it| format!("{it}, and may be the latest of {key}"));
+        damage.or(missing.map(|(id, target)| format!("{id}, the latest backup of {key}, is missing from {target}")))
+    }
+}
+
+/// Why the latest backup of a series may be that of a drill: a cluster that had the series earlier went on beside its writer.
+pub fn rivalry(
+    backups: &[ListedBackup],
+    (latest, part): (&ListedBackup, &BackupPart),
+    cluster: &str,
+) -> Option<String> {
+    let series = backups.iter().filter(|it| it.parts.iter().any(|it| it.series == part.series));
+    let writers: Vec<&str> = series.map(|it| it.writer.as_str()).filter(|it| !it.is_empty()).collect();
+    let (before, since) = writers.split_at(writers.iter().position(|it| *it == latest.writer)?);
+    let rival = since.iter().find(|it| before.contains(it)).filter(|_| !latest.is_written_by(cluster, false))?;
+    Some(format!(
+        "the cluster {rival} and the later cluster {} have both gone on backing up {}",
+        latest.writer,
+        part.key.unlocated()
+    ))
+}
+
 impl<'a> NamedObject<'a> {
     /// Reads a key. A volume needs its member only if several members have one of the name.
     pub fn of(text: &str, state: &'a ClusterState) -> Result<Self, ApiError> {
@@ -65,7 +118,7 @@ impl<'a> NamedObject<'a> {
         part.key.unlocated() == self.key.unlocated() || self.series(cluster).as_ref() == Some(&part.series)
     }
 
-    /// The latest of these backups that has the data of the object, or else its key, or else its name.
+    /// The latest of these backups that has the data of the object, or else its key, or else its name. This cluster's own come first.
     pub fn latest<'b>(
         &self,
         backups: &'b [ListedBackup],
@@ -76,7 +129,10 @@ impl<'a> NamedObject<'a> {
         let latest_of = |series: &String| all().find(|(_, part)| part.series == *series && self.matches(part, cluster));
         // The data that had this key may have failed over to another member since.
         let of_key = || latest_of(&all().find(|(_, part)| part.key == self.key)?.1.series);
-        if let Some(found) = series.as_ref().and_then(latest_of).or_else(of_key) {
+        let has_begun = self.stored.is_some_and(|it| Some(BackupPart::own_series(it, cluster)) == series);
+        let own =
+            all().find(|(it, part)| Some(&part.series) == series.as_ref() && it.is_written_by(cluster, has_begun));
+        if let Some(found) = own.or_else(|| series.as_ref().and_then(latest_of)).or_else(of_key) {
             return Ok(Some(found));
         }
         let mut named = all().filter(|(_, part)| part.key.unlocated() == self.key.unlocated());
@@ -117,8 +173,8 @@ pub fn repositories(
 }
 
 /// The backups in these repositories, the oldest first.
-pub async fn list(host: &Host, repositories: &[BackupRepository]) -> Result<Vec<ListedBackup>, ApiError> {
-    let mut all = Vec::new();
+pub async fn list(host: &Host, repositories: &[BackupRepository]) -> Result<TargetContents, ApiError> {
+    let mut all = TargetContents::default();
     for repository in repositories {
         let stored = host.backups.list(repository).await.map_err(failed).map_err(|mut error| {
             if repositories.len() > 1 {
@@ -126,9 +182,12 @@ pub async fn list(host: &Host, repositories: &[BackupRepository]) -> Result<Vec<
             }
             error
         })?;
-        all.extend(stored.into_iter().filter_map(|backup| ListedBackup::read(&repository.target, backup)));
+        all.targets.push(repository.target.clone());
+        all.unreadable.extend(stored.unreadable.into_iter().map(|id| (repository.target.clone(), id)));
+        all.backups
+            .extend(stored.backups.into_iter().filter_map(|backup| ListedBackup::read(&repository.target, backup)));
     }
-    all.sort_by_key(|backup| backup.taken_at);
+    all.backups.sort_by_key(|backup| backup.taken_at);
     Ok(all)
 }
 
@@ -145,9 +204,16 @@ pub async fn choose(
     BackupSelector { backup: id, from, .. }: &BackupSelector,
 ) -> Result<ChosenBackup, ApiError> {
     let repositories = repositories(state, from, Some(object))?;
-    let mut all = list(&server.host, &repositories).await?;
-    all.retain(|backup| id.is_empty() || is_id_of(id, backup));
-    let Some((backup, part)) = object.latest(&all, &server.replica.cluster_id()?)? else {
+    let (contents, cluster) = (list(&server.host, &repositories).await?, server.replica.cluster_id()?);
+    let all: Vec<_> = contents.backups.iter().filter(|it| id.is_empty() || is_id_of(id, it)).cloned().collect();
+    let latest = object.latest(&all, &cluster)?;
+    let doubt = contents.doubt(&object.key, state).or_else(|| rivalry(&all, latest?, &cluster));
+    if let Some(doubt) = doubt.filter(|_| id.is_empty() || latest.is_none()) {
+        return Err(ApiError::conflict(format!(
+            "{doubt}; choose one with --backup ID, from: seedbed backup list --all"
+        )));
+    }
+    let Some((backup, part)) = latest else {
         let targets: Vec<&str> = repositories.iter().map(|it| it.target.as_str()).collect();
         let (key, targets, id) = (&object.key, targets.join(", "), format!("backup {id}"));
         let text =
@@ -199,7 +265,15 @@ mod tests {
     fn backup(id: &str, key: &str, series: &str) -> ListedBackup {
         let parts = vec![BackupPart { key: key.parse().expect("a key"), series: series.to_owned() }];
         let (target, member, image) = Default::default();
-        ListedBackup { target, id: id.to_owned(), taken_at: Timestamp(0), member, parts, image }
+        ListedBackup {
+            target,
+            id: id.to_owned(),
+            taken_at: Timestamp(0),
+            member,
+            parts,
+            image,
+            ..ListedBackup::default()
+        }
     }
 
     fn latest(key: &str, stored: Option<&Object>, backups: &[ListedBackup]) -> Result<Option<String>, u16> {

@@ -32,7 +32,8 @@ pub async fn verify(job: JobContext, post: BackupVerifyPost) -> Outcome {
         return Err(ApiError::bad_request(text));
     }
     let verified = async {
-        let chosen = search::choose(server, &state, &object, &post.selector).await?;
+        let mut chosen = search::choose(server, &state, &object, &post.selector).await?;
+        chosen.repository.is_uncached = true;
         restore_parts(&job, &chosen, &post.pool).await.map(|()| chosen)
     };
     let verified = Box::pin(verified).await;

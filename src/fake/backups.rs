@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use seedbed_host::backups::{
+    BackupRepository, BackupTree, BackupUpload, Backups, CapturedVolumes, NoBackups, RepositoryListing, RepositoryTask,
+    RestoredVolume, StoredBackup, UploadSummary,
+};
 
 use super::volumes::{FakeContent, FakeVolumes};
-use seedbed_host::backups::{
-    BackupRepository, BackupTree, BackupUpload, Backups, CapturedVolumes, NoBackups, RepositoryTask, RestoredVolume,
-    StoredBackup, UploadSummary,
-};
 use seedbed_host::{
     ByteStream, DesiredVolume, Disturbance, HostError, HostFuture, Overwrite, StepContext, VolumeId, VolumeSource,
     Volumes,
@@ -57,8 +57,9 @@ impl Backups for FakeBackups {
         Box::pin(ready(Ok(())))
     }
 
-    fn list<'a>(&'a self, _: &'a BackupRepository) -> HostFuture<'a, Vec<StoredBackup>> {
-        Box::pin(ready(Ok(self.repository.0.lock().iter().map(|(it, _)| it.clone()).collect())))
+    fn list<'a>(&'a self, _: &'a BackupRepository) -> HostFuture<'a, RepositoryListing> {
+        let backups = self.repository.0.lock().iter().map(|(it, _)| it.clone()).collect();
+        Box::pin(ready(Ok(RepositoryListing { backups, unreadable: Vec::new() })))
     }
 
     fn capture(

@@ -13,8 +13,8 @@ pub trait Backups: Send + Sync {
     /// Creates the repository, unless it exists.
     fn initialize<'a>(&'a self, repository: &'a BackupRepository) -> HostFuture<'a, ()>;
 
-    /// All backups that Seedbed has written to a repository, the oldest first. It needs no lock.
-    fn list<'a>(&'a self, repository: &'a BackupRepository) -> HostFuture<'a, Vec<StoredBackup>>;
+    /// The backups in a repository. It needs no lock.
+    fn list<'a>(&'a self, repository: &'a BackupRepository) -> HostFuture<'a, RepositoryListing>;
 
     /// Copies volumes at one moment. The containers are frozen meanwhile, unless a single snapshot does it.
     fn capture<'a>(
@@ -80,7 +80,7 @@ pub trait CapturedVolumes: Send + Sync {
 }
 
 /// How a member reaches the repository of a backup target. It has no secret, only the paths of files that do.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BackupRepository {
     /// The name of the target.
     pub target: String,
@@ -92,6 +92,19 @@ pub struct BackupRepository {
     pub environment_file: Option<PathBuf>,
     /// The extended options of restic.
     pub options: BTreeMap<String, String>,
+    /// Whether nothing may be written to it, not even a lock.
+    pub is_read_only: bool,
+    /// Whether it is read as a new machine would, without this one's cache.
+    pub is_uncached: bool,
+}
+
+/// The content of a repository.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RepositoryListing {
+    /// The backups that Seedbed has written, the oldest first.
+    pub backups: Vec<StoredBackup>,
+    /// The ids of the backups that cannot be read. They may be of any object, and of any time.
+    pub unreadable: Vec<String>,
 }
 
 /// A backup in a repository.
@@ -108,7 +121,7 @@ pub struct StoredBackup {
 }
 
 /// A backup to write.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct BackupUpload {
     /// The directory that is backed up. Nobody else uses it.
     pub directory: PathBuf,
@@ -120,6 +133,8 @@ pub struct BackupUpload {
     pub member: String,
     /// The backup whose unchanged files need not be read again.
     pub parent: Option<String>,
+    /// Patterns for the relative paths that are left out.
+    pub excluded: Vec<String>,
 }
 
 /// The result of an upload.
@@ -131,6 +146,8 @@ pub struct UploadSummary {
     pub bytes: u64,
     /// How many bytes were new to the repository, before compression.
     pub added_bytes: u64,
+    /// What the backup may not restore as it was.
+    pub warnings: Vec<String>,
 }
 
 /// A file or directory of a backup.
@@ -155,13 +172,15 @@ pub struct RestoredVolume {
     pub keep_as: Option<DesiredVolume>,
 }
 
-/// A change of a repository.
+/// Work on a repository as a whole.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RepositoryTask {
     /// Deletes the backups with these ids.
     Delete(Vec<String>),
     /// Frees the data that no backup refers to.
     Prune,
+    /// Checks that it has all the data that its backups refer to.
+    Check,
     /// Removes the locks of processes that have ended.
     Unlock,
 }
@@ -211,7 +230,7 @@ impl Backups for NoBackups {
         refuse()
     }
 
-    fn list<'a>(&'a self, _: &'a BackupRepository) -> HostFuture<'a, Vec<StoredBackup>> {
+    fn list<'a>(&'a self, _: &'a BackupRepository) -> HostFuture<'a, RepositoryListing> {
         refuse()
     }
 

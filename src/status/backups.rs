@@ -72,7 +72,7 @@ impl BackupRow {
     }
 
     fn taken_at(&self) -> Option<Timestamp> {
-        self.status.last.as_ref().map(|last| last.taken_at)
+        self.status.good().map(|last| last.taken_at)
     }
 
     /// Whether it has no backup, and none is scheduled.
@@ -89,7 +89,7 @@ impl BackupRow {
     pub fn state(&self, display_time: &DisplayTime) -> &'static str {
         match &self.status {
             _ if self.is_lost => "Lost",
-            status if !status.failures.is_empty() => "Failing",
+            status if BackupActivity::ALL.into_iter().any(|it| status.is_failing(it)) => "Failing",
             status if status.is_overdue(display_time.moment()) => "Overdue",
             _ if self.is_off() => "Off",
             status if status.last.is_none() => "Waiting",
@@ -109,6 +109,16 @@ impl BackupRow {
                 status.last.is_some().then(|| (format!("{name} was lost with its member; {last}"), advice)),
             );
         }
+        let check_again = || format!("After a repair with restic: seedbed backup target check {}", status.target);
+        let unlisted =
+            status.listing_error.clone().filter(|_| !status.failures.contains_key(&BackupActivity::Verification));
+        let missing = status.last.as_ref().filter(|last| last.is_missing).map(|last| {
+            let subject = status.within.as_ref().map_or_else(|| arguments.clone(), seedbed_kinds::backups::arguments);
+            (
+                format!("{}, the last backup of {name}, is missing from {}", last.id, status.target),
+                format!("To make another: seedbed backup create {subject}"),
+            )
+        });
         let failed = status.failures.iter().map(|(activity, failure)| {
             let (target, since, error) = (&status.target, display_time.since(failure.since), &failure.error);
             let (what, advice) = match activity {
@@ -116,6 +126,9 @@ impl BackupRow {
                     format!("backup of {name} to {target}"),
                     format!("To try again: seedbed backup create {arguments}"),
                 ),
+                BackupActivity::Verification if status.is_of_database() => {
+                    (format!("check of {target}"), check_again())
+                }
                 BackupActivity::Verification => {
                     (format!("verification of {name}"), format!("To try again: seedbed backup verify {arguments}"))
                 }
@@ -130,7 +143,7 @@ impl BackupRow {
             let advice = "To see whether it is running: seedbed operation list".to_owned();
             (format!("the backup of {name} has been due for {}, {last}", display_time.since(due)), advice)
         });
-        failed.chain(overdue).collect()
+        failed.chain(missing).chain(unlisted.map(|error| (error, check_again()))).chain(overdue).collect()
     }
 
     /// The row for programs.
@@ -146,7 +159,8 @@ impl BackupRow {
             "target": status.target,
             "state": self.state(display_time),
             "within": status.within.as_ref().map(Key::to_string),
-            "backup": status.last.as_ref().map(|last| &last.id),
+            "backup": status.good().map(|last| &last.id),
+            "warnings": status.good().map_or(&[][..], |last| &last.warnings),
             "taken_at": self.taken_at().map(rfc3339),
             "due": status.due.map(rfc3339),
             "verified_at": status.verified_at.map(rfc3339),

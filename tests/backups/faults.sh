@@ -76,7 +76,9 @@ is_unharmed 1
 
 section "the stale lock of a killed prune"
 arm_index
-plain_restic prune >/dev/null 2>&1 &
+# Seedbed judges only the locks that have the host name of its own calls.
+own="seedbed-$(cat /proc/sys/kernel/random/boot_id)-$(stat -Lc %i /proc/self/ns/pid)"
+unshare --uts sh -c "hostname $own; exec restic -r repository -p restic.key --no-cache prune" >/dev/null 2>&1 &
 hold
 kill -9 "$held"
 wait

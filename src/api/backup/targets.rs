@@ -37,6 +37,19 @@ pub struct TargetBackup {
     pub object: String,
     /// The attached volumes that it includes.
     pub volumes: Vec<String>,
+    /// The cluster that wrote it; empty for the backups of release 6b3c8e9a.
+    #[serde(default)]
+    pub cluster: String,
+}
+
+/// A backup in a preview of retention.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RetainedBackup {
+    /// The backup.
+    #[serde(flatten)]
+    pub backup: TargetBackup,
+    /// Why it stays; empty if it is deleted.
+    pub kept_by: Vec<String>,
 }
 
 /// The request to restore a backup.
@@ -54,6 +67,8 @@ pub struct BackupRestorePost {
     pub pool: String,
     /// Whether the files of an existing object are replaced.
     pub overwrite: bool,
+    /// Whether the rules of this cluster may delete the backups that other clusters have made of the data so far.
+    pub take_over: bool,
 }
 
 /// The request to verify a backup.
@@ -87,6 +102,12 @@ pub struct SiteRestorePost {
     pub objects: Vec<Key>,
     /// Whether it only answers what it would restore.
     pub dry_run: bool,
+    /// Whether the rules of this cluster may delete the backups that other clusters have made of the data so far.
+    pub take_over: bool,
+    /// Only the backups of this cluster count; empty for all.
+    pub from_cluster: String,
+    /// Whether backups that are missing or cannot be read are passed over.
+    pub skip_unreadable: bool,
 }
 
 /// What becomes of an instance or a volume that has no files yet.

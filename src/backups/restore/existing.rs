@@ -64,7 +64,13 @@ pub async fn restore(
             must_allow(object, post)?;
             must_be_deletable(object, &state)?;
             must_be_unused(object, subject, &state)?;
-            let restore = request(&chosen.backup, part, &object.key, (&state, &cluster));
+            let restore = request(
+                &chosen.backup,
+                part,
+                &object.key,
+                (&state, &cluster),
+                post.take_over.then(|| server.replica.now()),
+            );
             changes.extend(store(object, restore, &chosen.backup.image, &state));
         }
         outcome = (restored.iter().map(|(object, _)| object.key.clone()).collect(), warnings);
@@ -87,7 +93,10 @@ fn must_be_deletable(object: &Object, state: &ClusterState) -> Result<(), ApiErr
 
 /// Only the instance that is restored is stopped for it.
 fn must_be_unused(volume: &Object, subject: &Object, state: &ClusterState) -> Result<(), ApiError> {
-    let uses = |it: &&Object| is_up(it) && BackupSet::of(it, state).volumes.iter().any(|used| used.key == volume.key);
+    let uses = |it: &&Object| {
+        let BackupSet { volumes, skipped, .. } = BackupSet::of(it, state);
+        is_up(it) && volumes.iter().chain(&skipped).any(|used| used.key == volume.key)
+    };
     let user =
         with_data(state).filter(|it| is_instance(&it.key) && it.key != subject.key && has_files(volume)).find(uses);
     user.map_or(Ok(()), |Object { key: user, .. }| {

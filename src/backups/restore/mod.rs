@@ -5,6 +5,10 @@ mod existing;
 mod new_objects;
 pub mod site;
 
+use seedbed_host::backups::BackupRepository;
+use seedbed_kinds::tables::level;
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, Timestamp};
+use seedbed_service::commit::level_check;
 use serde_json::json;
 
 use crate::coverage::{self, has_files, with_data};
@@ -15,7 +19,6 @@ use seedbed_api::ApiError;
 use seedbed_api::backup_targets::{BackupRestorePost, TargetBackup};
 use seedbed_kinds::backups::{BackupRestore, BackupStatus, FROM_BACKUP, arguments};
 use seedbed_kinds::instance::{is_fingerprint, power};
-use seedbed_model::{Change, ClusterState, Expect, Key, Object};
 use seedbed_service::objects::records::revised;
 use seedbed_service::operations::follow::follow;
 use seedbed_service::operations::handle::{OperationHandle, Outcome, with_warnings};
@@ -44,11 +47,27 @@ pub async fn begin(server: &ServerCore, caller: &Caller, post: &BackupRestorePos
         existing::must_allow(stored, post)?;
     }
     let chosen = search::choose(server, &state, &object, &post.selector).await?;
-    let (keys, warnings) = match stored {
+    post.take_over.then(|| must_allow_take_over(server, &chosen.repository)).transpose()?;
+    let (keys, mut warnings) = match stored {
         Some(stored) => existing::restore(server, caller, stored, &chosen, post).await?,
         None => Box::pin(new_objects::restore(server, caller, (&object.key, &state), &chosen, post)).await?,
     };
+    if !chosen.backup.excluded.is_empty() {
+        warnings.push(
+            "the backup lacks the paths that were in `backups.exclude`, and so do the restored objects".to_owned(),
+        );
+    }
     Ok(Restoration { keys, backup: chosen.backup.shown(), warnings })
+}
+
+fn must_allow_take_over(server: &ServerCore, from: &BackupRepository) -> Result<(), ApiError> {
+    if from.is_read_only {
+        return Err(ApiError::conflict(format!(
+            "the backups in `{}` cannot be taken over, because it has `read_only: true`",
+            from.target
+        )));
+    }
+    level_check::require(&server.replica, "taking backups over", level::RETIRING)
 }
 
 impl Restoration {
@@ -83,15 +102,17 @@ fn request(
     part: &BackupPart,
     key: &Key,
     (state, cluster): (&ClusterState, &str),
+    takes_over_at: Option<Timestamp>,
 ) -> BackupRestore {
     let has_series = |object: &Object| !object.is_lost() && BackupPart::of(object, cluster).series == part.series;
     let is_successor = part.key.unlocated() == key.unlocated() && !with_data(state).any(has_series);
-    let own = || BackupRestore::of(&state.get(key)?.spec)?.series;
+    let earlier = || BackupRestore::of(&state.get(key)?.spec);
     BackupRestore {
         target: backup.target.clone(),
         backup: backup.id.clone(),
         directory: part.directory(),
-        series: is_successor.then(|| part.series.clone()).or_else(own),
+        series: is_successor.then(|| part.series.clone()).or_else(|| earlier()?.series),
+        taken_over_at: takes_over_at.or_else(|| earlier()?.taken_over_at),
         request: state.revision,
         over: None,
     }

@@ -55,7 +55,13 @@ pub async fn restore(
     let mut keys = Vec::new();
     for object in objects.iter().rev() {
         let spec = object.spec(&volumes, state, (&chosen.backup.target, &post.pool));
-        let restore = request(&chosen.backup, object.part, &object.key, (state, &cluster));
+        let restore = request(
+            &chosen.backup,
+            object.part,
+            &object.key,
+            (state, &cluster),
+            post.take_over.then(|| server.replica.now()),
+        );
         if let Err(error) = object.create(server, caller, (&spec, &restore), &member).await {
             for path in keys.iter().filter_map(ObjectPath::of) {
                 change::delete(server, caller, &path).await?;
@@ -118,12 +124,17 @@ impl NewObject<'_> {
             config.insert(TARGET.to_owned(), target.to_owned());
         }
         spec.set_config(&config);
+        let is_copy = self.key.name != self.part.key.name;
         let moved = |device: &Config| {
             let volume =
                 attached(device, &self.part.key.project, state).and_then(|key| VolumeName::of(volumes.get(&key)?));
             let place = match volume {
                 Some(volume) => volume.as_device_keys(),
                 None if device.value("path") == Some("/") && !pool.is_empty() => Config::from([("pool", pool)]),
+                // The backup has skipped this volume, and a copy must not share it with the original.
+                None if is_copy && attached(device, &self.part.key.project, state).is_some() => {
+                    return Some(Config::from([("type", "none")]));
+                }
                 None => return None,
             };
             Some(device.overlaid(&place)).filter(|moved| moved != device)
@@ -154,6 +165,7 @@ impl NewObject<'_> {
             if let Command::Write(write) = &mut command
                 && let Some(Change::Put(put)) = write.changes.first_mut()
             {
+                put.spec.0.extend(self.described.service.0.clone());
                 put.spec.0.insert(FROM_BACKUP.to_owned(), json!(restore));
                 put.applied = (!marks.0.is_empty()).then(|| marks.clone());
             }

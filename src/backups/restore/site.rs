@@ -28,7 +28,9 @@ pub async fn prepare(
 ) -> Result<Vec<SiteRestoreItem>, ApiError> {
     server.replica.require_current().await?;
     let (state, cluster) = (coverage::read(&server.replica)?, server.replica.cluster_id()?);
-    let listed = search::list(&server.host, &repositories(post, &state)?).await?;
+    let repositories = repositories(post, &state)?;
+    let contents = search::list(&server.host, &repositories).await?;
+    let listed = of_cluster(&contents.backups, &post.from_cluster)?;
     let is_empty = |key: &&Key| state.get(key).is_none_or(|it| !has_files(it) && !BackupRestore::is_open(it));
     let keys: BTreeSet<&Key> =
         post.objects.iter().filter(|key| is_instance(key) || key.location.is_some()).filter(is_empty).collect();
@@ -39,8 +41,14 @@ pub async fn prepare(
         instances.into_iter().chain(volumes.into_iter().filter(|key| NamedObject::of(&key.to_string(), &state).is_ok()))
     {
         let object = NamedObject { key: key.clone(), stored: state.get(key) };
-        // A volume comes from the same moment as its instance, unless that backup is of a namesake on another member.
         let latest = object.latest(&listed, &cluster)?;
+        if let Some(doubt) = contents.doubt(key, &state).filter(|_| !post.skip_unreadable) {
+            return Err(ApiError::conflict(format!("{doubt}; to accept older or empty data, add --skip-unreadable")));
+        }
+        if let Some(rivalry) = latest.and_then(|it| search::rivalry(&listed, it, &cluster)) {
+            return Err(ApiError::conflict(format!("{rivalry}; choose one with --from-cluster")));
+        }
+        // A volume comes from the same moment as its instance, unless that backup is of a namesake on another member.
         let is_same =
             |(_, part): &(_, &crate::layout::BackupPart)| latest.is_some_and(|(_, it)| it.series == part.series);
         let found = object.latest(&of_instances, &cluster).ok().flatten().filter(is_same).or(latest);
@@ -53,7 +61,10 @@ pub async fn prepare(
                 .map(|(it, _)| it.shown()),
         });
         let Some((backup, part)) = found else { continue };
-        let mut restore = request(&backup, &part, key, (&state, &cluster));
+        let source = repositories.iter().find(|it| post.take_over && it.target == backup.target);
+        source.map(|it| super::must_allow_take_over(server, it)).transpose()?;
+        let mut restore =
+            request(&backup, &part, key, (&state, &cluster), post.take_over.then(|| server.replica.now()));
         restore.series = restore.series.filter(|it| series.insert(it.clone()));
         let until = server.replica.now().after(WAIT_MAX);
         let awaited = AwaitedRestore { object: key.clone(), restore, image: backup.image.clone(), until };
@@ -64,6 +75,16 @@ pub async fn prepare(
         commit_once(server, &caller.audit(), (Vec::new(), chunk.to_vec())).await?;
     }
     Ok(items)
+}
+
+/// The backups of the cluster that a request names, or all.
+fn of_cluster(all: &[ListedBackup], cluster: &str) -> Result<Vec<ListedBackup>, ApiError> {
+    let writers = BTreeSet::from_iter(all.iter().map(|it| it.writer.as_str()).filter(|it| !it.is_empty()));
+    if !cluster.is_empty() && !writers.contains(cluster) {
+        let known = Vec::from_iter(writers).join(", ");
+        return Err(ApiError::not_found(format!("no backup is of the cluster `{cluster}`; they are of: {known}")));
+    }
+    Ok(all.iter().filter(|it| cluster.is_empty() || ["", cluster].contains(&it.writer.as_str())).cloned().collect())
 }
 
 /// The stored targets, and those that the apply declares.

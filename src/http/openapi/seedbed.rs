@@ -41,6 +41,14 @@ fn backups() -> Vec<Endpoint> {
             .query(&[object, backup, from, ("path", "string", "The path in the instance or volume.")])
             .media("application/octet-stream"),
         all.join("verify").post("Verify a backup in a scratch volume").takes::<targets::BackupVerifyPost>().operation(),
+        all.join("check")
+            .post("Check the repository of a backup target")
+            .takes::<targets::BackupSelector>()
+            .operation(),
+        all.join("retention")
+            .get("Preview which backups of an object are deleted")
+            .query(&[object, from, ("keep", "string", "The rules to try instead of the declared ones.")])
+            .returns::<Vec<targets::RetainedBackup>>(),
         all.join("restore").post("Restore a backup").takes::<targets::BackupRestorePost>().operation(),
         all.join("cancel").post("Give up a restore").takes::<targets::RestoreCancelPost>().done(),
         all.join("site")

@@ -43,6 +43,15 @@ pub struct BackupTargetSpec {
     /// How many backups of the database are kept, as in `daily=7,weekly=4`; all when it is left out.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub database_keep: String,
+    /// When `restic check` runs on the repository: a cron line in UTC, or `@weekly` and the like; never when it is left out.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    pub check_schedule: String,
+    /// Whether this cluster only restores from it, and neither writes nor deletes backups.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "std::ops::Not::not")]
+    pub read_only: bool,
+    /// The ids of the backups that neither a rule nor `backup delete` deletes.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
+    pub protected_backups: Vec<String>,
     /// `user.*` keys.
     #[serde(default, deserialize_with = "lenient")]
     pub config: Config,
@@ -61,7 +70,14 @@ impl BackupTargetSpec {
             password_file: self.password_file.clone().into(),
             environment_file: (!self.environment_file.is_empty()).then(|| self.environment_file.clone().into()),
             options: self.options.clone(),
+            is_read_only: self.read_only,
+            is_uncached: false,
         }
+    }
+
+    /// Whether the backup with this short id is protected.
+    pub fn protects(&self, id: &str) -> bool {
+        self.protected_backups.iter().any(|it| it.starts_with(id))
     }
 }
 
@@ -101,11 +117,12 @@ impl Resource for BackupTarget {
         let missing = required.into_iter().filter(|(_, text)| text.is_empty()).map(|(field, _)| {
             Problem::in_value(Code::MissingField, &["name"], format!("a backup target needs `{field}`"))
         });
-        let faults: [(&str, &str, FaultOf); 5] = [
+        let faults: [(&str, &str, FaultOf); 6] = [
             ("repository", &spec.repository, repository_fault),
             ("password_file", &spec.password_file, file_fault),
             ("environment_file", &spec.environment_file, file_fault),
             ("database_schedule", &spec.database_schedule, schedule_fault),
+            ("check_schedule", &spec.check_schedule, schedule_fault),
             ("database_keep", &spec.database_keep, |text| Retention::read(text).err()),
         ];
         let invalid = faults.into_iter().filter(|(_, text, _)| !text.is_empty()).filter_map(|(field, text, fault)| {
@@ -114,7 +131,14 @@ impl Resource for BackupTarget {
         let unknown = spec.config.keys().filter(|key| !key.starts_with("user.")).map(|key| {
             Problem::in_key(Code::UnknownKey, &["config", key], format!("unknown key `{key}` for a backup target"))
         });
-        name.into_iter().chain(missing).chain(invalid).chain(unknown).collect()
+        let is_id = |text: &str| {
+            (8..=64).contains(&text.len()) && text.bytes().all(|it| matches!(it, b'0'..=b'9' | b'a'..=b'f'))
+        };
+        let malformed = spec.protected_backups.iter().filter(|text| !is_id(text)).map(|text| {
+            let text = format!("`{text}` is not the id of a backup; to see them: seedbed backup list --all");
+            Problem::in_value(Code::InvalidServerValue, &["protected_backups"], text)
+        });
+        name.into_iter().chain(missing).chain(invalid).chain(malformed).chain(unknown).collect()
     }
 }
 

@@ -23,6 +23,8 @@ pub const TARGET: &str = "backups.target";
 pub const SCHEDULE: &str = "backups.schedule";
 /// How many backups are kept.
 pub const KEEP: &str = "backups.keep";
+/// The paths that backups leave out.
+pub const EXCLUDE: &str = "backups.exclude";
 /// When the latest backup is verified.
 pub const VERIFY: &str = "backups.verify";
 /// The shell command that runs in an instance before its files are captured.
@@ -60,7 +62,8 @@ pub fn check(config: &Config) -> Vec<Problem> {
     let problem = |(key, fault): (&str, String)| {
         Problem::in_value(Code::InvalidServerValue, &["config", key], format!("`{key}`: {fault}"))
     };
-    keep.into_iter().chain(schedules).map(problem).collect()
+    let excluded = exclusions(config).find_map(|path| Some((EXCLUDE, format!("`{path}` {}", pattern_fault(path)?))));
+    keep.into_iter().chain(schedules).chain(excluded).map(problem).collect()
 }
 
 /// The first time after `moment` in a list of schedules. `seed` chooses the time that a keyword leaves open.
@@ -72,6 +75,26 @@ pub fn next_time(schedules: &str, seed: u64, moment: Timestamp) -> Option<Timest
 pub fn unreachable_day(schedules: &str) -> Option<String> {
     let is_never = |text: &&str| Cron::read(text, 0).is_some_and(|cron| cron.next_after(Timestamp(0)).is_none());
     schedules.split(", ").find(is_never).map(|text| format!("`{text}` names a day that does not exist"))
+}
+
+/// The patterns of [`EXCLUDE`].
+pub fn exclusions(config: &Config) -> impl Iterator<Item = &str> {
+    let all = config.value(EXCLUDE).unwrap_or_default().split([',', '\n']).map(str::trim);
+    all.filter(|path| !path.is_empty()).map(|path| path.trim_end_matches('/'))
+}
+
+/// Whether a pattern below a directory covers all of that.
+pub fn covers_all(pattern: &str) -> bool {
+    ["", "/*", "/**", "/**/*"].contains(&pattern)
+}
+
+fn pattern_fault(pattern: &str) -> Option<&'static str> {
+    let is_name = |step: &str| !["", ".", ".."].contains(&step) && !step.contains(['[', '\\']);
+    match pattern.strip_prefix('/') {
+        _ if covers_all(pattern) => Some("would leave everything out"),
+        Some(rest) if rest.split('/').all(is_name) => None,
+        _ => Some("is not an absolute path with no other wildcards than ?, * and **, as in /var/cache/*,/srv/**/*.tmp"),
+    }
 }
 
 #[cfg(test)]

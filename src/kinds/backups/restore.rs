@@ -22,6 +22,9 @@ pub struct BackupRestore {
     /// The series of backups that the object continues; `None` for one of its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub series: Option<String>,
+    /// When this cluster has taken the series over. Its rules count the backups of other clusters up to then as its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken_over_at: Option<Timestamp>,
     /// The revision that the request was decided on.
     pub request: Revision,
     /// The version of the object before the request; `None` for an object that it has created.

@@ -3,31 +3,52 @@
 /// The periods, as restic names them. `last` counts backups.
 const PERIODS: [&str; 6] = ["last", "hourly", "daily", "weekly", "monthly", "yearly"];
 
-/// For each period, how many of the latest ones keep their last backup.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Retention(pub Vec<(&'static str, u32)>);
+/// Which backups of a series stay.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Retention {
+    /// For each period, how many of the latest ones keep their last backup.
+    pub periods: Vec<(&'static str, u32)>,
+    /// All backups stay that are at most this many hours older than the latest.
+    pub within_hours: Option<u32>,
+}
 
 impl Retention {
-    /// Reads a list of `PERIOD=COUNT`. A number alone stands for `last`. Every rule keeps the latest backup.
+    /// Reads a list of `PERIOD=COUNT` and `within=TIME`. A number alone stands for `last`. The latest backup always stays.
     ///
     /// # Errors
     /// What is wrong with the text.
     pub fn read(text: &str) -> Result<Self, String> {
-        let mut rules = Vec::new();
+        let (mut rules, mut names) = (Self::default(), Vec::new());
         for rule in text.split(',').map(str::trim) {
-            let (period, count) = rule.split_once('=').unwrap_or(("last", rule));
-            let period = PERIODS.into_iter().find(|known| *known == period.trim());
-            let Some((period, count)) = period.zip(count.trim().parse().ok().filter(|count| *count > 0)) else {
-                let periods = PERIODS.join(", ");
-                return Err(format!("`{rule}` is not PERIOD=COUNT, with a count above 0 and one of {periods}"));
-            };
-            if rules.iter().any(|(earlier, _)| *earlier == period) {
-                return Err(format!("`{period}` is named twice"));
+            let (name, value) =
+                rule.split_once('=').map_or(("last", rule), |(name, value)| (name.trim(), value.trim()));
+            if names.contains(&name) {
+                return Err(format!("`{name}` is named twice"));
             }
-            rules.push((period, count));
+            names.push(name);
+            if name == "within" {
+                rules.within_hours =
+                    Some(hours(value).ok_or_else(|| format!("`{rule}` needs a time such as 48h, 30d or 8w"))?);
+                continue;
+            }
+            let known = PERIODS.into_iter().find(|period| *period == name).zip(value.parse().ok());
+            rules.periods.push(known.ok_or_else(|| {
+                format!("`{rule}` is neither within=TIME nor PERIOD=COUNT, with one of {}", PERIODS.join(", "))
+            })?);
         }
-        Ok(Self(rules))
+        let keeps_any = rules.within_hours.is_some() || rules.periods.iter().any(|(_, count)| *count > 0);
+        if keeps_any { Ok(rules) } else { Err(format!("`{text}` would keep no backup")) }
     }
+
+    /// Whether release 6b3c8e9a would refuse these rules.
+    pub(crate) fn is_of_level_3(&self) -> bool {
+        self.within_hours.is_some() || self.periods.iter().any(|(_, count)| *count == 0)
+    }
+}
+
+fn hours(text: &str) -> Option<u32> {
+    let read = |(unit, hours)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(hours);
+    [('h', 1), ('d', 24), ('w', 168)].into_iter().find_map(read).filter(|hours| *hours > 0)
 }
 
 #[cfg(test)]
@@ -36,9 +57,23 @@ mod tests {
 
     #[test]
     fn rules_are_read_and_none_keeps_nothing() {
-        assert_eq!(Retention::read("daily=7, weekly = 4"), Ok(Retention(vec![("daily", 7), ("weekly", 4)])));
-        assert_eq!(Retention::read("3"), Ok(Retention(vec![("last", 3)])));
-        for bad in ["0", "daily=0", "daily", "dayly=7", "daily=-1", "daily=7,", "daily=1,daily=2"] {
+        assert_eq!(Retention::read("daily=7, weekly = 0").unwrap().periods, [("daily", 7), ("weekly", 0)]);
+        assert_eq!(
+            Retention::read("3,within=2d"),
+            Ok(Retention { periods: vec![("last", 3)], within_hours: Some(48) })
+        );
+        for bad in [
+            "within=3",
+            "within=0d",
+            "within=6m",
+            "0",
+            "daily=0",
+            "daily",
+            "dayly=7",
+            "daily=-1",
+            "daily=7,",
+            "daily=1,daily=2",
+        ] {
             assert!(Retention::read(bad).is_err(), "{bad}");
         }
     }

@@ -52,10 +52,13 @@ pub struct BackupStatus {
     /// Of a target: when it was last pruned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pruned_at: Option<Timestamp>,
+    /// Of a target: why not all of its backups could be listed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub listing_error: Option<String>,
 }
 
 /// A complete backup.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GoodBackup {
     /// Its id in the repository.
     pub id: String,
@@ -66,6 +69,12 @@ pub struct GoodBackup {
     /// Whether it was made before a rename, a move or a failover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_inherited: bool,
+    /// Whether the repository lacked it when that was last listed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_missing: bool,
+    /// What it may not restore as it was.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// The kinds of work for backups.
@@ -136,7 +145,13 @@ impl BackupStatus {
             repository: String::new(),
             retained_at: None,
             pruned_at: None,
+            listing_error: None,
         }
+    }
+
+    /// The last backup, if the repository has it. The schedule, the status and the metrics all go by this.
+    pub fn good(&self) -> Option<&GoodBackup> {
+        self.last.as_ref().filter(|last| !last.is_missing)
     }
 
     /// Whether it is about the data of this object.
@@ -159,6 +174,16 @@ impl BackupStatus {
     pub fn record(&mut self, activity: BackupActivity, error: Option<&str>, at: Timestamp) {
         let since = self.failures.remove(&activity).map_or(at, |earlier| earlier.since);
         self.failures.extend(error.map(|error| (activity, BackupFailure { since, at, error: error.to_owned() })));
+    }
+
+    /// Whether the last attempt at an activity has failed, or the repository contradicts its result.
+    pub fn is_failing(&self, activity: BackupActivity) -> bool {
+        self.failures.contains_key(&activity)
+            || match activity {
+                BackupActivity::Backup => self.last.is_some() && self.good().is_none(),
+                BackupActivity::Verification => self.listing_error.is_some(),
+                BackupActivity::Retention => false,
+            }
     }
 
     /// Whether a backup should have finished long ago.

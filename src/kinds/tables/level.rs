@@ -1,8 +1,6 @@
 //! The settings that need a level of the cluster, because a member of an older release would ignore or reject them.
 
 use super::grant;
-use crate::backups;
-use crate::certificate;
 use crate::data::KEEP_DELETED;
 use crate::device::unsupported::filter_key;
 use crate::directives::SPREAD;
@@ -11,7 +9,10 @@ use crate::replication::{self, TARGET_INSTANCE};
 use crate::server::{MASK_ENVIRONMENT, STRICT_API};
 use crate::source::access::AGE_KEY;
 use crate::source::{ROLLBACK, STRICT_SYNC};
+use crate::webhook::OptInEvent;
+use crate::{backups, certificate};
 use seedbed_model::{Key, Level, Spec};
+use serde_json::Value;
 
 /// The first level that has services, backups, replication and trials.
 pub const NEEDED: Level = Level(2);
@@ -32,9 +33,33 @@ const FIELDS_OF_INSTANCES: [&str; 4] = [FILES, HEALTH, AFTER, SPREAD];
 /// The paths of the settings of an object that a cluster at `level` cannot store, each with the level that it needs.
 pub fn unavailable(key: &Key, spec: &Spec, level: Level) -> Vec<(Vec<String>, Level)> {
     let earlier = if level < NEEDED { of_level_2(key, spec) } else { Vec::new() };
-    let retires = level < RETIRING && *key == Key::server() && spec.config().value(KEEP_DELETED).is_some();
-    let retention = retires.then(|| (vec!["config".to_owned(), KEEP_DELETED.to_owned()], RETIRING));
-    earlier.into_iter().map(|path| (path, NEEDED)).chain(retention).collect()
+    let later = if level < RETIRING { of_level_3(key, spec) } else { Vec::new() };
+    earlier.into_iter().map(|path| (path, NEEDED)).chain(later.into_iter().map(|path| (path, RETIRING))).collect()
+}
+
+fn of_level_3(key: &Key, spec: &Spec) -> Vec<Vec<String>> {
+    let is_new_rule = |text: &str| backups::Retention::read(text).is_ok_and(|it| it.is_of_level_3());
+    let is_new_key = |name: &str, value: &str| match name {
+        KEEP_DELETED | backups::EXCLUDE => !value.is_empty(),
+        backups::KEEP => is_new_rule(value),
+        replication::MEMBERS => value.split(',').count() > 2,
+        _ => false,
+    };
+    let is_new_field = |name: &str, value: &Value| match (key.kind.as_str(), name) {
+        (backups::TARGET_KIND, "check_schedule" | "read_only" | "protected_backups") => true,
+        (backups::TARGET_KIND, "database_keep") => value.as_str().is_some_and(is_new_rule),
+        ("webhook", "events") => {
+            value.as_array().is_some_and(|all| OptInEvent::ALL.iter().any(|it| all.contains(&it.word().into())))
+        }
+        _ => false,
+    };
+    let config = spec.config();
+    let keys = config
+        .iter()
+        .filter(|(name, value)| is_new_key(name, value))
+        .map(|(name, _)| vec!["config".to_owned(), name.clone()]);
+    keys.chain(spec.0.iter().filter(|(name, value)| is_new_field(name, value)).map(|(name, _)| vec![name.clone()]))
+        .collect()
 }
 
 fn of_level_2(key: &Key, spec: &Spec) -> Vec<Vec<String>> {

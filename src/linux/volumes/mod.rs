@@ -18,6 +18,7 @@ mod pipe;
 mod place;
 mod replicas;
 mod snapshots;
+mod sparse;
 mod step;
 mod still;
 mod users;
@@ -30,10 +31,9 @@ use crate::{Runner as _, ToolCommand, Tools};
 use backups::BackupReaders;
 use drivers::Driver;
 use place::{VolumePaths, VolumeSlot};
-use seedbed_host::Locks;
 use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport};
 use seedbed_host::{
-    ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, Overwrite, StepContext, VolumeAbilities,
+    ByteStream, DesiredVolume, HostError, HostFuture, Locks, ObservedVolume, Overwrite, StepContext, VolumeAbilities,
     VolumeId, VolumeKind, VolumeMedium, VolumeStep, Volumes,
 };
 use step::StepGuard;

@@ -8,12 +8,26 @@ use seedbed_kinds::backups::{TARGET_KIND, arguments};
 use seedbed_plan::{Action, Plan};
 use seedbed_terminal::failure::Failure;
 
+/// The options that go with `--from-backups`.
+#[derive(clap::Args, Debug, Default)]
+pub struct SiteRestoreArgs {
+    /// Let backups.keep also delete the backups that the earlier cluster has made of the restored objects
+    #[arg(long, requires = "from_backups")]
+    take_over_backups: bool,
+    /// Use only the backups of this cluster, if several have written to a target
+    #[arg(long, value_name = "ID", requires = "from_backups")]
+    from_cluster: Option<String>,
+    /// Restore older or empty data if a backup is missing or cannot be read
+    #[arg(long, requires = "from_backups")]
+    skip_unreadable: bool,
+}
+
 /// The request for the objects of a plan.
 pub struct SiteRestore(SiteRestorePost);
 
 impl SiteRestore {
     /// It covers the objects that the plan creates, and the declared ones that wait for a restore.
-    pub fn of(invocation: &Invocation, plan: &Plan) -> Self {
+    pub fn of(invocation: &Invocation, plan: &Plan, args: &SiteRestoreArgs) -> Self {
         let declared = &invocation.desired.objects;
         let targets = declared.iter().filter(|(key, _)| key.kind.as_str() == TARGET_KIND);
         // A renamed object brings its files along, and so does one with kept data.
@@ -22,7 +36,14 @@ impl SiteRestore {
         };
         let objects = plan.changes.iter().filter(has_no_files).map(|change| change.key.clone()).collect();
         let targets = targets.map(|(key, target)| (key.name.clone(), target.spec.clone())).collect();
-        Self(SiteRestorePost { targets, objects, dry_run: true })
+        Self(SiteRestorePost {
+            targets,
+            objects,
+            dry_run: true,
+            take_over: args.take_over_backups,
+            from_cluster: args.from_cluster.clone().unwrap_or_default(),
+            skip_unreadable: args.skip_unreadable,
+        })
     }
 
     /// Shows which backup each object gets.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 
 use super::confirm;
-use crate::apply::from_backups::SiteRestore;
+use crate::apply::from_backups::{SiteRestore, SiteRestoreArgs};
 use crate::apply::remote_plan::{self, RemotePlan};
 use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
 use crate::duration;
@@ -43,6 +43,8 @@ pub struct ApplyArgs {
     /// Restore the instances and volumes that have no files yet from their latest backups
     #[arg(long, conflicts_with_all = ["revision", "plan", "confirm", "rollback"])]
     from_backups: bool,
+    #[command(flatten)]
+    site: SiteRestoreArgs,
     #[command(flatten)]
     commit: CommitArgs,
 }
@@ -103,7 +105,7 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
         screen.write(&apply::text(&plan, title, screen))?;
     }
     let site = match &subject {
-        Subject::New(invocation) if args.from_backups => Some(SiteRestore::of(invocation, &plan)),
+        Subject::New(invocation) if args.from_backups => Some(SiteRestore::of(invocation, &plan, &args.site)),
         Subject::New(_) | Subject::Saved(_) => None,
     };
     if let Some(site) = &site {

@@ -30,7 +30,7 @@ pub enum ManifestVerb {
     /// Show what an apply would change
     Plan(plan::PlanArgs),
     /// Bring the cluster to the state that manifests declare
-    Apply(apply::ApplyArgs),
+    Apply(Box<apply::ApplyArgs>),
     /// Keep the changes of an apply with --confirm
     Confirm(confirm::ConfirmArgs),
     /// Show the changes of past applies

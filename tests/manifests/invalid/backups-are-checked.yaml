@@ -7,3 +7,4 @@ profiles:
     backups.target: offsite
     backups.schedule: 0 0 30 2 *
     backups.keep: dayly=7
+    backups.exclude: /var/cache/*,/**

@@ -47,7 +47,13 @@ pub fn displace(site: &mut Site) -> bool {
     let all = [&object].into_iter().chain(volumes).map(|object| {
         let volume = data::volume_of(object, state).expect("a volume");
         let content = site.runtime.block_on(replicate(&volume, &hosts[&from], &hosts[&to])).expect("a replica");
-        let takeover = Takeover { member: to.clone(), came_from: [].into(), replica: volume.id.clone(), content };
+        let takeover = Takeover {
+            member: to.clone(),
+            came_from: [].into(),
+            replica: volume.id.clone(),
+            content,
+            earlier_failover: None,
+        };
         ReplicatedObject { object, part: ReplicatedPart { key: object.key.clone(), volume }, takeover }
     });
     let changes = failover::entry(&Vec::from_iter(all), (&from, site.world.liveness.at), None);
@@ -78,6 +84,7 @@ pub fn restore_backup(site: &mut Site, keeps: bool) {
         host.metadata.write(&place.1, &witness_file(), Some(later.as_bytes())).await.expect("it is written");
         let (directory, tags, member, parent) = Default::default();
         let upload = BackupUpload {
+            excluded: Vec::new(),
             directory,
             trees: vec![("root".to_owned(), captured.directories().remove(0))],
             tags,

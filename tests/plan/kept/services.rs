@@ -16,8 +16,7 @@ pub struct Services {
 }
 
 pub fn repository() -> BackupRepository {
-    let (target, location, password_file, environment_file, options) = Default::default();
-    BackupRepository { target, location, password_file, environment_file, options }
+    BackupRepository::default()
 }
 
 /// One round of replication.

@@ -21,7 +21,7 @@ pub struct BackupObject {
     /// The database of the cluster instead
     #[arg(long)]
     database: bool,
-    /// The backup target; without it, that of the object, or else all
+    /// The backup target; without it, that of the object, or else all. A new backup of an instance or a volume always goes to its backups.target
     #[arg(long, visible_alias = "to", value_name = "TARGET")]
     pub from: Option<String>,
     #[command(flatten)]

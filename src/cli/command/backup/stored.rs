@@ -5,6 +5,9 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use hyper::{Method, Request};
+use seedbed_api::backup_targets::{
+    BackupRestorePost, BackupSelector, BackupVerifyPost, RestoreCancelPost, RetainedBackup, TargetBackup,
+};
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
@@ -12,9 +15,6 @@ use super::selection::{BackupObject, OneBackup, with_selector};
 use crate::command::database::backup as database;
 use crate::instance::follow_operation;
 use crate::session::{Session, failure};
-use seedbed_api::backup_targets::{
-    BackupRestorePost, BackupSelector, BackupVerifyPost, RestoreCancelPost, TargetBackup,
-};
 use seedbed_api::paths;
 use seedbed_client::{BodyReader, body};
 use seedbed_model::{ByteSize, with_causes};
@@ -70,6 +70,14 @@ pub enum StoredVerb {
         #[arg(long, short, value_name = "POOL")]
         storage: Option<String>,
     },
+    /// Show which backups of an object its rules keep, and why; it deletes nothing
+    Retention {
+        #[command(flatten)]
+        object: BackupObject,
+        /// Try these rules instead of the declared ones, as in within=2d,daily=7
+        #[arg(long, value_name = "RULES")]
+        keep: Option<String>,
+    },
     /// Delete one backup from its target, and free its data
     Delete {
         /// The id of the backup
@@ -91,6 +99,9 @@ pub struct BackupRestoreArgs {
     /// Replace the files of the existing object; an instance is stopped for it, and started again
     #[arg(long)]
     overwrite: bool,
+    /// Let backups.keep also delete the backups that other clusters have made of the object so far
+    #[arg(long, conflicts_with = "new_name")]
+    take_over: bool,
     /// The member of a new object
     #[arg(long, value_name = "MEMBER")]
     target: Option<String>,
@@ -111,6 +122,7 @@ pub async fn run(verb: &StoredVerb, session: &Session) -> Result<Exit, Failure> 
             return database::list(session);
         }
         StoredVerb::List { object, .. } => list(object, session).await?,
+        StoredVerb::Retention { object, keep } => retention(object, keep.as_deref(), session).await?,
         StoredVerb::Restore(args) => restore(args, session).await?,
         StoredVerb::Cancel { object, start_empty } => {
             let post = RestoreCancelPost { object: object.selector()?.object, start_empty: *start_empty };
@@ -138,7 +150,12 @@ pub async fn run(verb: &StoredVerb, session: &Session) -> Result<Exit, Failure> 
 }
 
 /// Runs an operation, and returns its result. Ctrl-C cancels it, if it can be cancelled.
-async fn work(session: &Session, (method, path): (Method, &str), body: &Value, doing: &str) -> Result<Value, Failure> {
+pub(super) async fn work(
+    session: &Session,
+    (method, path): (Method, &str),
+    body: &Value,
+    doing: &str,
+) -> Result<Value, Failure> {
     let body = if body.is_null() { bytes::Bytes::new() } else { body.to_string().into() };
     let answer = session.client.send(method, path, body).await.map_err(failure)?;
     let ended = tokio::select! {
@@ -187,7 +204,14 @@ async fn create(object: &BackupObject, session: &Session) -> Result<(), Failure>
 
 async fn restore(args: &BackupRestoreArgs, session: &Session) -> Result<(), Failure> {
     let [name, member, pool] = [&args.new_name, &args.target, &args.storage].map(|it| it.clone().unwrap_or_default());
-    let post = BackupRestorePost { selector: args.backup.selector()?, name, member, pool, overwrite: args.overwrite };
+    let post = BackupRestorePost {
+        selector: args.backup.selector()?,
+        name,
+        member,
+        pool,
+        overwrite: args.overwrite,
+        take_over: args.take_over,
+    };
     let done = work(session, (Method::POST, paths::BACKUP_RESTORE), &json!(post), "Restoring").await?;
     let objects: Vec<&str> = done["restored"].as_array().into_iter().flatten().map(text).collect();
     let [id, taken_at] = ["id", "taken_at"].map(|field| text(&done["backup"][field]));
@@ -210,10 +234,22 @@ async fn list(object: &BackupObject, session: &Session) -> Result<(), Failure> {
     let path = with_selector(paths::BACKUPS, &if object.is_named() { object.selector() } else { all() }?);
     let backups: Vec<TargetBackup> = session.client.get(&path).await.map_err(failure)?;
     let mut table = Table::new(["ID", "TAKEN", "OBJECT", "VOLUMES", "MEMBER", "TARGET"]);
-    for TargetBackup { id, taken_at, object, volumes, member, target } in &backups {
+    for TargetBackup { id, taken_at, object, volumes, member, target, .. } in &backups {
         table.push([id, taken_at, object, &volumes.join(", "), member, target]);
     }
     session.screen.write_table(&table, &json!(backups))
+}
+
+async fn retention(object: &BackupObject, keep: Option<&str>, session: &Session) -> Result<(), Failure> {
+    let keep = keep.map(|rules| format!("&keep={}", paths::escape(rules))).unwrap_or_default();
+    let path = with_selector(paths::BACKUP_RETENTION, &object.selector()?) + &keep;
+    let rows: Vec<RetainedBackup> = session.client.get(&path).await.map_err(failure)?;
+    let mut table = Table::new(["ID", "TAKEN", "TARGET", "CLUSTER", "VERDICT", "REASONS"]);
+    for RetainedBackup { backup, kept_by } in &rows {
+        let verdict = if kept_by.is_empty() { "delete" } else { "keep" };
+        table.push([&backup.id, &backup.taken_at, &backup.target, &backup.cluster, verdict, &kept_by.join(", ")]);
+    }
+    session.screen.write_table(&table, &json!(rows))
 }
 
 async fn status(session: &Session) -> Result<Exit, Failure> {
@@ -227,6 +263,11 @@ async fn status(session: &Session) -> Result<Exit, Failure> {
         table.push([&row.name(), &row.status.target, row.state(&time), &row.age(&time), &next, &verified]);
     }
     session.screen.write_table(&table, &overview.json(&time))?;
+    for row in overview.rows.iter().filter(|row| row.status.within.is_none()) {
+        for warning in row.status.good().iter().flat_map(|last| &last.warnings) {
+            session.screen.say(&format!("warning: in the last backup of {}, {warning}", row.name()));
+        }
+    }
     let problems = overview.problem_lines(&time);
     problems.iter().for_each(|line| session.screen.say(line));
     Ok(if problems.is_empty() { Exit::Done } else { Exit::NotConverged })

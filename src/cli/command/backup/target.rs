@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
 use hyper::Method;
+use seedbed_api::paths;
 use serde_json::json;
 
+use super::stored::{report, work};
 use crate::command::noun::{self, Named, ScopeArgs};
 use crate::session::Session;
 use seedbed_kinds::backup_target::BackupTarget;
@@ -24,6 +26,11 @@ pub enum TargetVerb {
     },
     /// Add a backup target; its repository is created unless it exists
     Add(AddTargetArgs),
+    /// Check that the repository has all data of its backups, with restic check; backups wait meanwhile
+    Check {
+        /// Its name
+        name: String,
+    },
     /// Remove a backup target; its repository and its backups stay
     #[command(visible_alias = "rm")]
     Remove {
@@ -51,6 +58,9 @@ pub struct AddTargetArgs {
     /// When the database of the cluster is backed up: a cron line, @daily (the default) or @never
     #[arg(long, value_name = "SCHEDULE")]
     database_schedule: Option<String>,
+    /// Only restore from it, and neither write nor delete backups
+    #[arg(long)]
+    read_only: bool,
 }
 
 /// Runs it.
@@ -64,8 +74,14 @@ pub async fn run(verb: &TargetVerb, session: &Session) -> Result<(), Failure> {
         TargetVerb::List => noun::list(&BackupTarget, &place(), session).await,
         TargetVerb::Show { name } => noun::show(&BackupTarget, &named(name), session).await,
         TargetVerb::Remove { name } => noun::delete(&BackupTarget, &named(name), session).await,
+        TargetVerb::Check { name } => {
+            let done =
+                work(session, (Method::POST, paths::BACKUP_CHECK), &json!({ "from": name }), "Checking the repository")
+                    .await?;
+            report(&done, &format!("restic has found no errors in {name}"), session)
+        }
         TargetVerb::Add(args) => {
-            let body = json!({
+            let mut body = json!({
                 "name": args.name,
                 "repository": args.repository,
                 "password_file": args.password_file,
@@ -73,6 +89,9 @@ pub async fn run(verb: &TargetVerb, session: &Session) -> Result<(), Failure> {
                 "options": BTreeMap::from_iter(noun::pairs(&args.option)?),
                 "database_schedule": args.database_schedule,
             });
+            if args.read_only {
+                body["read_only"] = true.into();
+            }
             session.change(Method::POST, &place().creation(&BackupTarget), &body, None).await?;
             session.screen.say(&format!("Backup target {} added. To check it: seedbed backup status", args.name));
             Ok(())

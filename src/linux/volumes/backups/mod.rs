@@ -1,7 +1,8 @@
 //! Backups of volumes with the program `restic`.
 
 mod capture;
-mod holes;
+mod environment;
+mod output;
 mod readers;
 mod restic;
 mod restore;
@@ -9,14 +10,14 @@ mod upload;
 
 use std::sync::Arc;
 
+use seedbed_host::backups::{
+    BackupRepository, BackupTree, BackupUpload, Backups, CapturedVolumes, RepositoryListing, RepositoryTask,
+    RestoredVolume, StoredBackup, UploadSummary,
+};
 use serde::Deserialize;
 
 use super::LinuxVolumes;
 use restic::{Restic, ResticCall};
-use seedbed_host::backups::{
-    BackupRepository, BackupTree, BackupUpload, Backups, CapturedVolumes, RepositoryTask, RestoredVolume, StoredBackup,
-    UploadSummary,
-};
 use seedbed_host::{ByteStream, DesiredVolume, HostError, HostFuture, StepContext, VolumeId};
 use seedbed_model::{ReasonCode, Revision, Timestamp, decode};
 
@@ -54,13 +55,26 @@ async fn initialize(restic: &Restic<'_>) -> Result<(), HostError> {
     }
 }
 
-/// The backups with a tag, the oldest first.
-async fn list(restic: &Restic<'_>, tag: &str) -> Result<Vec<StoredBackup>, HostError> {
-    let text = restic.query("list the backups of", &["snapshots", "--json", "--tag", tag]).await?;
+/// The backups with a tag. restic leaves out one that it cannot read, with a warning and exit code 0.
+async fn list(restic: &Restic<'_>, tag: &str) -> Result<RepositoryListing, HostError> {
+    let query = || restic.query("list the backups of", &["snapshots", "--json"]);
+    let (mut output, mut unread) = (query().await?, Vec::new());
+    if !output.warnings.is_empty() {
+        restic.drop_cached_snapshots();
+        // Backups come and go meanwhile, so only an id from both before and after the query counts.
+        unread = stored_ids(restic).await?;
+        output = query().await?;
+        let later = stored_ids(restic).await?;
+        unread.retain(|id| later.contains(id));
+    }
     let unreadable = |cause: String| HostError::permanent("read the list of restic", ReasonCode::BackupFailed, cause);
-    let all: Option<Vec<ResticSnapshot>> = decode::text(&text).map_err(|it| unreadable(it.to_string()))?;
+    let all: Option<Vec<ResticSnapshot>> = decode::text(&output.text).map_err(|it| unreadable(it.to_string()))?;
     let mut backups = Vec::new();
     for ResticSnapshot { id, time, hostname, tags } in all.unwrap_or_default() {
+        unread.retain(|it| !id.starts_with(it));
+        if !tags.iter().any(|it| it == tag) {
+            continue;
+        }
         let time = time.parse::<jiff::Timestamp>().map_err(|cause| unreadable(cause.to_string()))?;
         backups.push(StoredBackup {
             id: short(&id),
@@ -70,24 +84,26 @@ async fn list(restic: &Restic<'_>, tag: &str) -> Result<Vec<StoredBackup>, HostE
         });
     }
     backups.sort_by_key(|backup| backup.taken_at);
-    Ok(backups)
+    Ok(RepositoryListing { backups, unreadable: unread })
+}
+
+/// The ids of all backups, from the names of their files.
+async fn stored_ids(restic: &Restic<'_>) -> Result<Vec<String>, HostError> {
+    Ok(restic.query("list the backups of", &["list", "snapshots"]).await?.text.lines().map(short).collect())
 }
 
 fn short(id: &str) -> String {
     id.chars().take(ID_LENGTH).collect()
 }
 
-async fn maintain(restic: &Restic<'_>, task: &RepositoryTask, context: &StepContext) -> Result<(), HostError> {
-    let call = match task {
-        RepositoryTask::Delete(ids) => {
-            let mut call = ResticCall::new("delete a backup of", ["forget"]);
-            call.args.extend(ids.iter().cloned());
-            call
-        }
-        RepositoryTask::Prune => ResticCall::new("prune", ["prune"]),
-        RepositoryTask::Unlock => return restic.unlock().await,
-    };
-    restic.run(&call, context).await.map(drop)
+/// Some versions of restic exit with 0 although the store has refused the deletion.
+async fn delete(restic: &Restic<'_>, ids: &[String], context: &StepContext) -> Result<(), HostError> {
+    let call = ResticCall::new("delete a backup of", ["forget"].into_iter().chain(ids.iter().map(String::as_str)));
+    let warnings = restic.run(&call, context).await?.warnings;
+    let Some(left) = stored_ids(restic).await?.into_iter().find(|id| ids.contains(id)) else { return Ok(()) };
+    let cause = [vec!["it is still in the repository".to_owned()], warnings].concat().join("; ");
+    Err(HostError::permanent(format!("delete the backup {left}"), ReasonCode::BackupFailed, cause)
+        .hinting("an append-only store deletes nothing"))
 }
 
 impl Backups for LinuxBackups {
@@ -95,7 +111,7 @@ impl Backups for LinuxBackups {
         Box::pin(async move { initialize(&self.restic(repository)?).await })
     }
 
-    fn list<'a>(&'a self, repository: &'a BackupRepository) -> HostFuture<'a, Vec<StoredBackup>> {
+    fn list<'a>(&'a self, repository: &'a BackupRepository) -> HostFuture<'a, RepositoryListing> {
         Box::pin(async move { list(&self.restic(repository)?, OURS).await })
     }
 
@@ -159,7 +175,17 @@ impl Backups for LinuxBackups {
         task: &'a RepositoryTask,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
-        Box::pin(async move { maintain(&self.restic(repository)?, task, context).await })
+        Box::pin(async move {
+            let restic = self.restic(repository)?;
+            let call = match task {
+                RepositoryTask::Delete(ids) => return delete(&restic, ids, context).await,
+                RepositoryTask::Unlock => return restic.unlock().await,
+                RepositoryTask::Prune => ResticCall::new("prune", ["prune"]),
+                RepositoryTask::Check if repository.is_read_only => ResticCall::new("check", ["check", "--no-lock"]),
+                RepositoryTask::Check => ResticCall::new("check", ["check"]),
+            };
+            restic.run(&call, context).await.map(drop)
+        })
     }
 
     fn clean_up<'a>(&'a self, volumes: &'a [VolumeId], containers: &'a [String]) -> HostFuture<'a, ()> {

@@ -1,20 +1,23 @@
 //! Runs restic: its secrets, its locks, its progress and its errors.
 
-use std::path::PathBuf;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::Value;
-use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, BufReader};
+use tokio::io::AsyncReadExt as _;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::environment;
+use super::output::{Complaints, read_output};
+use crate::process::boot_id;
 use crate::run::{program, start_failure};
 use crate::volumes::pipe::{CHUNK_BYTES, pipe};
 use seedbed_host::backups::BackupRepository;
 use seedbed_host::{ByteStream, HostError, StepContext, task};
-use seedbed_model::{ReasonCode, ciphertext, decode, dotenv};
+use seedbed_model::{ReasonCode, ciphertext};
 
 const RESTIC: &str = "restic";
 /// The time limit of a call that moves no files.
@@ -26,9 +29,6 @@ const LOCK_WAIT_MAX: Duration = Duration::from_secs(600);
 const LOCK_PAUSE: Duration = Duration::from_secs(2);
 /// After an interrupt, restic gets this long to remove its lock.
 const END_MAX: Duration = Duration::from_secs(4);
-/// How much of restic's error output a message keeps.
-const COMPLAINT_LINES_MAX: usize = 3;
-const COMPLAINT_LINE_CHARS_MAX: usize = 300;
 /// Shorter values of the environment file are no credentials, and would match by chance.
 const SECRET_BYTES_MIN: usize = 6;
 /// The exit code of a backup that lacks files.
@@ -36,9 +36,16 @@ const INCOMPLETE: i32 = 3;
 /// The failures after which restic may not have ended by itself.
 const MAY_BE_KILLED: [ReasonCode; 3] = [ReasonCode::ToolFailed, ReasonCode::Cancelled, ReasonCode::BackupIncomplete];
 
-/// Mounts each pair of arguments before `--`, and runs the rest. The mounts end with the process.
-const WITH_MOUNTS: &str =
-    r#"while [ "$1" != -- ]; do mount --bind -o ro "$1" "$2" || exit; shift 2; done; shift; exec "$@""#;
+/// Sets the host name, mounts each pair of further arguments before `--`, and runs the rest.
+const IN_NAMESPACES: &str = r#"echo "$1" >/proc/sys/kernel/hostname || exit; shift
+while [ "$1" != -- ]; do mount --bind -o ro "$1" "$2" || exit; shift 2; done; shift; exec "$@""#;
+const NO_LOCK: &str = "--no-lock";
+
+/// The output of a call that has succeeded.
+pub struct ResticOutput {
+    pub text: String,
+    pub warnings: Vec<String>,
+}
 
 /// restic with one repository.
 #[derive(Clone)]
@@ -62,36 +69,21 @@ pub struct ResticCall {
     retries_max: usize,
 }
 
-/// The error output of one call.
-#[derive(Default)]
-struct Complaints {
-    lines: Vec<String>,
-    retries: usize,
-    lacks_file: bool,
-}
-
 impl ResticCall {
     pub fn new<S: Into<String>>(doing: &'static str, args: impl IntoIterator<Item = S>) -> Self {
         let args = args.into_iter().map(Into::into).collect();
         Self { doing, args, directory: "/".into(), mounts: Vec::new(), progress: doing, retries_max: usize::MAX }
+    }
+
+    fn verb(&self) -> &str {
+        self.args.first().map_or("", String::as_str)
     }
 }
 
 impl<'a> Restic<'a> {
     /// Reads the environment file.
     pub fn new(repository: &'a BackupRepository, cache: PathBuf) -> Result<Self, HostError> {
-        let unusable = |path: &PathBuf, cause: String| {
-            let doing = format!("read `{}` of the backup target `{}`", path.display(), repository.target);
-            HostError::permanent(doing, ReasonCode::FileMissing, cause).hinting("every member needs this file")
-        };
-        let password = &repository.password_file;
-        std::fs::File::open(password).map_err(|cause| unusable(password, cause.to_string()))?;
-        let mut environment = Vec::new();
-        if let Some(path) = &repository.environment_file {
-            let text = std::fs::read_to_string(path).map_err(|cause| unusable(path, cause.to_string()))?;
-            let malformed = |(line, why)| HostError { hint: None, ..unusable(path, format!("line {line}: {why}")) };
-            environment.extend(dotenv::read(&text).map_err(malformed)?.into_iter().map(|(_, variable)| variable));
-        }
+        let environment = environment::read(repository)?;
         Ok(Self { repository, cache, environment })
     }
 
@@ -106,8 +98,8 @@ impl<'a> Restic<'a> {
     }
 
     /// Runs a call that takes no lock and little time, and returns its output.
-    pub async fn query(&self, doing: &'static str, args: &[&str]) -> Result<String, HostError> {
-        let call = ResticCall::new(doing, args.iter().copied().chain(["--no-lock"]));
+    pub async fn query(&self, doing: &'static str, args: &[&str]) -> Result<ResticOutput, HostError> {
+        let call = ResticCall::new(doing, args.iter().copied().chain([NO_LOCK]));
         let call = ResticCall { retries_max: QUERY_RETRIES_MAX, ..call };
         let late = |_| {
             let cause = format!("restic did not end within {} s", QUERY_MAX.as_secs());
@@ -116,13 +108,13 @@ impl<'a> Restic<'a> {
         timeout(QUERY_MAX, self.run_once(&call, &StepContext::detached())).await.unwrap_or_else(late)
     }
 
-    /// Removes the locks of processes that have ended on this machine, and those that nobody has renewed for 30 minutes.
+    /// Removes the locks of Seedbed's calls that have ended since this machine booted, and those that nobody has renewed for 30 minutes.
     pub async fn unlock(&self) -> Result<(), HostError> {
         self.query("unlock", &["unlock"]).await.map(drop)
     }
 
     /// Runs a call, and returns its output. It waits while another process has the lock.
-    pub async fn run(&self, call: &ResticCall, context: &StepContext) -> Result<String, HostError> {
+    pub async fn run(&self, call: &ResticCall, context: &StepContext) -> Result<ResticOutput, HostError> {
         let until = Instant::now() + LOCK_WAIT_MAX;
         loop {
             match self.run_once(call, context).await {
@@ -142,7 +134,7 @@ impl<'a> Restic<'a> {
         }
     }
 
-    async fn run_once(&self, call: &ResticCall, context: &StepContext) -> Result<String, HostError> {
+    async fn run_once(&self, call: &ResticCall, context: &StepContext) -> Result<ResticOutput, HostError> {
         let cancelled = || HostError::transient(self.doing(call), ReasonCode::Cancelled, "it was cancelled");
         if context.is_cancelled() {
             return Err(cancelled());
@@ -168,7 +160,12 @@ impl<'a> Restic<'a> {
         }
         let code = child.wait().await.ok().and_then(|status| status.code());
         match code {
-            Some(0) if has_ended && !complaints.lacks_file => Ok(output),
+            Some(0) if has_ended && !complaints.lacks_file => {
+                let lasting = complaints.lines.iter().filter(|line| !line.contains("retrying after"));
+                let warnings: Vec<String> = lasting.map(|line| self.masked(line)).collect();
+                warnings.iter().for_each(|warning| tracing::warn!(doing = self.doing(call), warning, "restic warns"));
+                Ok(ResticOutput { text: output, warnings })
+            }
             _ if context.is_cancelled() && !complaints.lacks_file => Err(cancelled()),
             _ => Err(self.failure(call, code.or((!has_ended).then_some(1)), &complaints)),
         }
@@ -176,7 +173,7 @@ impl<'a> Restic<'a> {
 
     /// A file of a backup, or a directory as a tar archive.
     pub async fn dump(&self, backup: &str, path: &str) -> Result<ByteStream, HostError> {
-        let call = ResticCall::new("read a file of", ["dump", "--no-lock", backup, &format!("/{path}")]);
+        let call = ResticCall::new("read a file of", ["dump", NO_LOCK, backup, &format!("/{path}")]);
         let mut child = self.spawn(&call)?;
         let (mut stdout, stderr) = (child.stdout.take(), child.stderr.take());
         let (repository, cache, environment) = (self.repository.clone(), self.cache.clone(), self.environment.clone());
@@ -201,21 +198,43 @@ impl<'a> Restic<'a> {
         Ok(Box::pin(reader))
     }
 
-    /// Whether this restic restores the holes of files. Version 0.14, which Debian 12 has, does not.
-    pub async fn restores_holes(&self) -> Result<bool, HostError> {
-        Ok(self.query("open", &["restore", "--help"]).await?.contains("--sparse"))
+    /// restic 0.14 keeps a damaged snapshot in its cache, also after the repository was repaired.
+    pub fn drop_cached_snapshots(&self) {
+        let entries = |directory: &Path| {
+            std::fs::read_dir(directory).into_iter().flatten().flatten().map(|it| it.path()).collect::<Vec<_>>()
+        };
+        for file in
+            entries(&self.cache).iter().flat_map(|it| entries(&it.join("snapshots"))).flat_map(|it| entries(&it))
+        {
+            let _it_is_fetched_again = std::fs::remove_file(file);
+        }
+    }
+
+    /// The major and the minor version of restic.
+    pub async fn version(&self) -> Result<(u32, u32), HostError> {
+        let text = self.query("open", &["version"]).await?.text;
+        let mut numbers = text.split([' ', '.']).filter_map(|word| word.parse().ok());
+        Ok(numbers.next().zip(numbers.next()).unwrap_or_default())
     }
 
     fn spawn(&self, call: &ResticCall) -> Result<Child, HostError> {
-        let mut command = if call.mounts.is_empty() { program(RESTIC) } else { with_mounts(&call.mounts) };
+        let only_reads = !["init", "unlock"].contains(&call.verb()) && call.args.iter().any(|it| it == NO_LOCK);
+        if self.repository.is_read_only && !only_reads {
+            return Err(HostError::permanent(self.doing(call), ReasonCode::BackupFailed, "it has `read_only: true`"));
+        }
+        let mut command = if only_reads { program(RESTIC) } else { in_namespaces(&call.mounts) };
         let BackupRepository { location, password_file, options, .. } = self.repository;
         // ssh finds its keys without HOME, and rclone does not.
         command.env("HOME", "/root").envs(self.environment.iter().cloned()).env("TZ", "UTC");
         // In a unit without a terminal, restic reports no progress otherwise.
         command.env("RESTIC_PROGRESS_FPS", "2").args(&call.args).current_dir(&call.directory);
-        command.arg("--password-file").arg(password_file).arg("--cache-dir").arg(&self.cache);
+        command.arg("--password-file").arg(password_file);
+        match self.repository.is_uncached {
+            true => command.arg("--no-cache"),
+            false => command.arg("--cache-dir").arg(&self.cache),
+        };
         // The environment file may have the address with a password, which a manifest must not.
-        if !self.environment.iter().any(|(name, _)| name == "RESTIC_REPOSITORY") {
+        if !self.environment.iter().any(|(name, _)| name == environment::REPOSITORY) {
             command.arg("--repo").arg(location);
         }
         command.args(options.iter().map(|(name, value)| format!("--option={name}={value}")));
@@ -227,21 +246,24 @@ impl<'a> Restic<'a> {
         format!("{} the backup target `{}`", call.doing, self.repository.target)
     }
 
+    /// A message of restic without the values of the environment file.
+    fn masked(&self, text: &str) -> String {
+        let secrets = self.environment.iter().filter(|(_, value)| value.len() >= SECRET_BYTES_MIN);
+        secrets.fold(text.to_owned(), |text, (_, value)| text.replace(value, "***"))
+    }
+
     /// `code` is `None` when a signal has ended restic.
     fn failure(&self, call: &ResticCall, code: Option<i32>, complaints: &Complaints) -> HostError {
-        let mut cause = complaints.lines.join("; ");
+        let mut cause = self.masked(&complaints.lines.join("; "));
         if !call.mounts.is_empty() {
             cause = cause.replace(&format!("{}/", call.directory.display()), "");
-        }
-        for (_, value) in self.environment.iter().filter(|(_, value)| value.len() >= SECRET_BYTES_MIN) {
-            cause = cause.replace(value, "***");
         }
         let has = |text: &str| cause.contains(text);
         let BackupRepository { location, password_file, .. } = self.repository;
         let (reason, hint) = if code.is_none() {
             cause = "restic was killed by a signal".to_owned();
             (ReasonCode::ToolFailed, None)
-        } else if complaints.lacks_file || code == Some(INCOMPLETE) {
+        } else if complaints.lacks_file || (call.verb(), code) == ("backup", Some(INCOMPLETE)) {
             (ReasonCode::BackupIncomplete, None)
         } else if has("already locked") {
             let minutes = LOCK_WAIT_MAX.as_secs() / 60;
@@ -260,9 +282,13 @@ impl<'a> Restic<'a> {
     }
 }
 
-fn with_mounts(mounts: &[(PathBuf, PathBuf)]) -> Command {
+/// restic takes a lock for stale if that has its own host name and the id of no process. So the host name stands for the
+/// namespace of these ids, which no other machine has, whatever it is called.
+fn in_namespaces(mounts: &[(PathBuf, PathBuf)]) -> Command {
+    let namespace = std::fs::metadata("/proc/self/ns/pid").map(|it| it.ino()).unwrap_or_default();
     let mut command = program("unshare");
-    command.args(["--mount", "--propagation=slave", "sh", "-c", WITH_MOUNTS, "sh"]);
+    command.arg("--uts").args(["--mount", "--propagation=slave"].into_iter().filter(|_| !mounts.is_empty()));
+    command.args(["sh", "-c", IN_NAMESPACES, "sh", &format!("seedbed-{}-{namespace}", boot_id().trim())]);
     command.args(mounts.iter().flat_map(|(from, to)| [from, to])).args(["--", RESTIC]);
     command
 }
@@ -272,63 +298,6 @@ async fn interrupt(child: &mut Child) {
     let _it_may_have_ended = pid.map(|pid| kill_process(pid, Signal::INT));
     if timeout(END_MAX, child.wait()).await.is_err() {
         let _it_may_have_ended = child.start_kill();
-    }
-}
-
-/// The next line, in which a file name may be no UTF-8.
-async fn next_line(from: &mut Option<BufReader<impl AsyncRead + Unpin>>) -> Option<String> {
-    let mut line = Vec::new();
-    from.as_mut()?.read_until(b'\n', &mut line).await.ok().filter(|count| *count > 0)?;
-    Some(String::from_utf8_lossy(&line).into_owned())
-}
-
-/// Reports the lines of progress, and keeps the others.
-async fn read_output(from: Option<impl AsyncRead + Unpin>, output: &mut String, text: &str, context: &StepContext) {
-    let mut from = from.map(BufReader::new);
-    while let Some(line) = next_line(&mut from).await {
-        let message: Value = line.starts_with('{').then(|| decode::text(&line).ok()).flatten().unwrap_or_default();
-        if message["message_type"] == "status" {
-            let done = message["bytes_done"].as_u64().or(message["bytes_restored"].as_u64());
-            context.report(text, done.unwrap_or_default(), message["total_bytes"].as_u64());
-        } else {
-            output.push_str(&line);
-        }
-    }
-}
-
-impl Complaints {
-    /// Reads to the end. Fails as soon as restic has skipped a file, so that it is stopped before it saves the backup.
-    async fn read(&mut self, from: Option<impl AsyncRead + Unpin>, retries_max: usize) -> Result<(), ()> {
-        let mut from = from.map(BufReader::new);
-        while let Some(line) = next_line(&mut from).await {
-            self.add(line.trim());
-            if self.lacks_file || self.retries >= retries_max {
-                return Err(());
-            }
-        }
-        Ok(())
-    }
-
-    fn add(&mut self, line: &str) {
-        let message: Value = decode::text(line).unwrap_or_default();
-        let text = match message["message_type"].as_str() {
-            Some("error") => {
-                self.lacks_file = true;
-                let cause = message["error"]["message"].as_str().unwrap_or("it cannot be read");
-                format!("restic has skipped `{}`: {cause}", message["item"].as_str().unwrap_or_default())
-            }
-            _ => message["message"].as_str().unwrap_or(line).to_owned(),
-        };
-        self.lacks_file |= line.starts_with("ignoring error for");
-        self.retries += usize::from(line.contains("retrying after"));
-        // In restic 0.14, a stack trace follows the message. Its lines have no blanks.
-        for line in text.lines().map(str::trim).filter(|line| line.contains(' ')) {
-            // The first lines have the cause, unless they are about attempts that were repeated.
-            self.lines.retain(|earlier| !earlier.contains("retrying after"));
-            if self.lines.len() < COMPLAINT_LINES_MAX {
-                self.lines.push(line.trim_start_matches("Fatal: ").chars().take(COMPLAINT_LINE_CHARS_MAX).collect());
-            }
-        }
     }
 }
 
@@ -345,8 +314,7 @@ mod tests {
             target: "offsite".to_owned(),
             location: location.display().to_string(),
             password_file: file.clone(),
-            environment_file: None,
-            options: Default::default(),
+            ..BackupRepository::default()
         };
         let as_password = Restic::new(&repository, cache.clone()).unwrap().create().await.unwrap_err();
         repository.environment_file = Some(file);

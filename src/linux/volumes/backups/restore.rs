@@ -2,14 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use super::holes::punch_holes;
 use super::restic::{Restic, ResticCall};
 use crate::Doing;
-use crate::background::in_background;
 use crate::storage::mark::Mark;
 use crate::volumes::make::must_be_free;
 use crate::volumes::place::files;
-use crate::volumes::{VolumeContext, overwrite};
+use crate::volumes::{VolumeContext, overwrite, sparse};
 use seedbed_host::backups::{BackupTree, RestoredVolume};
 use seedbed_host::{HostError, StepContext};
 use seedbed_model::{ReasonCode, Revision};
@@ -52,6 +50,7 @@ async fn download_and_swap(
         let mark = mark.ok_or_else(|| not_in_backup(&part.from))?;
         move_up(&tree, &site.place.staging().path)?;
         site.finish_staging(Mark { fulfilled: request, ..mark }).await?;
+        sparse::limit(site).await?;
         staged.push((part, site, exists));
     }
     for (_, site, exists) in &staged {
@@ -85,9 +84,10 @@ async fn download(
     context: &StepContext,
 ) -> Result<PathBuf, HostError> {
     let staging = site.place.staging();
-    let has_holes = restic.restores_holes().await?;
+    let has_holes = restic.version().await? >= (0, 15);
+    let needs_size = site.driver.abilities().has_quotas && !sparse::is_limited_later(site);
     site.driver.remove(&staging, &site.guard).await?;
-    site.driver.create(&staging, site.desired.size.filter(|_| site.driver.abilities().has_quotas)).await?;
+    site.driver.create(&staging, site.desired.size.filter(|_| needs_size)).await?;
     let include = format!("--include=/{}", from.path);
     let args = ["restore", "--json", "--no-lock", &include, "--target", DOWNLOAD, &from.backup];
     let mut call = ResticCall::new("restore a backup of", args);
@@ -100,13 +100,8 @@ async fn download(
     if !tree.is_dir() {
         return Err(not_in_backup(from));
     }
-    if !has_holes && !compares {
-        let (tree, held) = (tree.clone(), site.guard.held.clone());
-        let punch = move |task: &_| {
-            let _until_it_is_done = held;
-            punch_holes(&tree, task)
-        };
-        in_background(context, "restoring the holes of files", punch).await?;
+    if !compares {
+        sparse::restore_holes(site, has_holes, context).await?;
     }
     Ok(tree)
 }

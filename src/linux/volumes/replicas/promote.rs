@@ -7,16 +7,13 @@ use rustix::fs::{AtFlags, CWD, Mode, OFlags, ResolveFlags, openat2, renameat, un
 
 use super::pieces::PieceStore;
 use crate::Doing;
-use crate::volumes::VolumeContext;
 use crate::volumes::drivers::ZfsReplica;
 use crate::volumes::make::{make_snapshots, must_be_free};
 use crate::volumes::place::VolumeSlot;
+use crate::volumes::{VolumeContext, sparse};
 use seedbed_host::HostError;
 use seedbed_host::replication::{PieceTree, ReplicaContent};
 use seedbed_model::ReasonCode;
-
-/// ZFS lets a volume exceed its quota a little, but sets none below what is in use. Such a volume gets its usage and this.
-const OVERFULL_MARGIN: u64 = 256 << 10;
 
 /// The snapshots come first, so that they are found whenever the volume is.
 pub async fn promote(site: &VolumeContext<'_>, store: &PieceStore, content: &ReplicaContent) -> Result<(), HostError> {
@@ -40,10 +37,9 @@ pub async fn promote(site: &VolumeContext<'_>, store: &PieceStore, content: &Rep
     }
     let staging = site.place.staging();
     assemble(site, store, &content.volume, &staging).await?;
-    if site.desired.size.is_some() {
-        driver.resize(&staging, site.desired.size).await?;
-    }
+    sparse::restore_holes(site, true, site.guard.context).await?;
     site.finish_staging(driver.read_mark(&staging).await?).await?;
+    sparse::limit(site).await?;
     driver.rename(&staging, &site.place.main()).await
 }
 
@@ -67,16 +63,8 @@ async fn promote_dataset(
     if !replica.stage(content, &staging).await? {
         return Err(no_replica(doing));
     }
-    // The mark is written before the quota is set, because a full volume takes none.
     site.finish_staging(driver.read_mark(&staging).await?).await?;
-    if site.desired.size.is_some() {
-        match driver.resize(&staging, site.desired.size).await {
-            Err(error) if error.reason == ReasonCode::QuotaTooSmall => {
-                driver.resize(&staging, driver.usage(&staging).await?.map(|used| used + OVERFULL_MARGIN)).await?
-            }
-            resized => resized?,
-        };
-    }
+    sparse::limit(site).await?;
     if !content.snapshots.is_empty() {
         make_snapshots(site).await?;
     }
