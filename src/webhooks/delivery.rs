@@ -6,11 +6,12 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::outbox::{Outbox, record_of};
+use super::outbox::{Outbox, WatchedStatus, record_of};
 use super::retry::{StatusChange, hold_ms, wait_ms};
 use super::watched_status::statuses;
 use crate::message::NextAttempt;
 use crate::status::set_webhook_status;
+use crate::workload_status;
 use seedbed_api::ApiError;
 use seedbed_client::ExternalServer;
 use seedbed_kinds::records::history::ApplyRecord;
@@ -24,6 +25,8 @@ pub const SETTLE: Duration = Duration::from_millis(100);
 
 /// How often the status of members and sources is checked, because silence causes no entry in the log.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How often all instances are read, for a webhook that wants their events.
+const WORKLOAD_INTERVAL: Duration = Duration::from_secs(2);
 /// The most entries of the log that are read at once.
 const BATCH: usize = 500;
 /// The time limit for storing the progress, which must not delay messages for long.
@@ -39,6 +42,8 @@ pub struct Delivery {
     uid: Revision,
     stop: watch::Receiver<bool>,
     outbox: Outbox,
+    /// The statuses of instances and backups, and when they were read.
+    workloads: Option<(Instant, Vec<WatchedStatus>)>,
     status: WebhookStatus,
     kept: Kept,
     way: Option<Way>,
@@ -86,7 +91,7 @@ impl Delivery {
         let kept = Kept { version: stored.as_ref().map(Object::version), status: status.clone(), at: None };
         let (key, uid, outbox) = (webhook.key.clone(), webhook.uid, Outbox::after(&status));
         let due = Some(Instant::now());
-        Ok(Self { server, node, key, uid, stop, outbox, status, kept, way: None, failures: 0, due })
+        Ok(Self { server, node, key, uid, stop, outbox, status, kept, workloads: None, way: None, failures: 0, due })
     }
 
     /// Delivers messages until it is stopped or the webhook is gone.
@@ -140,7 +145,12 @@ impl Delivery {
                 break;
             }
         }
-        self.outbox.take_statuses(&statuses(&self.server, &self.node)?, spec, self.server.replica.now());
+        if self.workloads.as_ref().is_none_or(|(at, _)| at.elapsed() >= WORKLOAD_INTERVAL) {
+            self.workloads = Some((Instant::now(), workload_status::statuses(&self.server, spec, self.uid)?));
+        }
+        let mut watched = statuses(&self.server, &self.node)?;
+        watched.extend(self.workloads.iter().flat_map(|(_, all)| all).cloned());
+        self.outbox.take_statuses(&watched, spec, self.server.replica.now());
         self.outbox.shorten(&mut self.status);
         self.outbox.forget(&mut self.status);
         Ok(())

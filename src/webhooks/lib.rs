@@ -8,6 +8,7 @@ mod routes;
 mod status;
 mod watched_status;
 mod webhook_loop;
+mod workload_status;
 
 pub use message::WebhookMessage;
 pub use routes::routes;

@@ -41,10 +41,25 @@ impl WebhookMessage {
     /// # Errors
     /// Why the receiver has not accepted it, without secrets.
     pub async fn send(&self, server: &ServerCore, to: &ExternalServer, key: &[u8], dropped: u64) -> Result<(), String> {
-        self.attempt(server, to, key, dropped).await.map_err(|(why, _)| why)
+        let Self { id, kind, at, data } = self.clone();
+        OutgoingMessage { id, kind: kind.word(), at, data }
+            .attempt(server, to, key, dropped)
+            .await
+            .map_err(|(why, _)| why)
     }
+}
 
-    /// The same. An error comes with what the receiver has said of further attempts.
+/// The same for any type of event. The released [`EventKind`] cannot grow.
+#[derive(Clone, Debug, PartialEq)]
+pub struct OutgoingMessage {
+    pub id: String,
+    pub kind: &'static str,
+    pub at: Timestamp,
+    pub data: Value,
+}
+
+impl OutgoingMessage {
+    /// Sends the message. An error comes with what the receiver has said of further attempts.
     pub(crate) async fn attempt(
         &self,
         server: &ServerCore,
@@ -71,7 +86,7 @@ impl WebhookMessage {
         let mut text = json!({
             "version": VERSION,
             "id": id,
-            "type": self.kind.word(),
+            "type": self.kind,
             "timestamp": rfc3339(self.at),
             "cluster": cluster,
             "cluster_fingerprint": fingerprint,
@@ -130,9 +145,9 @@ mod tests {
 
     #[test]
     fn the_text_has_a_version_and_tells_of_losses() {
-        let message = WebhookMessage {
+        let message = OutgoingMessage {
             id: "7-apply".to_owned(),
-            kind: EventKind::Apply,
+            kind: "apply",
             at: Timestamp(0),
             data: json!({"by": "unix:0"}),
         };

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use serde_json::{Value, json};
 
 use super::retry::WAITING_MAX;
-use crate::message::WebhookMessage;
+use crate::message::OutgoingMessage;
 use seedbed_kinds::records;
 use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::records::saved_plan::SavedPlan;
@@ -25,7 +25,7 @@ pub struct WatchedStatus {
     /// The subject with its uid, which tells it from another one of the same name.
     pub subject: String,
     /// The kind of the message about it.
-    pub kind: EventKind,
+    pub kind: &'static str,
     /// Whether it is bad; `None` while that is unknown, which is no transition.
     pub is_bad: Option<bool>,
     /// The content of the message.
@@ -35,7 +35,7 @@ pub struct WatchedStatus {
 /// A message, and what is finished when it was accepted.
 #[derive(Clone, Debug, PartialEq)]
 struct Waiting {
-    message: WebhookMessage,
+    message: OutgoingMessage,
     mark: Mark,
 }
 
@@ -75,7 +75,7 @@ impl Outbox {
     }
 
     /// The next message.
-    pub fn first(&self) -> Option<&WebhookMessage> {
+    pub fn first(&self) -> Option<&OutgoingMessage> {
         self.waiting.front().map(|waiting| &waiting.message)
     }
 
@@ -93,7 +93,7 @@ impl Outbox {
     pub fn take_entry(&mut self, audited: &ChainedEntry, applied: Option<&ApplyRecord>, wanted: &WebhookSpec) {
         self.read = audited.revision;
         let mut messages = messages(audited, applied);
-        messages.retain(|message| wanted.wants(message.kind));
+        messages.retain(|message| wants(wanted, message.kind));
         let last = messages.len();
         for (number, message) in messages.into_iter().enumerate() {
             let mark = if number + 1 == last { Mark::Entry(audited.revision) } else { Mark::Part };
@@ -105,14 +105,14 @@ impl Outbox {
     pub fn take_statuses(&mut self, statuses: &[WatchedStatus], wanted: &WebhookSpec, now: Timestamp) {
         let known: BTreeSet<&String> = statuses.iter().map(|status| &status.subject).collect();
         self.turns.retain(|subject, _| known.contains(subject));
-        for status in statuses.iter().filter(|status| wanted.wants(status.kind)) {
+        for status in statuses.iter().filter(|status| wants(wanted, status.kind)) {
             let count = self.turns.get(&status.subject).copied().unwrap_or(0);
             if status.is_bad.is_none_or(|is_bad| is_bad == (count % 2 == 1)) {
                 continue;
             }
             self.turns.insert(status.subject.clone(), count + 1);
             let id = format!("{}-{}", status.subject.replace(['/', '#'], "-"), count + 1);
-            let message = WebhookMessage { id, kind: status.kind, at: now, data: status.data.clone() };
+            let message = OutgoingMessage { id, kind: status.kind, at: now, data: status.data.clone() };
             self.waiting.push_back(Waiting { message, mark: Mark::Turn(status.subject.clone(), count + 1) });
         }
     }
@@ -131,6 +131,11 @@ impl Outbox {
     }
 }
 
+/// Whether a webhook gets the events of a type.
+pub fn wants(webhook: &WebhookSpec, kind: &str) -> bool {
+    kind.parse().map_or_else(|_| webhook.events.iter().any(|it| it == kind), |kind| webhook.wants(kind))
+}
+
 /// The record of the apply, if the entry is one.
 pub fn record_of(entry: &AuditEntry) -> Option<Key> {
     let records = entry.what.iter().filter(|change| change.did == AuditedAction::Create);
@@ -138,11 +143,11 @@ pub fn record_of(entry: &AuditEntry) -> Option<Key> {
     keys.find(|key| key.kind.as_str() == ApplyRecord::KIND)
 }
 
-fn messages(audited: &ChainedEntry, applied: Option<&ApplyRecord>) -> Vec<WebhookMessage> {
+fn messages(audited: &ChainedEntry, applied: Option<&ApplyRecord>) -> Vec<OutgoingMessage> {
     let ChainedEntry { revision, entry, hash: _ } = audited;
     let message = |kind: EventKind, data: Value| {
         let id = format!("{revision}-{kind}");
-        WebhookMessage { id, kind, at: entry.at, data }
+        OutgoingMessage { id, kind: kind.word(), at: entry.at, data }
     };
     if record_of(entry).is_some() {
         return vec![message(EventKind::Apply, committed(*revision, entry, applied))];
@@ -222,7 +227,7 @@ mod tests {
 
     fn node3(is_bad: bool) -> WatchedStatus {
         let subject = "member/node3#9".to_owned();
-        WatchedStatus { subject, kind: EventKind::Member, is_bad: Some(is_bad), data: json!({ "member": "node3" }) }
+        WatchedStatus { subject, kind: "member", is_bad: Some(is_bad), data: json!({ "member": "node3" }) }
     }
 
     #[test]
@@ -232,7 +237,7 @@ mod tests {
         let applied = ApplyRecord { counts, why, reason, ..ApplyRecord::default() };
         let found = messages(&apply(7), Some(&applied));
         assert_eq!(found.len(), 1);
-        assert_eq!((found[0].id.as_str(), found[0].kind), ("7-apply", EventKind::Apply));
+        assert_eq!((found[0].id.as_str(), found[0].kind), ("7-apply", "apply"));
         assert_eq!(
             found[0].data,
             json!({

@@ -48,7 +48,7 @@ fn member_status(member: &Object, seen: Option<LastSeen>, now: Timestamp, offlin
     let state = if is_bad == Some(true) { "offline" } else { "online" };
     let heard = seen.map(|seen| rfc3339(seen.heard));
     let data = json!({ "member": member.key.name, "state": state, "heard": heard });
-    WatchedStatus { subject: subject(member), kind: EventKind::Member, is_bad, data }
+    WatchedStatus { subject: subject(member), kind: EventKind::Member.word(), is_bad, data }
 }
 
 fn source_status(source: &Object, status: &SourceStatus) -> WatchedStatus {
@@ -61,7 +61,7 @@ fn source_status(source: &Object, status: &SourceStatus) -> WatchedStatus {
         "source": source.key.name, "state": status.state, "reason": status.reason, "message": status.message,
         "commit": status.commit, "digest": status.digest,
     });
-    WatchedStatus { subject: subject(source), kind: EventKind::Source, is_bad, data }
+    WatchedStatus { subject: subject(source), kind: EventKind::Source.word(), is_bad, data }
 }
 
 #[cfg(test)]

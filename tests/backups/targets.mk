@@ -3,7 +3,7 @@ PACKAGES += restic acl libcap2-bin openssh-sftp-server
 
 .PHONY: backups backups-quick bench-backups
 backups-quick: test-program
-	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts $(addprefix backups/,faults losses round-trip leader) 'backups/stores sftp'
+	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts $(addprefix backups/,faults truth losses round-trip leader) 'backups/stores sftp'
 
 # A real S3 server, restores that fail or follow a switchover, and the runbook of docs/backups.md with real nginx and PostgreSQL.
 backups: test-program service-image

@@ -3,13 +3,13 @@ PACKAGES += iputils-arping
 
 .PHONY: failover failover-quick bench-failover
 failover-quick: test-program
-	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts $(addprefix failover/,leases crashes manual moves demo)
+	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts $(addprefix failover/,leases crashes planned manual moves demo)
 
 # The example site with PostgreSQL, recovery after a failover, and 200 random faults in four laboratories. About half an hour.
 FAILOVER_FAULTS ?= 50
 failover: PACKAGES += mmdebstrap age
 failover: test-program service-image
-	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts failover/site failover/recovery
+	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts failover/protection failover/site failover/recovery
 	PROGRAM=$(TEST_PROGRAM) JOBS=4 tests/laws/run-scripts \
 	    $(foreach lab,1 2 3 4,"failover/faults $(FAILOVER_FAULTS) $$(($(SEED) % 10000 + $(lab)))")
 

@@ -42,3 +42,12 @@ follow() {
 # json EXPRESSION: evaluates Python on the JSON of standard input, which is `it`.
 json() { python3 -c "import json, sys; it = json.load(sys.stdin); print($1)"; }
 inside() { seedbed exec "$1" -- sh -c "$2"; }
+
+# subscribe EVENTS: the file `events` gets the messages of a webhook with these events, and of one with the default ones.
+subscribe() {
+    python3 "$here/receiver.py" >events 2>/dev/null &
+    disown
+    expect 0 '' seedbed webhook add chosen --url http://10.87.0.254:9001/chosen --events "$1"
+    expect 0 '' seedbed webhook add default --url http://10.87.0.254:9001/default
+}
+await_event() { eventually "^/chosen $*\$" cat events && same "$(grep -c "^/default $1" events || true)" 0; }

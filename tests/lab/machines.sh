@@ -41,12 +41,13 @@ machine() {
 plug() { ip -n "$1" link add eth1 up type veth peer name far1 && ip -n "$1" link set far1 up; }
 
 # Puts an empty machine in the place of a member.
-wipe() {
+wipe() { remove_machine "$1" && machine "$1"; }
+
+remove_machine() {
     remove_namespace "$1"
     umount --lazy "disks/$1/two"
     ! mountpoint -q "disks/$1" || umount --lazy "disks/$1"
     within 30 rm -rf "$1" "$1.img" "disks/$1"
-    machine "$1"
 }
 
 # power_off MEMBER: ends all its processes, and leaves its disks. `start_member` boots it again.

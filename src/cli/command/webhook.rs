@@ -7,12 +7,12 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand};
 use hyper::Method;
+use seedbed_kinds::webhook::{SECRET, SECRET_PREFIX, WebhookSpec, WebhookStatus, read_event};
 use serde_json::{Map, Value, json};
 
 use crate::session::Session;
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_api::paths;
-use seedbed_kinds::webhook::{EventKind, SECRET, SECRET_PREFIX, WebhookSpec, WebhookStatus};
 use seedbed_model::{ciphertext, decode};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -63,9 +63,9 @@ struct AddArgs {
     /// The address that receives the messages: http or https
     #[arg(long, value_name = "URL")]
     url: String,
-    /// The events to send: apply, drift, heal, source, member; all of them when it is left out
-    #[arg(long, value_name = "EVENT,…", value_delimiter = ',')]
-    events: Vec<EventKind>,
+    /// The events to send: apply, drift, heal, source, member (these five by default), failover, protection, backup, health
+    #[arg(long, value_name = "EVENT,…", value_delimiter = ',', value_parser = read_event)]
+    events: Vec<String>,
     /// A file with the secret that messages are signed with: at least 16 bytes, or whsec_ and base64
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
@@ -116,7 +116,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
     let body = json!({
         "name": args.name,
         "url": args.url,
-        "events": args.events.iter().map(|kind| kind.word()).collect::<Vec<_>>(),
+        "events": args.events,
         "description": args.description,
         "ca": ca.unwrap_or_default(),
         "config": {SECRET: secret},
