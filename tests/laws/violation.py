@@ -6,7 +6,10 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-LAWS = ("data", "interruptions", "bystanders", "export", "hints", "secrets", "converged", "verdict", "dead-end", "undo")
+LAWS = (
+    *("data", "interruptions", "bystanders", "export", "hints", "secrets", "converged", "verdict", "dead-end", "undo"),
+    *("armed", "good-backup"),
+)
 PARTICULARS = {
     r" \([^()]*yaml:\d+:\d+\)|lawshop[/:]": "",
     r"law\d+-\d+": "NAME",

@@ -28,6 +28,11 @@ test-machine-storage: machine-guest test-package
 test-machine-system: machine-guest test-package
 	$(MACHINE_TESTS) $(filter-out $(STORAGE_MODULES),$(basename $(notdir $(wildcard tests/machine/test_*.py))))
 
+# The events of a whole machine under a replicated instance.
+.PHONY: test-machine-failover
+test-machine-failover: machine-smoke-guest test-package
+	MACHINE_DEB="$(CURDIR)/$(TEST_DEB)" PROGRAM=$(TEST_PROGRAM) tests/failover/machine.sh
+
 # The quick part: one guest, without ZFS.
 test-machine-smoke: machine-smoke-guest test-package
 	$(MACHINE_TESTS) $$(grep -v '^#' smoke.txt)

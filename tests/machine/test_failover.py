@@ -149,6 +149,48 @@ expect 0 '' seedbed kept delete "$(kept_id $db node2)" --yes
 """
 
 
+AUTOMATIC = r"""
+. "$(dirname "$0")/lib.sh"
+db=law918-db
+
+site node1 node2 node3
+service $db node2 1 'environment.IDLE: "1", replication.members: "node2,node3", replication.interval: 10s' >site.yaml
+sed -i '/^network_forwards/,+1d; /health:/d; 1s/pool: three/&, config: {size: 8MiB}/' site.yaml
+apply site.yaml
+await_replica $db node2 node3 Ready
+
+section "a backup and its restore, with a file that is larger than its volume"
+echo hush >restic.key
+expect 0 '' seedbed backup target add offsite "$LAB/repository" --password-file "$LAB/restic.key" --database-schedule @never
+expect 0 '' seedbed config set $db backups.target=offsite backups.schedule=@never
+inside $db 'echo good >/note; echo good | busybox dd of=/srv/note bs=1M seek=20 2>/dev/null'
+expect 0 '' seedbed backup create $db
+inside $db 'echo bad >/note; echo bad >/srv/note'
+expect 0 '' seedbed backup restore $db --overwrite
+same "$(zfs get -Hpo value refquota "$ZFS_PARENT/node2/three/custom/default_$db")" 8388608
+
+section "a rename keeps the replica, and the standby takes over by itself"
+received() { zfs list -Hpr -o name,guid "$ZFS_PARENT/node3/one/containers" | awk "/$1:replica-/ { print \$2 }"; }
+is_fresh() { [ "$(replica $db age_ms)" -lt "$((($(date +%s) - $1) * 1000))" ]; }
+expect 0 '' seedbed stop $db
+within "$PATIENCE" is_fresh "$(date +%s)"
+before=$(received $db)
+expect 0 '' seedbed rename $db law918-new
+await_replica law918-new node2 node3 Ready
+same "$(received law918-new)" "${before:?}"
+expect 0 '' seedbed start law918-new
+expect 0 '' seedbed config set law918-new failover.mode=auto
+await_replica law918-new node2 node3 Armed
+power_off node2
+eventually '^good good$' inside law918-new 'echo $(busybox tail -qc 5 /note /srv/note)'
+start_member node2
+await_replica law918-new node3 node2 Armed
+expect 0 '' seedbed delete --force law918-new
+expect 0 '' seedbed storage volume delete three $db --target node3
+expect 0 '' seedbed kept delete "$(kept_id law918-new node2)" --yes
+"""
+
+
 class Failover(GuestTest):
     @classmethod
     def setUpClass(cls):
@@ -175,6 +217,9 @@ class Failover(GuestTest):
 
     def test_switchover_and_manual_failover(self):
         self.passes('. "$(dirname "$0")/manual.sh"\nseedbed storage volume delete three $db --target node2')
+
+    def test_a_backup_a_rename_and_an_automatic_failover(self):
+        self.passes(AUTOMATIC)
 
     def test_moves_in_increments(self):
         self.passes(

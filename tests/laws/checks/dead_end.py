@@ -28,7 +28,9 @@ def source_recovers(name, status):
 
 def has_obstacle(replica):
     """Whether the manifests keep an instance from failing over, as the manual describes."""
-    return "would be left without it" in replica.get("problem", "")
+    return any(
+        it in replica.get("problem", "") for it in ("would be left without it", "cannot fail over: it starts after")
+    )
 
 
 def replicas_recover(replicas):
@@ -42,15 +44,6 @@ def replica_catches_up(key, replica, age_limit_ms):
         yield broken(f"the replica of {key} gets no new round")
     if replica["mode"] == "auto" and replica["state"] != "Armed":
         yield broken(f"the automatic failover of {key} is not armed")
-
-
-def standbys_take_over(before, after, moves):
-    running = {(it.key, it.member) for it in after.hosts.containers}
-    for old, (new, member) in moves.items():
-        if after.stored.get(new, {}).get("location") != member:
-            yield broken(f"{old} does not fail over to {member}")
-        elif before.hosts.container(old) and (new, member) not in running:
-            yield broken(f"{old} has failed over, and does not run on {member}")
 
 
 def is_possible(what, refusals):

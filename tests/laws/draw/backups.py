@@ -10,7 +10,9 @@ TARGET = {
     "environment_file": "/dev/null",
     "options": {"local.connections": "2"},
     "database_schedule": "@never",
-    "database_keep": "2",
+    "database_keep": "2,within=1h",
+    "check_schedule": "@yearly",
+    "protected_backups": ["0000abcd"],
     "config": {"user.site": "lab"},
 }
 DIRECTIVES = {"apply": "override", "protect": True}
@@ -28,6 +30,7 @@ def added(seed, steps, files):
         step["edits"] += [
             ["set", identity, "config/backups.target", "vault"],
             ["set", identity, "config/backups.keep", "2"],
+            ["set", identity, "config/backups.exclude", "/var/cache/*"],
         ]
     for _ in range(2):
         round_trip = {"do": "act", "verb": "round_trip", "identity": f"{stream.choice(files)}-db", "client": "seedbed"}

@@ -20,6 +20,8 @@ def added(seed, steps, files, members):
     acts = [{"do": stream.choice(["switch_over", "switch_over", "test_failover", "move_by_hand"])} for _ in range(2)]
     for step in [*acts, loss(stream, stream.choice(["return", "return", "replace", "relocate"]))]:
         step["identity"] = stream.choice(replicated)
+        if step["do"] == "switch_over" and random.Random(f"force {seed} {len(steps)}").random() < 0.25:
+            step["do"] = "force_failover"
         if step["do"] == "move_by_hand":
             step |= {"identity": f"{stream.choice(files)}-web", "member": stream.choice(members)}
         steps.insert(stream.choice([it for it in calm_positions(steps) if it > len(files)]), step)

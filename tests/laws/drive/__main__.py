@@ -22,9 +22,10 @@ STEPS = {
             acts.act,
             acts.create_network,
         ),
-        *(faults.kill_member, faults.remove_member, faults.evacuate, faults.fill_pool, faults.crash),
+        *(faults.kill_member, faults.remove_member, failovers.evacuate, faults.fill_pool, faults.crash),
         *(faults.lose_device, faults.linger, faults.mend, closing.restore_snapshots, closing.rebuild_from_export),
         *(failovers.switch_over, failovers.test_failover, failovers.move_by_hand, failovers.lose_member),
+        failovers.force_failover,
         *(detours.detour, ownership.adopt_file, kept.copy_kept, kept.delete_kept, kept.rebuild_and_restore),
     )
 }

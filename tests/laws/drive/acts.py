@@ -1,8 +1,10 @@
 """Steps by hand, with `seedbed` or `lxc`. Seedbed may refuse them: the laws hold either way."""
 
 import json
+import re
+from pathlib import Path
 
-from ..checks import converged, data, dead_end
+from ..checks import claims, converged, data, dead_end
 from ..observe import api
 from . import ways
 from .commands import command, scope
@@ -48,14 +50,48 @@ def restore(world, key, stored, client):
             allowed.add(key)
 
 
+def restore_elsewhere(world, key, stored, listed_as, volumes):
+    """A new cluster restores the backup that the status names. It lacks the profiles, so the root goes to a scratch volume."""
+    lab, name = world.lab, f"{stored['name']}{scope(stored)}"
+    [good] = [
+        it["backup"] for it in json.loads(lab.do("seedbed backup status -f json").out) if it["object"] == listed_as
+    ]
+    lab.must("machine node9; start_member node9; on node9 storage create scratch dir")
+    lab.must("on node9 backup target add vault $LAB/vault --password-file $LAB/secrets/first --read-only")
+    if scope(stored):
+        lab.must(f"on node9 project create {stored['project']}")
+    world.report(dead_end.succeeds("a check", lab.do("seedbed backup target check vault")))
+    for store in world.latest.hosts.stores:
+        if store.key == key:
+            result = lab.do(
+                f"on node9 backup verify {name} --backup {good} --storage scratch"
+                f" && on node9 backup pull {name} --backup {good} --path / | tar -t"
+            )
+        elif store.key in volumes:
+            volume, copy = store.key.removeprefix("storage-volume/"), f"copy{next(world.numbers)}"
+            result = lab.do(
+                f"on node9 backup restore --volume {volume}{scope(stored)} --backup {good} --as {copy} --storage scratch"
+                f" && ls /proc/$(cat node9.pid)/root$LAB/node9/storage-pools/scratch/custom/*_{copy}/files"
+            )
+        else:
+            continue
+        witnesses = {it.name for it in Path(store.path).glob("witness-*")}
+        world.report(
+            claims.good_backup_restores(store.key, result, witnesses, set(re.findall(r"witness-\S+", result.out)))
+        )
+    lab.must("remove_machine node9; rm node9.*")
+
+
 def round_trip(world, key, stored, _client):
     """Backs an instance up, deletes the witnesses that its backup includes, and restores it."""
     name = f"{stored['name']}{scope(stored)}"
     made = world.lab.do(f"seedbed backup create {name}")
     if "has no backup target" in made.text or world.report(dead_end.succeeds("a backup", made)):
         return
-    included = json.loads(world.lab.must(f"seedbed backup list {name} -f json").out)[-1]["volumes"]
+    backup = json.loads(world.lab.must(f"seedbed backup list {name} -f json").out)[-1]
+    included = [it.replace(f"{stored['project']}:", "") for it in backup["volumes"]]
     paths = [it.path for it in world.latest.hosts.stores if it.key in (key, *included)]
+    restore_elsewhere(world, key, stored, backup["object"], included)
     for path in paths:
         world.lab.must(f"mkdir -p aside/{path} && cp -r {path}/witness-* aside/{path}/ && rm {path}/witness-*")
     restored = world.lab.do(f"seedbed backup restore {name} --overwrite")

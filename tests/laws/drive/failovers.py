@@ -2,13 +2,12 @@
 
 import time
 
-from ..checks import converged, data, dead_end
+from ..checks import claims, converged, data, dead_end
 from ..observe import hosts
 from ..site import OWNERS, volume_key
-from . import ways
+from . import faults, ways
 from .commands import command
 from .editing import changed_owners, deliver
-from .faults import replace_member
 from .judge import judge
 from .world import Derailed
 
@@ -49,6 +48,28 @@ def switch_over(world, identity):
         moves = expect_arrivals(world, {key: standby})
         judge_old_manifests(world)
         declare_moves(world, moves)
+
+
+def force_failover(world, identity):
+    key = instance(world, identity)
+    if can_fail_over(world, key):
+        await_rounds(world, [key])
+        before, moves = world.look(), expect_arrivals(world, {key: world.replicas()[key]["standby"]})
+        succeed(world, command("failover", before.stored[key], "--force --yes"))
+        await_takeover(world, before, moves)
+        judge_old_manifests(world)
+        declare_moves(world, moves)
+
+
+def evacuate(world, member):
+    """An evacuation that switches instances over is restored at once, so that their volumes keep their keys."""
+    if not world.is_calm or not any((it["active"], it["mode"]) == (member, "auto") for it in world.replicas().values()):
+        faults.evacuate(world, member)
+        return
+    world.promise.may_restart |= {it.key for it in world.latest.hosts.containers if it.member == member}
+    succeed(world, f"seedbed cluster evacuate {member}")
+    succeed(world, f"seedbed cluster restore {member}")
+    judge_old_manifests(world)
 
 
 def move_by_hand(world, identity, member):
@@ -95,7 +116,7 @@ def lose_member(world, only_daemon, ending, identity=None, member=None):
         declare_moves(world, moves)
     else:
         world.site = world.site.edited(member_edits(world.site, moves))
-        replace_member(world, member, relocate=ending == "relocate")
+        faults.replace_member(world, member, relocate=ending == "relocate")
 
 
 def victim(world, identity):
@@ -140,7 +161,7 @@ def take_down(world, member, keeps_power):
 def await_takeover(world, before, moves):
     def missing():
         world.report(converged.runs_once(world.read(lambda: hosts.read(world.host, world.members)), world.down))
-        yield from dead_end.standbys_take_over(before, world.look(), moves)
+        yield from claims.standbys_take_over(before, world.look(), moves)
         yield from data.replicas_are_complete(before, world.latest, moves)
 
     world.lab.script.append("sleep 40; seedbed failover list")

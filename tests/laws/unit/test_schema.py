@@ -13,6 +13,7 @@ ONLY_LXD = "only LXD and Incus have it"
 PRINTED = "LXD prints it, and it has no effect"
 EXEMPT = {
     "certificates": "the last step of a history declares one, with `init --trust-certificates`",
+    "backup_targets.read_only": "the new cluster of law 12 has it",
     "network_load_balancers": ONLY_LXD,
     "network_zones": ONLY_LXD,
     "network_zone_records": ONLY_LXD,
