@@ -4,13 +4,12 @@ mod spec;
 
 use super::applied::applied;
 use super::failed_attempt::is_created;
-use super::fields;
 use super::locations::awaited_member;
 use super::outcome::{DiffOutcome, excluded, lost_note, management_change};
 use super::placement::{Placed, place, reader};
 use super::projected::Projected;
-use super::spelling;
 use super::subject::ObjectFinding;
+use super::{fields, spelling};
 use crate::change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
 use crate::context::{HostedBy, Mode, PlanInput};
 use crate::maintenance::held;
@@ -20,8 +19,8 @@ use crate::rules::grant;
 use crate::rules::ownership::{self, Ownership};
 use crate::rules::restricted::restrict;
 use crate::secrets;
-use seedbed_kinds::instance::LAST_POWER;
-use seedbed_kinds::instance::power;
+use crate::succession::failover::forget_earlier_members;
+use seedbed_kinds::instance::{LAST_POWER, power};
 use seedbed_kinds::{self as kinds, Kind, Problem, Rng, variant};
 use seedbed_model::{
     Assignment, Change, Code, Config, Declared, Finding, Generation, Key, Management, MemberName, Object, Phase,
@@ -205,6 +204,7 @@ impl ObjectDiff<'_> {
                 let declared =
                     spec.0.remove_entry("state").filter(|(field, _)| self.declared.spec.0.contains_key(field));
                 *spec = moved;
+                forget_earlier_members(stored, spec);
                 spec.0.extend(declared);
                 return None;
             }

@@ -3,6 +3,7 @@
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
 use crate::scheduler::{self, Load, SchedulerInput};
+use crate::succession::failover::forget_earlier_members;
 use seedbed_kinds::Requirements;
 use seedbed_kinds::instance::InstanceIdentity;
 use seedbed_kinds::instance::power::is_switched_off;
@@ -42,6 +43,7 @@ fn assign(request: &ApiRequest<'_>, target: &MemberName, may_run: bool) -> Resul
     }
 
     InstanceIdentity::keep_trigger(stored, &mut spec);
+    forget_earlier_members(stored, &mut spec);
     let group = target.as_str().strip_prefix('@').map(str::to_owned);
     let placing = scheduler::Request {
         policy: kind.placement_policy(),

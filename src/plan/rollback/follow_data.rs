@@ -15,16 +15,25 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data;
 
 /// Gives each instance and volume of `past` the key that it is to have after the rollback. `holders` has the present object of each
-/// id, or the one that would return with its kept data. Returns the objects that cannot follow.
+/// id, or the one that would return with its kept data. Returns the objects that cannot follow. With `keeps_chains`, a chain of
+/// renames is left as it is, for the planner to refuse as a whole.
 pub fn follow(
     past: &mut PriorState,
     holders: &BTreeMap<DataId, &Object>,
     state: &ClusterState,
+    keeps_chains: bool,
 ) -> Vec<RemainingChange> {
     let mut by_id: BTreeMap<DataId, Vec<&Object>> = BTreeMap::new();
     for was in past.objects.values().flatten() {
         DataId::of(was).into_iter().for_each(|id| by_id.entry(id).or_default().push(was));
     }
+    let renamed_to: BTreeSet<&Key> = by_id
+        .values()
+        .flatten()
+        .map(|was| (&was.key, past.last_key(&was.key)))
+        .filter(|(old, new)| keeps_chains && old.name != new.name)
+        .map(|(_, new)| new)
+        .collect();
     let (anchored, mut displaced) = (anchored(&by_id, holders, state), Vec::new());
     for (holder, mut all) in by_id.into_iter().filter_map(|(id, all)| Some((*holders.get(&id)?, all))) {
         all.sort_by_key(|was| was.version());
@@ -33,7 +42,7 @@ pub fn follow(
         let is_kept = is_kept(holder, state);
 
         // Users that went back to a name which other data has now would lose their files.
-        let is_taken = !is_kept && has_other_data(&reversed, holder, state);
+        let is_taken = !is_kept && !renamed_to.contains(&reversed) && has_other_data(&reversed, holder, state);
         let stays = is_kept || anchored.contains(&holder.key) || is_taken && holder.key.location.is_some();
         let key =
             if is_taken || stays && place(&reversed) != place(&holder.key) { holder.key.clone() } else { reversed };

@@ -137,7 +137,7 @@ impl Undo {
         for (id, object) in returning.iter().filter_map(|object| Some((DataId::of(object)?, object))) {
             holders.entry(id).or_insert(object);
         }
-        left.extend(follow_data::follow(&mut self.past, &holders, state));
+        left.extend(follow_data::follow(&mut self.past, &holders, state, terms.recreates_empty));
         // An empty volume in the place of a destroyed one would hide the loss.
         let is_destroyed =
             |was: &&Object| data::holds_data(was) && DataId::of(was).is_some_and(|id| !holders.contains_key(&id));

@@ -100,3 +100,12 @@ fn as_instance(stored: &Object, mut spec: Spec, power: Option<PowerState>) -> Sp
         None => with_power(&spec, power::wanted(stored), None),
     }
 }
+
+/// Prepares the spec of an object for a move. If an earlier move has taken it away from the member of its takeover, a return
+/// must not make the manifests that name other members ineffective again.
+pub(crate) fn forget_earlier_members(stored: &Object, spec: &mut Spec) {
+    let has_left = !stored.is_moving() && Takeover::of(stored).is_none();
+    if let Some(Value::Object(takeover)) = spec.0.get_mut(TAKEOVER).filter(|_| has_left) {
+        takeover.remove("came_from");
+    }
+}

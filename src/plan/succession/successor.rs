@@ -12,6 +12,7 @@ use seedbed_kinds::storage_volume::{OtherVolume, VolumeOrigin};
 use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, data, secrets};
 use seedbed_model::{Change, CollectMap as _, Key, Management, Object, PlacementPolicy, Put};
 
+use super::failover::forget_earlier_members;
 use crate::change::unchanged;
 use crate::rules::ownership::with_management;
 
@@ -63,6 +64,7 @@ impl Succession<'_> {
         if let Some(member) = self.new.location.as_ref().filter(|member| old.key.location.as_ref() != Some(member)) {
             let remote = RemoteVolume { of: old.key.clone(), uid: old.uid, part: VolumePart::WithSnapshots };
             spec.0.remove("origin");
+            forget_earlier_members(old, spec);
             spec.0.insert("transfer".to_owned(), json!(Transfer::Copy(remote)));
             object.placements = object.placements.into_values().map(|it| (member.clone(), it)).collect_map();
         }
