@@ -92,12 +92,16 @@ pub async fn answer(service: &ReplicationService, request: IncrementRequest) -> 
             renames::follow(service, &records::read(&server.replica, &ALL_KINDS)?).await?;
         }
     }
-    let new_pieces = service.new_pieces.clone();
+    let (new_pieces, captures_ended) = (service.new_pieces.clone(), service.captures_ended.clone());
     let send = async move {
         let IncrementRequest { volumes, container, leaving } = &request;
         let leaving = || volumes.iter().filter(|_| leaving.is_some()).map(|it| &it.volume.id);
         for volume in leaving() {
             shut_down_users(&host, volume).await.map_err(failed)?;
+        }
+        let have_ended = captures_ended.read().await;
+        if *have_ended {
+            return Err(ApiError::unavailable("its daemon is stopping"));
         }
         let stream = host.replicas.send(volumes, container.as_deref()).await;
         new_pieces.notify_one();

@@ -24,6 +24,8 @@ const QUORUM_MAX: Duration = Duration::from_secs(5);
 const SWITCHOVER_MAX: Duration = Duration::from_secs(300);
 /// The time limit for the last rounds at a halt, and when only the daemon stops.
 const ROUNDS_MAX: [Duration; 2] = [Duration::from_secs(120), Duration::from_secs(3)];
+/// The longest wait for the captures that are still running then.
+const CAPTURE_MAX: Duration = Duration::from_secs(60);
 
 /// Switches instances over because the machine halts. Those for which that fails stay armed.
 pub async fn hand_over(service: &ReplicationService) {
@@ -96,6 +98,11 @@ pub async fn last_rounds(service: &ReplicationService) {
         }
     });
     join_all(rounds).await;
+    // A daemon that ended during a capture would leave the container frozen.
+    match timeout(CAPTURE_MAX, service.captures_ended.write()).await {
+        Ok(mut have_ended) => *have_ended = true,
+        Err(_) => tracing::warn!("a capture has not ended, and its container may stay frozen until the daemon is back"),
+    }
 }
 
 /// The records of this member's instances.

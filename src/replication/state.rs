@@ -32,6 +32,8 @@ pub struct ReplicationService {
     pub(crate) is_stopping: AtomicBool,
     /// Whether the machine is halting, and so takes over no instance.
     pub(crate) is_halting: AtomicBool,
+    /// Whether captures have ended for good. Each capture holds it for reading, because it may have frozen a container.
+    pub(crate) captures_ended: Arc<tokio::sync::RwLock<bool>>,
     /// The instances that a halt could not switch over. They stay armed.
     pub(crate) left_armed: Mutex<BTreeSet<Key>>,
     /// As a standby, the running switchovers. Each tells its result to all who wait for it.
@@ -58,6 +60,7 @@ impl ReplicationService {
             alone,
             is_stopping,
             is_halting: AtomicBool::default(),
+            captures_ended: Arc::default(),
             left_armed: Mutex::default(),
             switchovers: Mutex::default(),
             new_pieces,
