@@ -7,6 +7,8 @@ package, the examples and the images `busybox`, `plain` (systemd) and `cloud` (c
     MACHINE_CACHE   what `tests/machine/build` has made (target/machine)
     MACHINE_DEB     the package (target/debian/seedbed.deb)
     MACHINE_KEEP    a directory: the shared guest keeps running there between runs, and gets the package when it changed
+    MACHINE_SLOW    if set, the clock of a busy guest counts instructions, so that a cluster keeps its deadlines on a
+                    slow machine, or with an unoptimised program
 
 With MACHINE_KEEP, `lab.py run SCRIPT` runs a shell script in that guest, and `lab.py down` removes the guest.
 """
@@ -160,6 +162,7 @@ class Guest:
             *self.lan.enter,
             *("qemu-system-x86_64", "-accel", "tcg,thread=single,tb-size=768"),
             *("-smp", str(self.processors), "-m", "3072"),
+            *(("-icount", "shift=0") if os.environ.get("MACHINE_SLOW") else ()),
             *("-nodefaults", "-display", "none", "-daemonize", "-pidfile", self.directory / "pid"),
             *("-kernel", CACHE / "vmlinuz", "-initrd", CACHE / "initrd", "-append", kernel),
             *("-chardev", f"file,id=console,path={self.console},append=on", "-serial", "chardev:console"),
