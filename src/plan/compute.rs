@@ -17,14 +17,14 @@ use super::rollout::turns;
 use super::rules::order::order;
 use super::rules::preconditions::Preconditions;
 use super::rules::prune::{Pruned, prune};
-use super::rules::{addresses, adopted_image, effective, grant, lost, overlap, ownership, references, start_order};
+use super::rules::{addresses, adopted_image, grant, lost, overlap, ownership, references, start_order};
+use super::secrets;
 use super::succession::{Completed, Successions};
-use super::{projects, secrets};
 use crate::kept::returning::Returning;
 use crate::kept::roots;
 use crate::overlay::Overlay;
 use crate::rollback::prior_state::PriorState;
-use crate::rules::failover;
+use crate::rules::violations;
 use seedbed_kinds::hold::Hold;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _, Rng, variant};
@@ -110,11 +110,11 @@ fn with_returning(
     returning.iter().for_each(|it| state.insert(it.assumed(context)));
     let (state, hosts) = (state.state(), *hosts);
     let (mut wanted, mut findings) = (expand(desired, state, context.mode, hosts), PlanFindings::default());
-    let successions = Successions::find(&input(desired, &wanted, state, context, hosts), state, &mut findings.all);
+    let successions = Successions::find(&input(desired, &wanted, state, context, hosts), state, &mut findings);
     successions.take_users_along(&mut wanted);
     let assumed = successions.assumed(&wanted);
     let input = PlanInput { unchecked: goal.unchecked.clone(), ..input(desired, &wanted, &assumed, context, hosts) };
-    findings.all.extend(check_declarations(desired, &input));
+    check_declarations(desired, &input, &mut findings);
 
     let Compared { mut changes, unchanged, mut refused } = compare(&input, &mut findings, rng);
     let compared = changes.len();
@@ -130,19 +130,19 @@ fn with_returning(
             Err(errors) => findings.all.extend(errors),
         }
         completed = successions.complete(&assumed, &mut changes, removed).unwrap_or_else(|errors| {
-            findings.all.extend(errors);
+            errors.into_iter().for_each(|error| findings.add(error));
             Completed::default()
         });
         for it in returning {
-            completed
-                .changes
-                .extend(it.complete(&assumed, *past, &mut changes).map_err(|error| findings.all.push(*error)).ok());
+            completed.changes.extend(
+                it.complete(&assumed, *past, &mut changes)
+                    .map_err(|error| findings.about(&it.object.key, [*error]))
+                    .ok(),
+            );
         }
     }
     if !findings.has_error() {
-        findings
-            .all
-            .extend(violations(&changes, &completed, (state, &input)).into_iter().filter(|it| hosts.minds(&it.code)));
+        violations::check((&changes, &completed.changes), (state, &input), past.is_some(), &mut findings);
         // A rollback may also delete the holder of an address, after this plan is made.
         if hosts == HostedBy::Seedbed && context.sync_policy.is_some() {
             findings.all.extend(addresses::clashes(&changes, &assumed));
@@ -154,7 +154,7 @@ fn with_returning(
         findings.all.push(*finding);
         None
     });
-    findings.all.extend(turns::arrange(&input, state, &mut changes).err().map(|finding| *finding));
+    turns::arrange(&input, state, &mut changes, &mut findings);
     findings.all.extend(secrets::without_value(&wanted, &assumed));
     findings.all.extend(secrets::kept(&input));
     secrets::scrub(&mut findings.all, &mut refused, &wanted);
@@ -182,37 +182,15 @@ fn count_added(changes: &[(PlannedChange, Change)], wanted: &WantedObjects<'_>) 
     changes.iter().filter(|(planned, _)| planned.at.is_none() && wanted.contains_key(&planned.key)).count()
 }
 
-/// The findings that need no comparison.
-fn check_declarations(desired: &Desired, input: &PlanInput<'_>) -> Vec<Finding> {
-    let mut findings = references::check(input.wanted, input.state, input.context.mode);
-    findings.extend(unknown_source(input));
-    findings.extend(ownership::hold_notes(input));
-    findings.extend(takeovers::notes(desired, input));
-    findings.extend(grant::dormant_notes(input));
-    findings.extend(adopted_image::check(input));
-    findings.extend(start_order::check(input));
-    findings
-}
-
-/// The limits of projects that the changes exceed, and the instances that they would keep from starting.
-fn violations(
-    changes: &[(PlannedChange, Change)],
-    completed: &Completed,
-    (state, input): (&ClusterState, &PlanInput<'_>),
-) -> Vec<Finding> {
-    let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
-    let whole: Vec<&Change> = all.iter().copied().chain(&completed.changes).collect();
-    let of_projects = projects::violations(&whole, state).into_iter().map(|text| Code::ProjectRestriction.error(text));
-    let mut of_instances = effective::violations(&all, input.state);
-    of_instances.retain(|violation| !violation.instances.iter().all(|key| input.unchecked.contains(key)));
-    let of_instances = of_instances.into_iter().map(|violation| {
-        let changed = || changes.iter().map(|(planned, _)| planned);
-        let own = changed().find(|it| violation.instances.contains(&it.key));
-        let cause =
-            own.or_else(|| changed().find(|it| it.action == Action::Update && effective::is_inherited(&it.key)));
-        Finding { place: cause.and_then(|it| it.at.clone()), ..violation.finding() }
-    });
-    of_projects.chain(of_instances).chain(failover::notes(&all, input.state)).collect()
+/// Adds the findings that need no comparison.
+fn check_declarations(desired: &Desired, input: &PlanInput<'_>, findings: &mut PlanFindings) {
+    references::check(input.wanted, input.state, input.context.mode, findings);
+    findings.all.extend(unknown_source(input));
+    findings.all.extend(ownership::hold_notes(input));
+    findings.all.extend(takeovers::notes(desired, input));
+    findings.all.extend(grant::dormant_notes(input));
+    findings.all.extend(adopted_image::check(input));
+    start_order::check(input, findings);
 }
 
 fn input<'a>(

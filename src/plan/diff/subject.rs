@@ -1,6 +1,6 @@
 //! Findings together with the object that they are about.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use seedbed_model::{Finding, Key};
 
@@ -53,39 +53,18 @@ impl PlanFindings {
         self.all.push(finding);
     }
 
+    /// Adds findings whose messages name their subject already.
+    pub fn about(&mut self, subject: &Key, findings: impl IntoIterator<Item = Finding>) {
+        findings.into_iter().for_each(|finding| self.add(ObjectFinding::verbatim(subject, finding)));
+    }
+
     /// Whether an error is among them.
     pub fn has_error(&self) -> bool {
         self.all.iter().any(Finding::is_error)
     }
 
-    /// The objects that errors are about.
-    pub fn error_subjects(&self) -> BTreeSet<&Key> {
-        self.subjects.iter().filter(|(at, _)| self.all[**at].is_error()).map(|(_, subject)| subject).collect()
-    }
-
-    /// The messages of the errors about `subject`, or those of all errors if it has none.
-    pub fn error_text(&self, subject: &Key) -> String {
-        let errors = || self.all.iter().enumerate().filter(|(_, finding)| finding.is_error());
-        let is_own = |at: &usize| self.subjects.get(at) == Some(subject);
-        let has_own = errors().any(|(at, _)| is_own(&at));
-        let shown = errors().filter(|(at, _)| !has_own || is_own(at));
-        shown.map(|(_, finding)| finding.message.as_str()).collect::<Vec<_>>().join("; ")
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use seedbed_model::Code;
-
-    use super::*;
-
-    #[test]
-    fn an_object_does_not_get_the_errors_of_one_whose_name_begins_with_its_own() {
-        let [web, web2, db] = ["profile/web", "profile/web2", "profile/db"].map(|key| key.parse().expect("a key"));
-        let mut findings = PlanFindings::default();
-        findings.add(ObjectFinding::predicate(&web2, Code::BeingRemoved.error("is being removed")));
-        findings.add(ObjectFinding::labelled(&web, Code::UnknownKey.error("unknown key")));
-        assert_eq!(findings.error_text(&web), "profile/web: unknown key");
-        assert_eq!(findings.error_text(&db), "profile/web2 is being removed; profile/web: unknown key");
+    /// The errors, each with its subject. Every error that a rollback can meet has one.
+    pub fn errors(&self) -> impl Iterator<Item = (Option<&Key>, &Finding)> {
+        self.all.iter().enumerate().filter(|(_, it)| it.is_error()).map(|(at, it)| (self.subjects.get(&at), it))
     }
 }

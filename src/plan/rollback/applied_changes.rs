@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::history::{RENAMED, renames};
+use super::history::{RENAMED, linked_key, renames};
 use super::prior_state::PriorState;
 use crate::change::{FieldChange, MemberRow};
 use crate::diff::fields;
@@ -46,7 +46,7 @@ pub fn changes(
     let objects: BTreeMap<&Key, &Object> =
         before.objects.iter().filter_map(|done| Some((&done.key, done.object.as_ref()?))).collect_map();
     let renamed: BTreeMap<&Key, &Object> =
-        renames(before).filter_map(|(earlier, new)| Some((new, *objects.get(earlier)?))).collect_map();
+        renames(before).into_iter().filter_map(|(earlier, new)| Some((new, *objects.get(&earlier)?))).collect_map();
     let recalled = |done: &PriorObject| {
         let (key, is) = (&done.key, after(&done.key));
         let earlier = renamed.get(key);
@@ -68,7 +68,7 @@ pub fn changes(
         let members = if done.action == RENAMED { Vec::new() } else { rows(key, was, is) };
         AppliedChange { key: key.clone(), action: done.action.clone(), fields, members }
     };
-    before.objects.iter().map(recalled).collect()
+    before.objects.iter().filter(|row| linked_key(row).is_none()).map(recalled).collect()
 }
 
 fn rows(key: &Key, was: Option<&Object>, is: Option<&Object>) -> Vec<MemberRow> {

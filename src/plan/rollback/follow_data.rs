@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::prior_state::PriorState;
 use crate::kept::roots;
+use crate::rules::effective::is_instance;
 use crate::succession::with_new_name;
 use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::AFTER;
@@ -177,17 +178,15 @@ fn place(key: &Key) -> (Option<&str>, &Option<MemberName>) {
     (VolumeName::of(key).map(|it| it.pool), &key.location)
 }
 
-fn rename_in_users(past: &mut PriorState, old: &Object, new: &Key, state: &ClusterState) {
+/// Gives the name of `new` to the earlier objects that refer to `old`.
+pub fn rename_in_users(past: &mut PriorState, old: &Object, new: &Key, state: &ClusterState) {
     for user in past.objects.values_mut().flatten() {
-        match &old.key.location {
-            Some(member) if user.placements.is_empty() || user.placements.contains_key(member) => {
-                *user = with_new_name(user.clone(), (old, new), state);
-            }
-            None if user.key.project == new.project => {
-                let names = user.spec.0.get_mut(AFTER).and_then(Value::as_array_mut).into_iter().flatten();
-                names.filter(|name| **name == old.key.name).for_each(|name| *name = new.name.clone().into());
-            }
-            _ => {}
+        let is_beside = |member| user.placements.is_empty() || user.placements.contains_key(member);
+        if is_instance(new) && user.key.project == new.project {
+            let names = user.spec.0.get_mut(AFTER).and_then(Value::as_array_mut).into_iter().flatten();
+            names.filter(|name| **name == old.key.name).for_each(|name| *name = new.name.clone().into());
+        } else if old.key.location.as_ref().is_none_or(is_beside) {
+            *user = with_new_name(user.clone(), (old, new), state);
         }
     }
 }

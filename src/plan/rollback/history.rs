@@ -8,16 +8,32 @@ use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects, outdated};
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{Change, ClusterState, Key, Object, PlacementPolicy, Put, Spec, Stage, Write, json_len};
+use seedbed_model::{
+    Change, ClusterState, Key, Object, PlacementPolicy, PriorObject, Put, Spec, Stage, Write, json_len,
+};
 
 /// The action that the history has for the earlier key of an object that was renamed or moved.
 pub const RENAMED: &str = "rename";
 
-/// The renames and moves of an apply, each as the earlier and the new key. Its record has both in the same order.
-pub fn renames(apply: &PriorObjects) -> impl Iterator<Item = (&Key, &Key)> {
+/// The start of the action of a further row, which links a new key to the earlier one. Older releases find no change in it.
+const RENAMED_FROM_KEY: &str = "renamed from ";
+
+/// The earlier key in a row that links two keys.
+pub fn linked_key(row: &PriorObject) -> Option<Key> {
+    row.action.strip_prefix(RENAMED_FROM_KEY)?.parse().ok()
+}
+
+/// The renames and moves of an apply: the earlier key of each new one.
+pub fn renames(apply: &PriorObjects) -> Vec<(Key, &Key)> {
+    let linked: Vec<_> = apply.objects.iter().filter_map(|row| Some((linked_key(row)?, &row.key))).collect();
+    if linked.is_empty() { renames_of_level_2(apply) } else { linked }
+}
+
+/// The records of release 6b3c8e9a have no links, but the earlier and the new keys in the same order.
+fn renames_of_level_2(apply: &PriorObjects) -> Vec<(Key, &Key)> {
     let earlier = apply.objects.iter().filter(|it| it.action == RENAMED);
     let new = apply.objects.iter().filter(|it| it.object.is_none() && it.action == Action::Update.word());
-    earlier.zip(new).map(|(earlier, new)| (&earlier.key, &new.key))
+    earlier.zip(new).map(|(earlier, new)| (earlier.key.clone(), &new.key)).collect()
 }
 
 /// What the history says of an apply besides its changes: see [`ApplyRecord::why`] and [`ApplyRecord::reason`].
@@ -29,7 +45,7 @@ pub struct Occasion<'a> {
     pub reason: &'a str,
 }
 
-/// A [`PriorObject`](seedbed_model::PriorObject) that borrows its object, which is only measured here.
+/// A [`PriorObject`] that borrows its object, which is only measured here.
 #[derive(serde::Serialize)]
 struct PriorView<'a> {
     key: Key,
@@ -113,6 +129,17 @@ impl Plan {
         self.completed_bytes(&self.envelope(stamp, history))
     }
 
+    /// The rows of its record in the history, each a key and an action.
+    #[doc(hidden)]
+    pub fn recorded_actions(&self) -> impl Iterator<Item = (Key, String)> {
+        let of_rename = |change: &PlannedChange| {
+            let earlier = change.earlier_key()?;
+            Some([(change.key.clone(), format!("{RENAMED_FROM_KEY}{earlier}")), (earlier, RENAMED.to_owned())])
+        };
+        let changed = self.changes.iter().map(|change| (change.key.clone(), change.action.word()));
+        changed.chain(self.changes.iter().filter_map(of_rename).flatten())
+    }
+
     /// The changes that record the apply in the history, and remove the records that it outdates.
     #[doc(hidden)]
     pub fn remembered(
@@ -122,17 +149,11 @@ impl Plan {
         state: &ClusterState,
         records: &[Object],
     ) -> Vec<Change> {
-        let was = |change: &PlannedChange| PriorView {
-            key: change.key.clone(),
-            action: change.action.word(),
-            object: state.get(&change.key),
-        };
-        let mut before: Vec<PriorView<'_>> = self.changes.iter().map(was).collect();
+        let was = |(key, action)| PriorView { object: state.get(&key), key, action };
+        let before: Vec<PriorView<'_>> = self.recorded_actions().map(was).collect();
         let mut counts = BTreeMap::new();
-        before.iter().for_each(|was| *counts.entry(was.action.clone()).or_default() += 1);
-        let named = before.iter().take(NAMED_MAX).map(|was| was.key.clone()).collect();
-        let renamed = |key: Key| PriorView { object: state.get(&key), key, action: RENAMED.to_owned() };
-        before.extend(self.changes.iter().filter_map(PlannedChange::earlier_key).map(renamed));
+        self.changes.iter().for_each(|change| *counts.entry(change.action.word()).or_default() += 1);
+        let named = self.changes.iter().take(NAMED_MAX).map(|change| change.key.clone()).collect();
         let bytes = json_len(&BTreeMap::from([("objects", &before)]));
         let (why, reason) = (occasion.why.to_owned(), occasion.reason.to_owned());
         let applied = ApplyRecord { at: stamp.at, by: stamp.by.clone(), why, reason, counts, named, bytes };

@@ -3,12 +3,12 @@
 pub mod applied_changes;
 pub mod commit_confirm;
 mod follow_data;
-mod groups;
 pub mod hand_edits;
 pub mod history;
 pub mod open_apply;
 pub mod prior_state;
 pub mod reads;
+mod refusals;
 pub mod remainder;
 pub mod revert;
 mod suspension;

@@ -27,7 +27,7 @@ impl PriorState {
         let Self { mut objects, mut earlier_keys } = Self::default();
         for apply in applies {
             for (earlier, new) in renames(&apply) {
-                let first = earlier_keys.remove(earlier).unwrap_or_else(|| earlier.clone());
+                let first = earlier_keys.remove(&earlier).unwrap_or(earlier);
                 // A name may have been given to another object since.
                 if !earlier_keys.values().any(|known| *known == first) {
                     earlier_keys.insert(new.clone(), first);

@@ -8,13 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::history::renames;
 use super::prior_state::PriorState;
 use super::remainder::Rollback;
-use super::revert::{revert, revert_with_subjects};
+use super::revert::revert_with_subjects;
 use super::three_way::merged;
-use super::{follow_data, groups, remainder};
+use super::{follow_data, refusals, remainder};
 use crate::context::Context;
-use crate::diff::subject::PlanFindings;
 use crate::kept::restore::reattached;
-use crate::report::Plan;
 use seedbed_kinds::data::{DataId, KeptRecord, LossCause};
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::records::confirmation::{AppliedObject, Content, PendingConfirmation, RemainingChange};
@@ -89,10 +87,11 @@ impl Undo {
     pub fn of(applies: Vec<RecordedApply>) -> Self {
         let (mut known, mut befores) = (Vec::new(), Vec::new());
         for RecordedApply { before, after } in applies {
-            let earlier: BTreeMap<&Key, &Key> = renames(&before).map(|(earlier, new)| (new, earlier)).collect_map();
+            let earlier: BTreeMap<&Key, Key> =
+                renames(&before).into_iter().map(|(earlier, new)| (new, earlier)).collect_map();
             let objects: BTreeMap<_, _> = before.objects.iter().map(|it| (&it.key, &it.object)).collect_map();
             for wrote in after {
-                let key = earlier.get(&wrote.key).copied().unwrap_or(&wrote.key).clone();
+                let key = earlier.get(&wrote.key).unwrap_or(&wrote.key).clone();
                 known.extend(objects.get(&key).map(|was| (key.clone(), RecordedChange { was: (*was).clone(), wrote })));
             }
             befores.push(before);
@@ -165,26 +164,21 @@ impl Undo {
         let (mut past, mut left) = self.target(terms, state);
         let mut is_early = false;
         loop {
-            let plan = revert(&PriorState::default(), state, context, rng)?;
-            let mut builder = RollbackBuilder { past: &past, state, context, rng, keys: BTreeSet::new(), plan };
-            let barred = builder.add_all(groups::of(&past, state));
-            let (plan, keys) = (builder.plan, builder.keys);
-            let remaining = |key: Key, findings: &PlanFindings| RemainingChange { why: findings.error_text(&key), key };
-            let known = left.len();
-            for (group, findings) in &barred {
-                is_early |= findings.all.iter().any(|it| it.code == Code::BeingRemoved)
-                    && group.iter().filter_map(|key| state.get(key)).any(|it| is_under_way(it, context));
-                left.extend(
-                    groups::keep_names(&mut past, group, state).into_iter().map(|key| remaining(key, findings)),
-                );
-            }
-            if left.len() == known {
-                for (group, findings) in barred {
-                    left.extend(group.into_iter().map(|key| remaining(key, &findings)));
+            let findings = match revert_with_subjects(&past, state, context, rng) {
+                Ok(plan) => {
+                    left.extend(remainder::of(&plan, &past, state));
+                    return Ok((Rollback { plan, left }, is_early));
                 }
-                left.extend(remainder::of(&plan, &past.only(&keys), state));
-                return Ok((Rollback { plan, left }, is_early));
-            }
+                Err(findings) if past.count() == 0 => return Err(findings.all),
+                Err(findings) => findings,
+            };
+            let waiting =
+                findings.errors().filter(|(_, it)| it.code == Code::BeingRemoved).filter_map(|(subject, _)| subject);
+            is_early |= waiting
+                .flat_map(|key| [key, past.last_key(key)])
+                .filter_map(|key| state.get(key))
+                .any(|it| is_under_way(it, context));
+            left.extend(refusals::leave_out(&mut past, &findings, state));
         }
     }
 
@@ -238,52 +232,4 @@ fn is_under_way(object: &Object, context: &Context<'_>) -> bool {
         !has_failed && (member == context.here || context.liveness.is_reachable(member))
     };
     (!object.is_converged() || FollowUp::is_open(&object.spec)) && object.placements.iter().all(is_working)
-}
-
-/// A rollback that grows step by step.
-struct RollbackBuilder<'a> {
-    past: &'a PriorState,
-    state: &'a ClusterState,
-    context: &'a Context<'a>,
-    rng: &'a mut dyn Rng,
-    keys: BTreeSet<Key>,
-    plan: Plan,
-}
-
-impl RollbackBuilder<'_> {
-    /// Adds as many steps as possible, and returns the others with their errors.
-    fn add_all(&mut self, mut steps: Vec<Vec<Key>>) -> Vec<(Vec<Key>, PlanFindings)> {
-        loop {
-            let (found, mut barred) = (self.keys.len(), Vec::new());
-            self.add(&steps, &mut barred);
-            // An object that could not be deleted because of its user can be deleted together with the user.
-            if barred.is_empty() || self.keys.len() == found {
-                return barred;
-            }
-            steps = barred.into_iter().map(|(group, _)| group).collect();
-        }
-    }
-
-    /// Adds all steps if they can be planned together, and two parts one after the other if they cannot: the steps with errors
-    /// last, so that the others stay together, or else the halves.
-    fn add(&mut self, steps: &[Vec<Key>], barred: &mut Vec<(Vec<Key>, PlanFindings)>) {
-        let mut keys = self.keys.clone();
-        keys.extend(steps.iter().flatten().cloned());
-        match (revert_with_subjects(&self.past.only(&keys), self.state, self.context, self.rng), steps) {
-            (Ok(plan), _) => (self.keys, self.plan) = (keys, plan),
-            (Err(_), []) => {}
-            (Err(findings), [only]) => barred.push((only.clone(), findings)),
-            (Err(findings), steps) => {
-                let subjects = findings.error_subjects();
-                let (failed, others): (Vec<_>, Vec<_>) =
-                    steps.iter().cloned().partition(|group| group.iter().any(|key| subjects.contains(key)));
-                let (first, second) = match failed.is_empty() || others.is_empty() {
-                    true => steps.split_at(steps.len() / 2),
-                    false => (&others[..], &failed[..]),
-                };
-                self.add(first, barred);
-                self.add(second, barred);
-            }
-        }
-    }
 }

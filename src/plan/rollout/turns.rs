@@ -9,6 +9,7 @@ use sha2::{Digest as _, Sha256};
 use super::canary::instance_waves;
 use crate::change::{FieldChange, Impact, PlannedChange, WAVE, unchanged};
 use crate::context::{HostedBy, PlanInput};
+use crate::diff::subject::PlanFindings;
 use crate::maintenance::held;
 use crate::overlay::Overlay;
 use crate::rules::{effective, start_order};
@@ -69,14 +70,12 @@ fn is_protected(stored: &Object, spec: &Spec, input: &PlanInput<'_>) -> bool {
 
 /// Adds the restarts that the changes need, and puts them, the rebuilds and the changed files into waves. `before` is the state without the renames
 /// of the plan, in which every instance still finds its profiles.
-///
-/// # Errors
-/// A rebuild of a protected instance, and see [`instance_waves`].
 pub(crate) fn arrange(
     input: &PlanInput<'_>,
     before: &ClusterState,
     changes: &mut Vec<(PlannedChange, Change)>,
-) -> Result<(), Box<Finding>> {
+    findings: &mut PlanFindings,
+) {
     for (instance, next) in to_restart(input, before, changes) {
         let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
         // A rename or a move restarts it anyway.
@@ -95,7 +94,14 @@ pub(crate) fn arrange(
         }
     }
     changes.iter_mut().for_each(|(_, change)| add_file_turn(change, input));
-    assign_waves(input, changes)
+    for (planned, change) in changes.iter_mut() {
+        if let (Change::Put(put), Some(stored)) = (change, input.state.get(&planned.key))
+            && InstanceTurn::of(&put.spec).is_some()
+        {
+            findings.about(&stored.key, name_rebuild(planned, (stored, &put.spec), input).err().map(|error| *error));
+        }
+    }
+    findings.all.extend(assign_waves(input, changes).err().map(|error| *error));
 }
 
 /// Gives a running instance a turn for a change of its files, if a command or a health check can tell that it has failed.
@@ -121,7 +127,6 @@ fn assign_waves(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)
     for (planned, change) in changes.iter_mut() {
         let (Change::Put(put), Some(stored)) = (change, input.state.get(&planned.key)) else { continue };
         let Some(turn) = InstanceTurn::of(&put.spec) else { continue };
-        name_rebuild(planned, (stored, &put.spec), input)?;
         queue.extend(put.placements.keys().next().filter(|_| turn.rollout.is_zero()).map(|it| (stored, it.clone())));
     }
     if queue.is_empty() {

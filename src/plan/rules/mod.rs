@@ -16,3 +16,4 @@ pub mod prune;
 pub mod references;
 pub mod restricted;
 pub mod start_order;
+pub mod violations;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::context::{Mode, WantedObjects};
 use crate::diff::implied::{features, stored_features};
+use crate::diff::subject::PlanFindings;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{self as kinds, Kind, Need, Resource as _, Scope, Strength, effective_key};
@@ -126,10 +127,10 @@ fn project_of(key: &Key) -> Option<Key> {
 }
 
 /// Reports references to objects that do not exist, and unknown kinds.
-pub fn check(wanted: &WantedObjects<'_>, state: &ClusterState, mode: Mode) -> Vec<Finding> {
+pub fn check(wanted: &WantedObjects<'_>, state: &ClusterState, mode: Mode, findings: &mut PlanFindings) {
     let effective = |key: &Key| effective_key(key, |project| features(project, wanted, state, mode));
     let checked = wanted.iter().filter(|(_, declared)| declared.policy.apply != Some(ApplyMode::Ignore));
-    checked.flat_map(|(key, declared)| check_one(key, declared, (wanted, state), &effective)).collect()
+    checked.for_each(|(key, declared)| findings.about(key, check_one(key, declared, (wanted, state), &effective)));
 }
 
 fn check_one(

@@ -4,10 +4,11 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::context::PlanInput;
+use crate::diff::subject::PlanFindings;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{AFTER, order};
-use seedbed_model::{ApplyMode, ClusterState, Code, CollectMap as _, Declared, Finding, Key, Object, Phase, Spec};
+use seedbed_model::{ApplyMode, ClusterState, Code, CollectMap as _, Declared, Key, Object, Phase, Spec};
 
 /// See [`order::depths`]. A declaration takes the place of the stored spec.
 pub fn depths(input: &PlanInput<'_>) -> Result<BTreeMap<Key, usize>, Vec<Key>> {
@@ -18,12 +19,11 @@ pub fn depths(input: &PlanInput<'_>) -> Result<BTreeMap<Key, usize>, Vec<Key>> {
 }
 
 /// The findings about `after` in the declared instances.
-pub fn check(input: &PlanInput<'_>) -> Vec<Finding> {
+pub fn check(input: &PlanInput<'_>, findings: &mut PlanFindings) {
     let ordered: Vec<_> = input.wanted.iter().filter(|(_, declared)| declared.spec.0.contains_key(AFTER)).collect();
     if ordered.is_empty() {
-        return Vec::new();
+        return;
     }
-    let mut findings = Vec::new();
     for (key, declared) in ordered {
         for name in
             order::names(&declared.spec).filter(|name| order::meant(key, name, &|it| exists(it, input)).is_empty())
@@ -32,14 +32,17 @@ pub fn check(input: &PlanInput<'_>) -> Vec<Finding> {
             // An instance that was deleted since must not keep every later plan from being applied.
             let is_stored = input.state.get(key).is_some_and(|stored| order::names(&stored.spec).any(|it| it == name));
             let finding = if is_stored { Code::InvalidOrder.warning(text) } else { Code::InvalidOrder.error(text) };
-            findings.push(finding.at(declared.place(&[AFTER])).helping("correct the name, or remove it from `after`"));
+            findings.about(
+                key,
+                [finding.at(declared.place(&[AFTER])).helping("correct the name, or remove it from `after`")],
+            );
         }
     }
-    findings.extend(depths(input).err().and_then(|cycle| {
-        let declared = cycle.iter().find_map(|key| input.wanted.get(key))?;
-        Some(order::cycle_finding(&cycle).at(declared.place(&[AFTER])))
-    }));
-    findings
+    if let Err(cycle) = depths(input)
+        && let Some((key, declared)) = cycle.iter().find_map(|key| input.wanted.get_key_value(key))
+    {
+        findings.about(key, [order::cycle_finding(&cycle).at(declared.place(&[AFTER]))]);
+    }
 }
 
 /// The names under `after` of a stored instance that still mean an instance. An export has only these.

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use super::namesakes::{named, namesakes};
 use super::successor::{Succession, earlier_name};
 use crate::context::PlanInput;
+use crate::diff::subject::PlanFindings;
 use crate::maintenance::held;
 use crate::rules::{ownership, references};
 use seedbed_kinds::custom_volume::{self, VolumeName};
@@ -24,14 +25,14 @@ use seedbed_model::{
 pub fn successions<'a>(
     input: &PlanInput<'_>,
     state: &'a ClusterState,
-    findings: &mut Vec<Finding>,
+    findings: &mut PlanFindings,
 ) -> Vec<Succession<'a>> {
     let mut found: Vec<Succession<'a>> = Vec::new();
     let is_applied = |(_, declared): &(&Key, &Cow<'_, Declared>)| !ownership::is_left_alone(declared, None);
     let mut new: Vec<(&Key, &Declared, Vec<&Object>)> = Vec::new();
     for (key, declared) in input.wanted.iter().filter(is_applied) {
         match state.get(key) {
-            Some(stored) => findings.extend(both_exist(stored, declared, input)),
+            Some(stored) => findings.about(key, both_exist(stored, declared, input)),
             None => new.push((key, declared, namesakes(key, declared, state))),
         }
     }
@@ -41,7 +42,7 @@ pub fn successions<'a>(
         let rival = found.iter().find(|it| namesakes.iter().any(|old| it.old.key == old.key) && key.location.is_none());
         if let Some(Succession { old, new }) = rival {
             let text = format!("{key} and {new} are both renamed from {}", old.key);
-            findings.push(Code::ImpossibleRename.error(text).at(declared.place(&[RENAMED_FROM])));
+            findings.about(key, [Code::ImpossibleRename.error(text).at(declared.place(&[RENAMED_FROM]))]);
             continue;
         }
         namesakes.retain(|old| found.iter().all(|it| it.old.key != old.key));
@@ -51,7 +52,7 @@ pub fn successions<'a>(
         });
         match chosen {
             Ok(old) => found.extend(old.map(|old| Succession { old, new: key.clone() })),
-            Err(finding) => findings.push(finding.at(declared.at.clone())),
+            Err(finding) => findings.about(key, [finding.at(declared.at.clone())]),
         }
     }
     let forwards: Vec<Succession<'a>> = found.iter().flat_map(|it| forwards(it, input, state)).collect();

@@ -20,6 +20,7 @@ use super::change::{FieldChange, PlannedChange};
 use super::context::{HostedBy, PlanInput, WantedObjects};
 use super::diff::fields;
 use super::overlay::Overlay;
+use crate::diff::subject::{ObjectFinding, PlanFindings};
 use followers::LaterInstance;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::follow_up::FOLLOW_UP;
@@ -51,16 +52,16 @@ pub struct Completed {
 
 impl<'a> Successions<'a> {
     /// Finds the successions. Those that cannot be made are reported, and left out.
-    pub fn find(input: &PlanInput<'_>, state: &'a ClusterState, findings: &mut Vec<Finding>) -> Self {
+    pub fn find(input: &PlanInput<'_>, state: &'a ClusterState, findings: &mut PlanFindings) -> Self {
         let (cancelled, moving) = find::moving(state).partition(|(old, _)| input.wanted.contains_key(&old.key));
         let all = find::successions(input, state, findings);
         // LXD and Incus do not store `after`.
         let followers = match input.hosts {
-            HostedBy::Seedbed => followers::find(&all, (state, input.wanted), findings),
+            HostedBy::Seedbed => followers::find(&all, (state, input.wanted), &mut findings.all),
             HostedBy::Lxd => Vec::new(),
         };
         let this = Self { state, hosts: input.hosts, all, followers, moving, cancelled };
-        findings.extend(this.cancelled.iter().filter_map(|(old, copy)| find::too_late(old, copy, input)));
+        this.cancelled.iter().for_each(|(old, copy)| findings.about(&old.key, find::too_late(old, copy, input)));
         this
     }
 
@@ -106,7 +107,7 @@ impl<'a> Successions<'a> {
         assumed: &ClusterState,
         changes: &mut Vec<(PlannedChange, Change)>,
         removed: &[Key],
-    ) -> Result<Completed, Vec<Finding>> {
+    ) -> Result<Completed, Vec<ObjectFinding>> {
         let (mut completed, mut errors) = (Completed::default(), Vec::new());
         for (old, copy) in &self.cancelled {
             if let Some((planned, _)) = assumed.get(&old.key).and_then(|old| PlannedChange::update_in(changes, old)) {
@@ -117,7 +118,7 @@ impl<'a> Successions<'a> {
         for it in &self.all {
             let Some(new) = assumed.get(&it.new) else { continue };
             let Some((planned, put)) = PlannedChange::update_in(changes, new) else { continue };
-            errors.extend(take_over(it, new, planned, put));
+            errors.extend(take_over(it, new, planned, put).map(|error| ObjectFinding::verbatim(&it.new, error)));
             completed.changes.push(it.departure());
             completed.at_once.insert(it.new.clone());
         }

@@ -7,6 +7,7 @@ use crate::change::PlannedChange;
 use crate::context::{Mode, WantedObjects};
 use crate::diff::implied::stored_features;
 use crate::diff::merge::merge_stored;
+use crate::diff::subject::ObjectFinding;
 use crate::overlay::Overlay;
 use crate::rules::ownership::is_left_alone;
 use crate::rules::references;
@@ -119,7 +120,7 @@ pub fn left_behind(
     assumed: &ClusterState,
     changes: &[(PlannedChange, Change)],
     removed: &[Key],
-) -> Vec<Finding> {
+) -> Vec<ObjectFinding> {
     if all.is_empty() {
         return Vec::new();
     }
@@ -137,7 +138,7 @@ pub fn left_behind(
         for user in affected(it, &after).into_iter().filter(counts).filter(|user| !goes(user)) {
             let text = format!("{} cannot become {}: {} would still use it", it.old.key, it.new, user.key);
             let finding = Code::ImpossibleRename.error(text).helping(format!("change {} in the same apply", user.key));
-            errors.push(Finding { place: at.clone(), ..finding });
+            errors.push(ObjectFinding::verbatim(&it.new, Finding { place: at.clone(), ..finding }));
         }
     }
     errors

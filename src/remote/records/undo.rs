@@ -15,18 +15,16 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundK
 use ring::rand::{SystemRandom, generate};
 
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
-use seedbed_model::{ClusterState, Key, Revision, decode};
-use seedbed_plan::{Plan, PlannedChange, RENAMED};
+use seedbed_model::{ClusterState, Revision, decode};
+use seedbed_plan::Plan;
 
 /// The size of all records in an inventory, which every apply writes several times. The oldest are dropped.
 pub const UNDO_BYTES_MAX: usize = 128 << 10;
 
 /// The objects that a plan changes, in the form of a Seedbed cluster's history.
 pub fn prior_objects(plan: &Plan, state: &ClusterState) -> PriorObjects {
-    let prior = |key: Key, action: String| PriorObject { object: state.get(&key).cloned(), key, action };
-    let changed = plan.changes.iter().map(|change| prior(change.key.clone(), change.action.word()));
-    let renamed = plan.changes.iter().filter_map(PlannedChange::earlier_key).map(|key| prior(key, RENAMED.to_owned()));
-    PriorObjects { objects: changed.chain(renamed).collect() }
+    let prior = |(key, action)| PriorObject { object: state.get(&key).cloned(), key, action };
+    PriorObjects { objects: plan.recorded_actions().map(prior).collect() }
 }
 
 pub struct HistoryKey(LessSafeKey);
