@@ -3,6 +3,7 @@
 //! The stage `Deleting` is committed first. A restore changes the same record, so the log takes only one of both.
 
 mod step;
+mod sweep;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,6 +26,7 @@ use seedbed_service::{ServerCore, store_failed};
 use seedbed_store::TopicSubscription;
 
 pub use step::advance;
+pub use sweep::SweepLoop;
 
 /// The pause between two rounds, in which a burst of changes ends.
 const SETTLE: Duration = Duration::from_millis(100);

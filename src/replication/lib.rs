@@ -20,7 +20,6 @@ mod renames;
 mod routes;
 mod standby;
 mod state;
-mod sweep;
 
 use std::sync::Arc;
 
@@ -42,5 +41,5 @@ pub fn start_loops(service: &Arc<ReplicationService>, driver: &mut LoopDriver) {
     driver.start(standby::claims::ClaimLoop(service()));
     driver.start(standby::reports::ReadinessLoop(service()));
     driver.start(collector::Collector::new(service()));
-    driver.start(sweep::SweepLoop::new(service()));
+    driver.start(collector::SweepLoop::new(service()));
 }
