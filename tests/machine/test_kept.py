@@ -139,11 +139,31 @@ class Zfs(KeptData, GuestTest):
         until("the free space", lambda: before - int(self.guest.run(used)) > 20 << 20, 30)
 
 
-class ThinLvm(KeptData, GuestTest):
+class Lvm(KeptData):
+    def test_a_backup_whose_holes_exceed_the_volume_is_restored_into_the_same_size(self):
+        table = f"{test_volumes.POOLS}/{self.pool}/custom/default_home/files/table"
+        self.declare()
+        self.guest.run(
+            "echo hush >/opt/key; seedbed backup target add offsite /opt/offsite --password-file /opt/key"
+            " --database-schedule @never"
+        )
+        self.addCleanup(self.guest.run, "seedbed backup target remove offsite; rm -r /opt/key /opt/offsite")
+        self.volume("set", "backups.target=offsite backups.schedule=@never")
+        self.addCleanup(self.volume, "unset", "backups.target")
+        self.guest.run(f"for at in 0 10 20 30; do echo $at | dd of={table} bs=1M seek=$at status=none; done")
+        facts = f"cksum {table}; lvs --noheadings -o lv_size -S lv_name=custom_default_home"
+        before = self.guest.run(facts)
+        self.assertIn("24.00m", before)
+        self.guest.run(f"seedbed backup create --volume {self.pool}/home; : >{table}")
+        self.guest.run(f"seedbed backup restore --volume {self.pool}/home --overwrite")
+        self.assertEqual(self.guest.run(facts), before)
+
+
+class ThinLvm(Lvm, GuestTest):
     form = test_volumes.ThinLvm
 
 
-class ThickLvm(KeptData, GuestTest):
+class ThickLvm(Lvm, GuestTest):
     form = test_volumes.ThickLvm
 
     def test_a_root_that_is_larger_than_new_volumes_is_kept(self):

@@ -47,8 +47,21 @@ pub async fn restore_holes(site: &VolumeContext<'_>, have_holes: bool, context: 
     let change = match excess(site).await? {
         Some(_) => rewrite,
         None if have_holes => return Ok(()),
-        None => punch,
+        None => punch::<BLOCK_BYTES>,
     };
+    edit_staged_files(site, change, context).await
+}
+
+/// Turns every page of zeros in a staged logical volume into a hole.
+pub async fn punch_pages(site: &VolumeContext<'_>, context: &StepContext) -> Result<(), HostError> {
+    edit_staged_files(site, punch::<PAGE_BYTES>, context).await
+}
+
+async fn edit_staged_files(
+    site: &VolumeContext<'_>,
+    change: fn(&File, &Path) -> io::Result<()>,
+    context: &StepContext,
+) -> Result<(), HostError> {
     let (tree, held) = (site.place.staging().path, site.guard.held.clone());
     let work = move |task: &_| {
         let _until_it_is_done = held;
@@ -149,11 +162,11 @@ fn each_page(file: &File, visit: &mut dyn FnMut(&[u8], u64) -> io::Result<()>) -
     }
 }
 
-fn punch(file: &File, _: &Path) -> io::Result<()> {
-    let (size, mut block, mut start) = (BLOCK_BYTES as u64, vec![0; BLOCK_BYTES], 0);
+fn punch<const BYTES: usize>(file: &File, _: &Path) -> io::Result<()> {
+    let (size, mut block, mut start) = (BYTES as u64, vec![0; BYTES], 0);
     let end = file.metadata()?.len() / size * size;
-    for at in (0..=end).step_by(BLOCK_BYTES) {
-        if at < end && file.read_exact_at(&mut block, at).map(|()| block == ZEROS)? {
+    for at in (0..=end).step_by(BYTES) {
+        if at < end && file.read_exact_at(&mut block, at).map(|()| block == ZEROS[..BYTES])? {
             continue;
         }
         if start < at {

@@ -14,6 +14,10 @@ use seedbed_model::{ReasonCode, Revision};
 
 /// The directory of the staging slot that restic writes to.
 const DOWNLOAD: &str = ".download";
+/// A logical volume with less free space has run full.
+const FULL_BELOW_BYTES: u64 = 1 << 20;
+/// How many times its size a logical volume may have during a download.
+const GROWTH_MAX: u64 = 16;
 
 /// One volume of a restore, with its lock.
 pub struct LockedPart<'a> {
@@ -95,15 +99,47 @@ async fn download(
         .extend(has_holes.then(|| "--sparse".to_owned()).into_iter().chain(compares.then(|| "--verify".to_owned())));
     (call.directory, call.progress) = (staging.path.clone(), "downloading the files");
     context.report(call.progress, 0, None);
-    restic.run(&call, context).await?;
+    let own_size = run_with_room(site, restic, &call, context).await?;
     let tree = staging.path.join(DOWNLOAD).join(&from.path);
     if !tree.is_dir() {
         return Err(not_in_backup(from));
     }
-    if !compares {
-        sparse::restore_holes(site, has_holes, context).await?;
+    match site.driver.lvm().zip(own_size) {
+        _ if compares => {}
+        Some((pool, size)) => {
+            sparse::punch_pages(site, context).await?;
+            pool.shrink_staging(&staging, size).await?;
+        }
+        None => sparse::restore_holes(site, has_holes, context).await?,
     }
     Ok(tree)
+}
+
+/// Runs the download. restic writes zeros where holes were, so a logical volume that runs full is doubled for another attempt.
+/// Returns the size that it had before.
+async fn run_with_room(
+    site: &VolumeContext<'_>,
+    restic: &Restic<'_>,
+    call: &ResticCall,
+    context: &StepContext,
+) -> Result<Option<u64>, HostError> {
+    let (staging, mut own_size) = (site.place.staging(), None);
+    let is_full = || rustix::fs::statvfs(&staging.path).is_ok_and(|it| it.f_bavail * it.f_frsize < FULL_BELOW_BYTES);
+    while let Err(error) = restic.run(call, context).await {
+        let Some(pool) = site.driver.lvm().filter(|_| is_full() && !context.is_cancelled()) else { return Err(error) };
+        let size = pool.size(&staging).await?;
+        let own = *own_size.get_or_insert(size);
+        if size >= own * GROWTH_MAX {
+            return Err(error.hinting(format!(
+                "with their holes filled, the files exceed {GROWTH_MAX} times the volume's size: raise `size`"
+            )));
+        }
+        // A file system that has grown from its own size shrinks back to it best.
+        site.driver.remove(&staging, &site.guard).await?;
+        site.driver.create(&staging, Some(own)).await?;
+        pool.resize(&staging, Some(2 * size)).await?;
+    }
+    Ok(own_size)
 }
 
 fn not_in_backup(from: &BackupTree) -> HostError {

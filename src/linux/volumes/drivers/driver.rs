@@ -78,6 +78,11 @@ impl Driver {
         if let PoolBackend::Zfs(pool) = &self.backend { Some(pool) } else { None }
     }
 
+    /// The pool, if it is one of LVM.
+    pub fn lvm(&self) -> Option<&LvmPool> {
+        if let PoolBackend::Lvm(pool) = &self.backend { Some(pool) } else { None }
+    }
+
     /// Refuses a size that cannot be kept to, before anything is made. A root goes without its limit, as in LXD: its size
     /// may come from a profile for several pools, and a project with `limits.disk` requires one.
     pub fn must_limit(&self, volume: &DesiredVolume, doing: &str) -> Result<(), HostError> {

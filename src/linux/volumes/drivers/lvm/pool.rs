@@ -177,6 +177,25 @@ impl LvmPool {
         self.run("resize2fs", &[&device]).await.map(|()| true)
     }
 
+    /// The size of the logical volume in a slot.
+    pub async fn size(&self, slot: &VolumeSlot) -> Result<u64, HostError> {
+        self.session().await?.sizes().get(&name_of(slot)).copied().ok_or_else(|| slot.missing())
+    }
+
+    /// Shrinks a staging slot to `size`, or as near to it as its files allow. A crash may destroy its content.
+    pub async fn shrink_staging(&self, staging: &VolumeSlot, mut size: u64) -> Result<(), HostError> {
+        let (now, name) = (self.size(staging).await?, name_of(staging));
+        let device = self.session().await?.activate(&name).await?;
+        unmount(&staging.path).await?;
+        while size < now && !self.shrink_file_system(&device, size).await? {
+            size = self.session().await?.rounded(size + size / 8);
+        }
+        if size < now {
+            self.session().await?.resize(&name, size).await?;
+        }
+        self.open(staging).await.map(drop)
+    }
+
     pub async fn usage(&self, volume: &VolumeSlot) -> Result<Option<u64>, HostError> {
         used_bytes(&volume.path).map(Some)
     }
