@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use crate::fetch::client;
 use crate::lease::{LEASE, LeaseVerdict, RENEWAL, STANDBY_SILENCE_MAX, verdict};
-use crate::records::{self, CheckedChange, OWN_KINDS, StoredReplication, VOTERS_MIN, member_of};
+use crate::records::{self, CheckedChange, OWN_KINDS, StoredReplication, member_of};
 use crate::standby::claims::Tenure;
 use crate::state::ReplicationService;
 use seedbed_api::{ApiError, internal};
@@ -91,7 +91,7 @@ impl LeaseLoop {
     /// Changes the leases. Returns the changes of records, which may be committed once the guard has these leases.
     fn decide(&mut self, leases: &mut Leases, renewal: &Renewal) -> Vec<CheckedChange> {
         let Renewal { begun, state, is_current, promised } = renewal;
-        let has_voters = records::voter_count(&self.service.server.replica) >= VOTERS_MIN;
+        let has_voters = records::voter_count(&self.service.server.replica) >= Replication::VOTERS_MIN;
         for StoredReplication { it, view } in self.guarded(state) {
             let arms = it.phase == ReplicationPhase::Ready
                 && *is_current

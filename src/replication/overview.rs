@@ -7,7 +7,7 @@ use seedbed_model::{ClusterState, CollectMap as _, Key, millis};
 use serde::{Deserialize, Serialize};
 
 use crate::kept;
-use crate::records::{self, OWN_KINDS, StoredReplication, VOTERS_MIN};
+use crate::records::{self, OWN_KINDS, StoredReplication};
 use crate::standby::files::{self, SnapshotSet};
 use crate::state::ReplicationService;
 use seedbed_api::replication::{KeptStatus, ReplicaStatus, ReplicationOverview};
@@ -175,11 +175,7 @@ fn problem(
             "For details: seedbed logs",
         );
     }
-    let problem = format!(
-        "{instance} does not fail over by itself: that needs {VOTERS_MIN} voters, and the cluster has {voters}"
-    );
-    advised(problem, "Add a member, or set `failover.mode` to manual")
-        .filter(|_| record.is_to_be_armed() && voters < VOTERS_MIN)
+    advised(record.lack_of_voters(voters)?, "Add a member, or set `failover.mode` to manual")
 }
 
 fn advice_after_loss(record: &Replication) -> String {

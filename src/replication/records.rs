@@ -29,8 +29,6 @@ use seedbed_store::Role;
 pub const AUTHOR: &str = "failover";
 /// The most objects that one entry of a loop changes.
 pub const CHANGES_MAX: usize = 200;
-/// With fewer voters, the loss of one member may be the loss of the quorum.
-pub const VOTERS_MIN: usize = 3;
 
 /// The kinds that leases and addresses depend on.
 pub const OWN_KINDS: [&str; 3] = [Replication::KIND, KeptData::KIND, NetworkForward::KIND];

@@ -11,6 +11,7 @@ use seedbed_kinds::webhook::{OptInEvent, WebhookSpec};
 use seedbed_model::{MemberName, Object, ReasonCode, Revision, Timestamp};
 use seedbed_service::server::ServerCore;
 use seedbed_service::{offline_after_ms, rfc3339, store_failed};
+use seedbed_store::Role;
 use serde_json::{Value, json};
 
 /// The statuses that a webhook wants. It was created at the revision `since`.
@@ -25,13 +26,14 @@ pub fn statuses(server: &ServerCore, webhook: &WebhookSpec, since: Revision) -> 
     };
     let records: Vec<_> =
         list(Replication::KIND, &[OptInEvent::Protection])?.iter().filter_map(Replication::of).collect();
+    let voters = server.replica.store().peers().iter().filter(|peer| peer.role == Role::Voter).count();
     let backups = list(BackupStatus::KIND, &[OptInEvent::Backup])?;
     let mut all: Vec<_> =
         backups.iter().filter_map(BackupStatus::of).map(|it| backup(&it, server.replica.now())).collect();
     for instance in list(Instance::KIND, &[OptInEvent::Failover, OptInEvent::Protection, OptInEvent::Health])? {
         let record = records.iter().find(|it| it.instance == instance.key);
         all.extend(failover(&instance).filter(|_| instance.uid > since));
-        all.extend([protection(&instance, record, &is_offline), health(&instance)]);
+        all.extend([protection(&instance, record, &is_offline, voters), health(&instance)]);
     }
     Ok(all)
 }
@@ -58,9 +60,12 @@ fn protection(
     instance: &Object,
     record: Option<&Replication>,
     is_offline: &dyn Fn(&MemberName) -> bool,
+    voters: usize,
 ) -> WatchedStatus {
     let cause = record.and_then(|it| {
-        it.hindrance().or_else(|| is_offline(&it.standby).then(|| format!("its standby {} is offline", it.standby)))
+        it.hindrance()
+            .or_else(|| it.lack_of_voters(voters))
+            .or_else(|| is_offline(&it.standby).then(|| format!("its standby {} is offline", it.standby)))
     });
     let is_complete = record
         .is_some_and(|it| if it.is_to_be_armed() { it.needs_lease() } else { it.phase != ReplicationPhase::Seeding });

@@ -74,6 +74,8 @@ pub enum ReplicationPhase {
 impl Replication {
     /// The kind of these records.
     pub const KIND: &'static str = "replication";
+    /// Automatic failover needs so many voters.
+    pub const VOTERS_MIN: usize = 3;
 
     /// The key of the record of an instance.
     pub fn key(instance: &Key) -> Key {
@@ -95,6 +97,17 @@ impl Replication {
         let stale =
             || self.is_stale.then(|| format!("its replica on {} is older than `failover.max_loss`", self.standby));
         self.obstacle.clone().or_else(|| self.standby_fault.clone()).or_else(stale)
+    }
+
+    /// Why it cannot be armed in a cluster with so many voters. Without its member, the others must still be a quorum.
+    pub fn lack_of_voters(&self, voters: usize) -> Option<String> {
+        (self.is_to_be_armed() && voters < Self::VOTERS_MIN).then(|| {
+            format!(
+                "{} does not fail over by itself: that needs {} voters, and the cluster has {voters}",
+                self.instance,
+                Self::VOTERS_MIN
+            )
+        })
     }
 
     /// The record in another phase.
