@@ -21,6 +21,8 @@ pub const DESCRIPTION: &str = "backup.json";
 /// The only file in a backup of the database.
 pub const DATABASE: &str = "database.tar";
 
+/// See [`ListedBackup::is_taken_over`].
+const TAKEN_OVER: &str = "taken-over";
 /// restic splits tags at commas, and reads paths as patterns.
 const IN_NAMES: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 const IN_TAGS: &AsciiSet = &IN_NAMES.remove(b'/').remove(b':').remove(b'@');
@@ -51,6 +53,8 @@ pub struct ListedBackup {
     pub rewound_at: u64,
     /// The digest of its exclusions; empty without any.
     pub excluded: String,
+    /// Whether its writer was told to take the series over.
+    pub is_taken_over: bool,
 }
 
 /// What is needed to create the objects of a backup without their manifests.
@@ -152,7 +156,9 @@ pub fn writer(cluster: &str) -> String {
 pub fn origin_tags(objects: &[&Object], cluster: &str) -> Vec<String> {
     let ids = objects.iter().filter_map(|it| data::DataId::of(it)).map(|id| format!("data={id}"));
     let rewound = objects.iter().filter_map(|it| rewound_at(it)).max().map(|revision| format!("rewound={revision}"));
-    ids.chain(rewound).chain([format!("cluster={}", writer(cluster))]).collect()
+    let taken_over =
+        objects.first().and_then(|it| BackupRestore::of(&it.spec)?.taken_over_at).map(|_| TAKEN_OVER.to_owned());
+    ids.chain(rewound).chain(taken_over).chain([format!("cluster={}", writer(cluster))]).collect()
 }
 
 /// The tag of a backup that leaves these paths out.
@@ -192,6 +198,7 @@ impl ListedBackup {
             writer,
             rewound_at,
             excluded: value("excluded=").to_owned(),
+            is_taken_over: tags.iter().any(|tag| tag == TAKEN_OVER),
         })
     }
 

@@ -32,6 +32,8 @@ pub struct ChosenBackup {
     /// The object within it.
     pub part: BackupPart,
     pub repository: BackupRepository,
+    /// See [`unconfirmed_writer`].
+    pub warning: Option<String>,
 }
 
 /// The content of some targets.
@@ -85,6 +87,20 @@ pub fn rivalry(
         latest.writer,
         part.key.unlocated()
     ))
+}
+
+/// Why the latest backup of a series may be that of a drill after which the first cluster wrote nothing.
+pub fn unconfirmed_writer(
+    backups: &[ListedBackup],
+    (latest, part): (&ListedBackup, &BackupPart),
+    cluster: &str,
+) -> Option<String> {
+    let series = || backups.iter().filter(|it| it.parts.iter().any(|it| it.series == part.series));
+    let owner = series().rfind(|it| it.is_taken_over).or_else(|| series().find(|it| !it.writer.is_empty()))?;
+    let last = series().rfind(|it| it.writer == owner.writer)?;
+    (!latest.is_written_by(cluster, true) && latest.writer != last.writer).then(|| format!(
+        "{}, the latest backup of {}, may be from a drill: its cluster {} has not taken over from the cluster {}, whose last backup is {}",
+        latest.id, part.key.unlocated(), latest.writer, last.writer, last.id))
 }
 
 impl<'a> NamedObject<'a> {
@@ -224,6 +240,7 @@ pub async fn choose(
         repository: coverage::repository(state, &backup.target)?,
         backup: backup.clone(),
         part: part.clone(),
+        warning: unconfirmed_writer(&all, (backup, part), &cluster),
     })
 }
 

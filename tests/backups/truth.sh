@@ -70,6 +70,7 @@ expect 5 "$second in offsite cannot be read" seedbed apply target.yaml site.yaml
 expect 5 read_only seedbed apply target.yaml site.yaml --from-backups --skip-unreadable --take-over-backups
 apply site.yaml --from-backups --skip-unreadable
 same "$(inside $db 'busybox cat /srv/witness')" first
+expect 0 "$second in offsite cannot be read" seedbed backup list --all
 cp "$second"* repository/snapshots/
 expect 5 read_only seedbed backup create $db
 expect 5 read_only seedbed backup delete "$first"
@@ -77,6 +78,16 @@ expect 5 read_only seedbed backup delete "$first"
 section "a drill that writes neither deletes the backups of the first cluster, nor is taken for it"
 offsite && apply
 back_up drill >/dev/null
+(
+    export SEEDBED_DIR=$LAB/node3
+    site node3
+    offsite
+    declare_on node3
+    expect 5 'may be from a drill' seedbed apply target.yaml site.yaml --from-backups --take-over-backups
+    apply
+    expect 0 'may be from a drill' seedbed backup restore $db --as $db-later
+)
+declare_on node2
 SEEDBED_DIR=$LAB/node1 back_up third >/dev/null
 back_up drill >/dev/null
 same "$(verdicts --keep 1)" "other cluster,other cluster,-,other cluster,last"

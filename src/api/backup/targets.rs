@@ -120,4 +120,7 @@ pub struct SiteRestoreItem {
     /// A later backup of a volume that is restored from the same backup as its instance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub newer: Option<TargetBackup>,
+    /// Why the backup may be that of a drill.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }

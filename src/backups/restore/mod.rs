@@ -48,10 +48,15 @@ pub async fn begin(server: &ServerCore, caller: &Caller, post: &BackupRestorePos
     }
     let chosen = search::choose(server, &state, &object, &post.selector).await?;
     post.take_over.then(|| must_allow_take_over(server, &chosen.repository)).transpose()?;
+    let of_drill = chosen.warning.as_ref().map(|it| format!("{it}; choose one with --backup ID"));
+    if let Some(text) = of_drill.as_ref().filter(|_| post.take_over) {
+        return Err(ApiError::conflict(text.clone()));
+    }
     let (keys, mut warnings) = match stored {
         Some(stored) => existing::restore(server, caller, stored, &chosen, post).await?,
         None => Box::pin(new_objects::restore(server, caller, (&object.key, &state), &chosen, post)).await?,
     };
+    warnings.extend(of_drill);
     if !chosen.backup.excluded.is_empty() {
         warnings.push(
             "the backup lacks the paths that were in `backups.exclude`, and so do the restored objects".to_owned(),

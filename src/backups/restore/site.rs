@@ -45,7 +45,10 @@ pub async fn prepare(
         if let Some(doubt) = contents.doubt(key, &state).filter(|_| !post.skip_unreadable) {
             return Err(ApiError::conflict(format!("{doubt}; to accept older or empty data, add --skip-unreadable")));
         }
-        if let Some(rivalry) = latest.and_then(|it| search::rivalry(&listed, it, &cluster)) {
+        let warning = latest.and_then(|it| search::unconfirmed_writer(&listed, it, &cluster));
+        if let Some(rivalry) =
+            latest.and_then(|it| search::rivalry(&listed, it, &cluster)).or(warning.clone().filter(|_| post.take_over))
+        {
             return Err(ApiError::conflict(format!("{rivalry}; choose one with --from-cluster")));
         }
         // A volume comes from the same moment as its instance, unless that backup is of a namesake on another member.
@@ -55,6 +58,7 @@ pub async fn prepare(
         let found = found.map(|(backup, part)| (backup.clone(), part.clone()));
         items.push(SiteRestoreItem {
             object: key.to_string(),
+            warning,
             backup: found.as_ref().map(|(backup, _)| backup.shown()),
             newer: latest
                 .filter(|(it, _)| found.as_ref().is_some_and(|(used, _)| used.id != it.id))

@@ -52,13 +52,14 @@ impl SiteRestore {
     /// When a target cannot be read.
     pub async fn show(&self, session: &Session) -> Result<(), Failure> {
         let items = self.send(&self.0, session).await?;
-        for SiteRestoreItem { object, backup, newer } in &items {
+        for SiteRestoreItem { object, backup, newer, warning } in &items {
             session.screen.say(&match backup {
                 Some(it) => {
                     format!("{object} is restored from the backup {} of {} in {}", it.id, it.taken_at, it.target)
                 }
                 None => format!("{object} has no backup, and begins empty"),
             });
+            warning.iter().for_each(|it| session.screen.say(&format!("warning: {it}; to choose, add --from-cluster")));
             if let Some((it, key)) = newer.as_ref().zip(object.parse().ok()) {
                 let command = format!("seedbed backup restore {} --overwrite --backup {}", arguments(&key), it.id);
                 session.screen.say(&format!(

@@ -8,6 +8,7 @@ use hyper::{Method, Request};
 use seedbed_api::backup_targets::{
     BackupRestorePost, BackupSelector, BackupVerifyPost, RestoreCancelPost, RetainedBackup, TargetBackup,
 };
+use seedbed_kinds::backups::BackupStatus;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
@@ -99,7 +100,7 @@ pub struct BackupRestoreArgs {
     /// Replace the files of the existing object; an instance is stopped for it, and started again
     #[arg(long)]
     overwrite: bool,
-    /// Let backups.keep also delete the backups that other clusters have made of the object so far
+    /// Let backups.keep also delete the backups that other clusters made of the object before this restore
     #[arg(long, conflicts_with = "new_name")]
     take_over: bool,
     /// The member of a new object
@@ -236,6 +237,11 @@ async fn list(object: &BackupObject, session: &Session) -> Result<(), Failure> {
     let mut table = Table::new(["ID", "TAKEN", "OBJECT", "VOLUMES", "MEMBER", "TARGET"]);
     for TargetBackup { id, taken_at, object, volumes, member, target, .. } in &backups {
         table.push([id, taken_at, object, &volumes.join(", "), member, target]);
+    }
+    // The listing has just recorded what it could not read.
+    let objects = session.client.objects(&[]).await.map_err(failure)?.objects;
+    for error in objects.iter().filter_map(|it| BackupStatus::of(it)?.listing_error) {
+        session.screen.say(&format!("warning: {error}; see: seedbed backup status"));
     }
     session.screen.write_table(&table, &json!(backups))
 }
