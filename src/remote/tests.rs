@@ -61,17 +61,22 @@ async fn a_write_that_has_become_an_operation_is_waited_for() {
         json!({"type": "async", "status_code": 100, "operation": "/1.0/operations/7?project=shop", "metadata": {}}),
     );
     let late = (500, json!({"type": "error", "error_code": 500, "error": "context deadline exceeded"}));
-    for (end, expected) in
-        [(json!({"status_code": 200}), None), (json!({"status_code": 400, "err": "no space"}), Some("no space"))]
-    {
+    for (end, expected) in [
+        (json!({"status_code": 200}), None),
+        (json!({"status_code": 400, "err": "no space"}), Some("no space")),
+        (json!({"status_code": 400, "err": late.1["error"]}), late.1["error"].as_str()),
+    ] {
         let dir = tempfile::tempdir().expect("a directory");
         let (client, requests) = mock(
             &dir,
-            vec![begun.clone(), answer(json!({"status_code": 103})), late.clone(), (200, late.1.clone()), answer(end)],
+            vec![begun.clone(), late.clone(), answer(json!({"status_code": 103})), (200, late.1.clone()), answer(end)],
         );
         let outcome = write(&client, Method::PUT, "/1.0/profiles/web?project=shop", &json!({})).await;
         assert_eq!(outcome.err().map(|error| error.to_string()).as_deref(), expected);
-        assert_eq!(requests.lock()[1..], ["GET /1.0/operations/7/wait?timeout=20&project=shop "; 4]);
+        assert_eq!(
+            requests.lock()[1..],
+            ["GET /1.0/operations/7/wait?timeout=20&project=shop ", "GET /1.0/operations/7?project=shop "].repeat(2)
+        );
     }
 }
 

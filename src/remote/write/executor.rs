@@ -146,8 +146,10 @@ pub(super) async fn send(
     };
     loop {
         let mut operation = match wait_once(client, &wait).await {
-            // Newer servers answer so when the time of the wait is over.
-            Err(error) if error.status().is_some() && error.to_string() == "context deadline exceeded" => continue,
+            // Newer servers answer so when the time of the wait is over. The operation may have failed with these words too.
+            Err(error) if error.status().is_some() && error.to_string() == "context deadline exceeded" => {
+                client.get(&operation).await?
+            }
             answer => answer?,
         };
         match operation["status_code"].as_u64() {
