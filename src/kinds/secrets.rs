@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_model::{Code, Finding, Object, SecretReference, Severity, Spec};
 use serde_json::{Map, Value};
 
 use super::declared_object::DeclaredObject;
 use super::directives::SECRETS;
 use super::registry::Spot;
 use super::tables::key_table::is_secret_key;
-use seedbed_model::{Code, Finding, SecretReference, Severity, Spec};
 
 const CONFIG: &str = "config";
 const DEVICES: &str = "devices";
@@ -193,4 +193,10 @@ pub fn only_marks(declaration: Option<&Spec>) -> Option<Spec> {
     let mut marks = Spec::default();
     mark(&mut marks, declaration.into_iter().flat_map(marked).map(str::to_owned));
     (!marks.0.is_empty()).then_some(marks)
+}
+
+/// The last declaration of an object, unless that has [only marks](only_marks).
+#[doc(hidden)]
+pub fn declaration(object: &Object) -> Option<&Spec> {
+    object.applied.as_ref().filter(|it| it.0.keys().ne([SECRETS]))
 }

@@ -3,9 +3,8 @@
 use super::create::create_on;
 use super::snapshots::{must_be_allowed, stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
-use seedbed_kinds::Rng;
 use seedbed_kinds::instance::{InstanceSpec, OtherInstance, RootOrigin, machine_name};
-use seedbed_kinds::{RemoteVolume, Transfer, VolumePart};
+use seedbed_kinds::{RemoteVolume, Rng, Transfer, VolumePart, secrets};
 use seedbed_model::{Change, Command, MemberName, Object, Spec};
 
 /// What is copied of an instance.
@@ -46,6 +45,7 @@ pub fn copy(
                 must_be_allowed(request)?;
             }
             put.spec = stored_form(&new)?;
+            put.applied = secrets::only_marks(source.applied.as_ref());
         }
     }
     Ok(command)

@@ -194,7 +194,7 @@ fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Op
     let is_renamed =
         |old: &Object| data::predecessors(stored).iter().any(|it| it.key.unlocated() == old.key.unlocated());
     let is_earlier = |old: &&Object| {
-        (old.uid <= stored.uid || old.applied.is_some() && !is_renamed(old))
+        (old.uid <= stored.uid || kinds::secrets::declaration(old).is_some() && !is_renamed(old))
             && holds_data(old)
             && old.key.location == stored.key.location
             && !input.wanted.contains_key(&old.key)

@@ -1,5 +1,6 @@
 //! The users of an object that is renamed or moved.
 
+use seedbed_kinds::{self as kinds, Resource as _, effective_key, secrets};
 use serde_json::Value;
 
 use super::successor::Succession;
@@ -14,7 +15,6 @@ use crate::rules::references;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{Instance, expanded, power};
 use seedbed_kinds::profile::{Profile, is_heritable};
-use seedbed_kinds::{self as kinds, Resource as _, effective_key};
 use seedbed_model::{Change, ClusterState, Code, Config, Finding, Key, Object, Phase, Spec};
 
 const DEVICES: &str = "devices";
@@ -45,7 +45,12 @@ pub fn keeps(it: &Succession<'_>, user: &Key, after: &ClusterState) -> bool {
 pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut Overlay<'_>, wanted: &WantedObjects<'_>) {
     for key in &direct(&it.old.key, state) {
         let Some(user) = assumed.get_mut(key) else { continue };
-        let declarations: Vec<&Spec> = user.applied.iter().chain(wanted.get(key).map(|it| &it.spec)).collect();
+        let declarations: Vec<&Spec> = state
+            .get(key)
+            .and_then(secrets::declaration)
+            .into_iter()
+            .chain(wanted.get(key).map(|it| &it.spec))
+            .collect();
         let mut renamed = rename_in(key, user.spec.clone(), it, state);
         if declarations.is_empty() {
             user.spec = renamed;

@@ -140,7 +140,7 @@ fn render(
 }
 
 fn details(visit: &Visit, object: &Object) -> Markup {
-    let declared = match (&object.management.source, &object.applied) {
+    let declared = match (&object.management.source, seedbed_kinds::secrets::declaration(object)) {
         (Some(name), _) => format!("the source {name}"),
         (None, Some(_)) => "a manifest".to_owned(),
         (None, None) => "no manifest".to_owned(),
