@@ -55,6 +55,7 @@ pub fn outcome(verb: &str) -> Option<&'static str> {
 /// # Errors
 /// A form that cannot be read, and the refusals of the API.
 pub async fn act(visit: &Visit) -> Result<String, ApiError> {
+    visit.require_administrator()?;
     let verb = visit.path.strip_prefix("do/").unwrap_or_default();
     let section = OUTCOMES.iter().find(|outcome| outcome.0 == verb).map_or("", |outcome| outcome.1);
     let name = escape(visit.fields.text("name"));

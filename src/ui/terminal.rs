@@ -27,6 +27,7 @@ pub struct StartedTerminal {
 /// # Errors
 /// A form that cannot be read, and the refusals of the API.
 pub async fn start(visit: &Visit) -> Result<StartedTerminal, ApiError> {
+    visit.require_administrator()?;
     let fields = &visit.fields;
     let command = shlex::split(fields.text("program")).filter(|words| !words.is_empty());
     let request = InstanceExecPost {

@@ -46,6 +46,13 @@ impl Visit {
         self.is_administrator() && self.outdated.is_none()
     }
 
+    /// Refuses what the page offers only to administrators.
+    pub(super) fn require_administrator(&self) -> Result<(), ApiError> {
+        self.is_administrator()
+            .then_some(())
+            .ok_or_else(|| ApiError::forbidden_because("this certificate is restricted: the page only reads"))
+    }
+
     pub(super) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ApiError> {
         typed(self.backend.call(Method::GET, path.to_owned(), Value::Null).await?)
     }

@@ -97,7 +97,9 @@ fn a_tenant_reads_its_project(lab: &Lab) {
         overview["objects"]["items"].as_array().expect("rows").iter().map(|row| row["key"].clone()).collect();
     assert_eq!(keys, json!(["profile/shop:default", "profile/shop:till"]));
     let form = "-d 'name=database&key=profile/shop:till&generation=1&revision=1&digest=x&at=1&for=1h&reason=x'";
-    for verb in "apply drop back keep roll-back adopt put-back hold-until release sync suspend resume".split(' ') {
+    for verb in
+        "apply drop back keep roll-back adopt put-back hold-until release sync suspend resume stop snapshot".split(' ')
+    {
         assert!(ask(lab, &format!("{TENANT} {OWN} {form}"), &format!("/ui/do/{verb}"), 403).contains("is restricted"));
     }
     let form = "-d 'key=instance/web-1&program=cat&width=80&height=24'";
