@@ -162,7 +162,8 @@ impl StatusView {
         };
         let lost: Vec<String> = self.rows.iter().filter(is_only_there).map(|row| row.key.to_string()).collect();
         let first = match lost.is_empty() {
-            true => String::new(),
+            // The view may have only some objects.
+            true => ", which loses all that only it has".to_owned(),
             false => format!(", which loses {}; switch the machine off first", lost.join(", ")),
         };
         format!("  To continue without it: seedbed cluster remove {member} --force{first}")

@@ -104,7 +104,7 @@ fn a_silent_member_is_named_with_its_last_time_and_what_to_do() {
     storage-pool/data  Pending  ready  waiting  offline
 
     node3 has been silent for 38 s (since 22:12:42). 1 object waits for it and continues when it is back.
-      To continue without it: seedbed cluster remove node3 --force
+      To continue without it: seedbed cluster remove node3 --force, which loses all that only it has
     1 object: 0 converged, 1 waits · 3 members, 1 offline · revision 12
     ");
 }
