@@ -53,7 +53,10 @@ pub fn rolled_back(
     let warning = |RemainingChange { key, why }: &RemainingChange| {
         Code::NoRollback.warning(format!("{key} was not rolled back: {why}"))
     };
-    let message = format!("{set} was rolled back, and is not tried again: {cause}");
+    let message = format!(
+        "{set} was rolled back, and is not tried again: {cause}; to try it anyway: seedbed source retry {}",
+        trial.source
+    );
     Some((status.state(SourceState::Stalled, Reason::Refused, &message, now), left.iter().map(warning).collect()))
 }
 

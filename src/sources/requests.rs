@@ -3,16 +3,18 @@
 use super::push_hook;
 use super::tried::TriedSet;
 use seedbed_api::ApiError;
+use seedbed_kinds::records::trial::TrialVerdict;
 use seedbed_kinds::source::access::HOOK_SECRET;
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::manual_apply::ManualApply;
 use seedbed_kinds::source::{SourceKind, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{MemberName, Object, ProjectName, Timestamp};
+use seedbed_model::{Change, MemberName, Object, ProjectName, Timestamp};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::{Changes, commit_changes};
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::records;
+use seedbed_service::plans::trial;
 use seedbed_service::replica::Replica;
 use seedbed_service::server::ServerCore;
 use seedbed_store::Store;
@@ -116,6 +118,26 @@ pub async fn request_sync(server: &ServerCore, caller: &Caller, name: &str) -> R
         find(&server.replica.store(), name)?;
     }
     set_source_status(server, name, &caller.audit(), with_request).await
+}
+
+/// Forgets that the newest set was rolled back, and requests a sync. Returns the status that has its number.
+///
+/// # Errors
+/// 404; 409 unless the last trial was rolled back.
+pub async fn retry(server: &ServerCore, caller: &Caller, name: &str) -> Result<SourceStatus, ApiError> {
+    commit_changes(server, &caller.audit(), || {
+        find(&server.replica.store(), name)?;
+        let failed = trial::last(&server.replica, name)?
+            .filter(|(_, it)| matches!(it.verdict, Some(TrialVerdict::RolledBack { .. })));
+        let (record, _) = failed.ok_or_else(|| {
+            ApiError::conflict(format!(
+                "source {name} has no set that was rolled back; to read it again: seedbed source sync {name}"
+            ))
+        })?;
+        Ok((vec![records::unchanged(&record)], vec![Change::Forget { key: record.key }]))
+    })
+    .await?;
+    request_sync(server, caller, name).await
 }
 
 /// Requests a sync for the push hook of a git server.

@@ -32,9 +32,9 @@ use seedbed_sync::round::{
 };
 use seedbed_sync::target::SecretsInPlan;
 use seedbed_sync::{
-    Exec, Resolver, SecretFiles, SecretNames, SopsKeys, TargetError, Tree, Verdict, resolve_secrets_with,
+    Exec, FileStamps, Recipe, Resolver, SecretFiles, SecretNames, SetLoader, SopsKeys, TargetError, Tree, Unfit,
+    Verdict, resolve_secrets_with,
 };
-use seedbed_sync::{FileStamps, Recipe, SetLoader, Unfit};
 
 /// A source as its reader knows it.
 pub struct Round<'a> {
@@ -96,6 +96,8 @@ impl Round<'_> {
             && let Some((status, left)) = outcome::rolled_back(&trial, &name, status.clone(), self.server.replica.now())
         {
             *tried = Some(TriedSet::new(&trial, &secret_digest));
+            // After a retry it needs a new trial, which a repair would not get.
+            rounds.superseded();
             return (Verdict::Bad, with_findings(status, left), false);
         }
         let (digest, commit, manifests) = (digest.to_string(), commit.to_owned(), Some(manifests));

@@ -22,6 +22,7 @@ pub fn routes() -> Router<Arc<ServerCore>> {
     Router::new()
         .route("/1.0/sources/{name}/status", get(status))
         .route("/1.0/sources/{name}/sync", post(sync))
+        .route("/1.0/sources/{name}/retry", post(retry))
         .route("/1.0/sources/{name}/hook", post(hook))
         .route("/1.0/sources/{name}/suspend", post(suspend))
         .route("/1.0/sources/{name}/resume", post(resume))
@@ -48,6 +49,16 @@ async fn sync(
     caller.trusted()?;
     let status = requests::request_sync(&server, &caller, &name).await?;
     ApiResponse::of(&json!({ "requested": status.requested }))
+}
+
+/// `POST /1.0/sources/NAME/retry`: the same for a set that was rolled back.
+async fn retry(
+    State(server): State<Arc<ServerCore>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> ApiResult {
+    caller.trusted()?;
+    ApiResponse::of(&json!({ "requested": requests::retry(&server, &caller, &name).await?.requested }))
 }
 
 /// `POST /1.0/sources/NAME/hook`: a git server requests a sync. It needs no certificate.

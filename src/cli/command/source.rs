@@ -2,26 +2,23 @@
 
 mod access;
 mod show;
+mod sync;
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Map, Value, json};
 
 use self::access::RepositoryAccess;
-use crate::apply;
 use crate::duration;
-use crate::follow::Goal;
 use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_kinds::Resource as _;
-use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::source::access::AGE_KEY;
-use seedbed_kinds::source::{ROLLBACK, Reason, STRICT_SYNC, SourceKind, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{ClusterState, CollectMap as _, Key, Object, decode};
-use seedbed_plan::users;
+use seedbed_kinds::source::{ROLLBACK, Reason, STRICT_SYNC, SourceKind, SourceSpec, SourceStatus};
+use seedbed_model::{CollectMap as _, decode};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::variable;
@@ -75,13 +72,9 @@ enum SourceVerb {
         access: Box<RepositoryAccess>,
     },
     /// Read and apply a source now, even if nothing changed, and wait until its objects have converged
-    Sync {
-        /// The name of the source
-        name: String,
-        /// How long to wait
-        #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
-        timeout: Duration,
-    },
+    Sync(sync::SyncArgs),
+    /// Try a set again that was rolled back, and wait as sync does
+    Retry(sync::SyncArgs),
     /// Suspend a source: it changes nothing in the cluster for a time
     Suspend {
         /// The name of the source
@@ -260,7 +253,8 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
             session.change(Method::PATCH, &path(name), &Value::Object(fields), None).await?;
             session.screen.say(&format!("Source {name} changed"));
         }
-        SourceVerb::Sync { name, timeout } => return sync(name, *timeout, session).await,
+        SourceVerb::Sync(args) => return sync::run("sync", args, session).await,
+        SourceVerb::Retry(args) => return sync::run("retry", args, session).await,
         SourceVerb::Suspend { name, time } => {
             let until = session.skew().await.display_time().after(*time);
             let path = format!("{}/suspend", path(name));
@@ -340,54 +334,4 @@ fn lost(name: &str, status: &SourceStatus) -> Result<(), Failure> {
     }
     Err(Failure::new(Exit::NotConverged, format!("no member reads source {name}: {}", status.message))
         .hint(format!("its objects stay; to remove the source: seedbed source remove {name}")))
-}
-
-/// Waits until the members have made the objects of a source, and the instances that have its profiles.
-async fn converge(name: &str, status: &SourceStatus, limit: Duration, session: &Session) -> Result<Exit, Failure> {
-    let all = session.client.objects(&[]).await.map_err(failure)?.objects;
-    let state = ClusterState {
-        objects: all.into_iter().map(|it| (it.key.clone(), it)).collect_map(),
-        ..ClusterState::default()
-    };
-    let is_owned = |object: &&Object| object.management.source.as_deref() == Some(name);
-    let mut keys: Vec<Key> = state.objects.values().filter(is_owned).map(|object| object.key.clone()).collect();
-    let profiles: Vec<Key> = keys.iter().filter(|key| is_heritable(key)).cloned().collect();
-    keys.extend(users(&profiles, &state).into_values().flatten());
-    if keys.is_empty() {
-        return Ok(Exit::Done);
-    }
-    apply::wait_for(&Goal { keys: &keys, revision: status.applied, limit }, session).await
-}
-
-async fn sync(name: &str, limit: Duration, session: &Session) -> Result<Exit, Failure> {
-    let start = Instant::now();
-    lost(name, &status(name, session).await?)?;
-    let answer: Value = session.client.post(&format!("{}/sync", path(name)), &json!({})).await.map_err(failure)?;
-    let round = answer["requested"].as_u64().unwrap_or(0);
-    loop {
-        let status = status(name, session).await?;
-        // A revision on trial has no result yet.
-        if status.handled >= round && status.reason != Reason::Progressing {
-            session.screen.say(&format!("Source {name}: {:?}: {}", status.state, status.message));
-            status.findings.iter().flat_map(show::finding_lines).for_each(|line| session.screen.say(&line));
-            return Ok(match status.state {
-                SourceState::Ready => converge(name, &status, limit.saturating_sub(start.elapsed()), session).await?,
-                SourceState::Stalled => Exit::Failed,
-                SourceState::Reconciling => Exit::NotConverged,
-                SourceState::Suspended => Exit::Refused,
-            });
-        }
-        lost(name, &status)?;
-        // The status still says so for a moment after a resume.
-        if status.reason == Reason::Suspended && is_suspended(name, session).await? {
-            return Err(Failure::new(Exit::Refused, format!("source {name} is suspended"))
-                .hint(format!("end it first: seedbed source resume {name}")));
-        }
-        if start.elapsed() >= limit {
-            return Err(Failure::new(Exit::Timeout, format!("source {name} was not read and applied in time"))
-                .detail(format!("its state is {:?}: {}", status.state, status.message))
-                .hint(format!("it continues; to see its status: seedbed source show {name}")));
-        }
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
 }

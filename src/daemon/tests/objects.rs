@@ -108,6 +108,7 @@ async fn a_stranger_sees_that_there_is_a_server_and_nothing_else() {
         "seedbed/plan",
         "seedbed/plans",
         "sources/site/sync",
+        "sources/site/retry",
         "webhooks/ci/test",
     ] {
         let refused = stranger.post::<Value>(&format!("/1.0/{path}"), &json!("nonsense")).await.expect_err("refused");

@@ -110,6 +110,7 @@ fn changes() -> Vec<Endpoint> {
         confirm.join("revert").post("Revert the apply now").returns::<api::PendingApply>(),
         confirm.delete("Dismiss the report on what could not be reverted").done(),
         at("/sources/{source}/sync").post("Read a source now").returns::<InlineObject>(),
+        at("/sources/{source}/retry").post("Try a set again that was rolled back").returns::<InlineObject>(),
         at("/sources/{source}/hook").post("Read a source now, for the push hook of a git server").done(),
         at("/sources/{source}/suspend").post("Suspend a source `until` a time").takes::<InlineObject>().done(),
         at("/sources/{source}/resume").post("Resume a source").done(),

@@ -66,6 +66,9 @@ def await_verdict(world, detour):
     what = f"a {detour.opening} that must {detour.ending}"
     world.lab.script.append(f"sleep {WINDOW}")
     world.eventually(lambda: undo.ends_as_due(what, is_due, entries_since(world, detour)))
+    if detour.is_by_source and not is_due:
+        # It is refused, and the checks that follow must find nothing changed.
+        world.lab.do(f"seedbed source retry {detour.owner} {world.wait}")
 
 
 def confirm(world, _detour):

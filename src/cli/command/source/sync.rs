@@ -1,0 +1,93 @@
+//! `source sync` and `source retry`: request a round, and wait for its result.
+
+use super::{is_suspended, lost, path, show, status};
+use crate::follow::Goal;
+use crate::session::{Session, failure};
+use crate::{apply, duration};
+use clap::Args;
+
+use seedbed_kinds::profile::is_heritable;
+use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
+use seedbed_model::{ClusterState, CollectMap as _, Key, Object};
+use seedbed_plan::users;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use serde_json::{Value, json};
+use std::time::{Duration, Instant};
+
+const USUAL_LIMIT: Duration = Duration::from_secs(60);
+
+/// The arguments of both.
+#[derive(Args, Debug)]
+pub struct SyncArgs {
+    /// The name of the source
+    name: String,
+    /// How long to wait; by default 60s, and on trial until the verdict
+    #[arg(long, value_parser = duration::parse, value_name = "TIME")]
+    timeout: Option<Duration>,
+}
+
+/// Waits until the members have made the objects of a source, and the instances that have its profiles.
+async fn converge(name: &str, status: &SourceStatus, limit: Duration, session: &Session) -> Result<Exit, Failure> {
+    let all = session.client.objects(&[]).await.map_err(failure)?.objects;
+    let state = ClusterState {
+        objects: all.into_iter().map(|it| (it.key.clone(), it)).collect_map(),
+        ..ClusterState::default()
+    };
+    let is_owned = |object: &&Object| object.management.source.as_deref() == Some(name);
+    let mut keys: Vec<Key> = state.objects.values().filter(is_owned).map(|object| object.key.clone()).collect();
+    let profiles: Vec<Key> = keys.iter().filter(|key| is_heritable(key)).cloned().collect();
+    keys.extend(users(&profiles, &state).into_values().flatten());
+    if keys.is_empty() {
+        return Ok(Exit::Done);
+    }
+    apply::wait_for(&Goal { keys: &keys, revision: status.applied, limit }, session).await
+}
+
+/// Whether the trial of a source is open, and has not passed its deadline.
+async fn is_on_trial(name: &str, session: &Session) -> Result<bool, Failure> {
+    let records = session.client.objects(&[Trial::key(name)]).await.map_err(failure)?.objects;
+    let time = session.skew().await.display_time();
+    Ok(records
+        .iter()
+        .filter_map(|it| it.spec.read().ok())
+        .any(|it: Trial| it.verdict.is_none() && !time.is_past(it.until)))
+}
+
+/// Sends the request `verb`, and waits.
+pub async fn run(verb: &str, SyncArgs { name, timeout }: &SyncArgs, session: &Session) -> Result<Exit, Failure> {
+    let (mut start, limit) = (Instant::now(), timeout.unwrap_or(USUAL_LIMIT));
+    lost(name, &status(name, session).await?)?;
+    let answer: Value = session.client.post(&format!("{}/{verb}", path(name)), &json!({})).await.map_err(failure)?;
+    let round = answer["requested"].as_u64().unwrap_or(0);
+    loop {
+        let status = status(name, session).await?;
+        // A revision on trial has no result yet.
+        if status.handled >= round && status.reason != Reason::Progressing {
+            session.screen.say(&format!("Source {name}: {:?}: {}", status.state, status.message));
+            status.findings.iter().flat_map(show::finding_lines).for_each(|line| session.screen.say(&line));
+            return Ok(match status.state {
+                SourceState::Ready => converge(name, &status, limit.saturating_sub(start.elapsed()), session).await?,
+                SourceState::Stalled => Exit::Failed,
+                SourceState::Reconciling => Exit::NotConverged,
+                SourceState::Suspended => Exit::Refused,
+            });
+        }
+        lost(name, &status)?;
+        // The status still says so for a moment after a resume.
+        if status.reason == Reason::Suspended && is_suspended(name, session).await? {
+            return Err(Failure::new(Exit::Refused, format!("source {name} is suspended"))
+                .hint(format!("end it first: seedbed source resume {name}")));
+        }
+        if timeout.is_none() && start.elapsed() >= limit / 2 && is_on_trial(name, session).await? {
+            start = Instant::now();
+        }
+        if start.elapsed() >= limit {
+            return Err(Failure::new(Exit::Timeout, format!("source {name} was not read and applied in time"))
+                .detail(format!("its state is {:?}: {}", status.state, status.message))
+                .hint(format!("it continues; to see its status: seedbed source show {name}")));
+        }
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+}
