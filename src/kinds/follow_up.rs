@@ -61,6 +61,12 @@ pub struct InstanceTurn {
     /// The digest of the keys that it has read at its start, if they are known. A change back to them cancels the restart.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub started_with: Option<String>,
+    /// The health check that it keeps until it is due, if that is not the declared one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub earlier_health: Option<serde_json::Value>,
+    /// The rollouts and waves of the unfinished turns that this one has replaced. Their later waves wait for it too.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub replaced: Vec<(Revision, usize)>,
 }
 
 impl FollowUp {
@@ -89,6 +95,11 @@ impl InstanceTurn {
     /// The turn in a stored spec.
     pub fn of(spec: &Spec) -> Option<Self> {
         FollowUp::of(spec)?.turn()
+    }
+
+    /// Its own rollout and wave, and those that it has [replaced](Self::replaced).
+    pub fn places(&self) -> impl Iterator<Item = (Revision, usize)> {
+        self.replaced.iter().copied().chain([(self.rollout, self.wave)])
     }
 
     /// The image of the rebuild that waits in a stored spec.

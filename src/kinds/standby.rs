@@ -83,17 +83,21 @@ impl<'a> InstanceFiles<'a> {
                 .get(AFTER)?
                 .as_array()
                 .filter(|_| self.is_automatic() && !self.is_paused(state))?;
-            let named = after
-                .iter()
-                .filter_map(Value::as_str)
-                .flat_map(|name| order::meant(&self.instance.key, name, &|key| state.get(key).is_some()));
+
             let record = |it: &Self| state.get(&Replication::key(&it.instance.key)).and_then(Replication::of);
             let follows =
                 |it: &Self| it.is_automatic() && record(it).is_none_or(|it| it.obstacle.is_none() && !it.is_paused);
-            let is_lost_too = |it: &Self| {
-                it.member == self.member && power::wanted(it.instance) == PowerState::Running && !follows(it)
-            };
-            let awaited = named.filter_map(|key| Self::of(state.get(&key)?, state)).find(is_lost_too)?;
+            let is_lost_too = |it: &Self| it.member == self.member && !follows(it);
+            let awaited = after.iter().filter_map(Value::as_str).find_map(|entry| {
+                let named = order::meant(&self.instance.key, entry, &|key| state.get(key).is_some());
+                let named: Vec<Self> = named
+                    .iter()
+                    .filter_map(|key| Self::of(state.get(key)?, state))
+                    .filter(|it| power::wanted(it.instance) == PowerState::Running)
+                    .collect();
+                let spare = order::spare(entry, named.len());
+                named.into_iter().filter(is_lost_too).nth(spare)
+            })?;
             Some(format!(
                 "it starts after {}, which is on {} too and does not fail over by itself",
                 awaited.instance.key, self.member

@@ -142,7 +142,12 @@ fn with_returning(
         }
     }
     if !findings.has_error() {
-        violations::check((&changes, &completed.changes), (state, &input), past.is_some(), &mut findings);
+        violations::check(
+            (&changes, &completed.changes),
+            (state, &input),
+            &|key| past.is_some_and(|it| it.object(key).is_some()),
+            &mut findings,
+        );
         // A rollback may also delete the holder of an address, after this plan is made.
         if hosts == HostedBy::Seedbed && context.sync_policy.is_some() {
             findings.all.extend(addresses::clashes(&changes, &assumed));
@@ -154,6 +159,7 @@ fn with_returning(
         findings.all.push(*finding);
         None
     });
+    turns::mark_undone_files(&input, &mut changes, past.is_some());
     turns::arrange(&input, state, &mut changes, &mut findings);
     findings.all.extend(secrets::without_value(&wanted, &assumed));
     findings.all.extend(secrets::kept(&input));

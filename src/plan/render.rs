@@ -283,7 +283,7 @@ fn new_value(field: &FieldChange) -> String {
 
 fn transition(field: &FieldChange) -> String {
     if let (WAVE, Some(place)) = (field.path.as_str(), &field.after) {
-        return format!("its files are written in wave {place}");
+        return format!("its files and its check change in wave {place}");
     }
     if field.is_masked() {
         return format!("{}: (changed)", field.path);

@@ -42,6 +42,8 @@ struct ApplyJudge {
     countdown: Countdown,
     /// Why and since when each version of a record has failed, while its rollback is not committed.
     failed: BTreeMap<(Key, Version), (String, Instant)>,
+    /// Since when the changed objects of each are healthy. A new leader begins anew.
+    healthy: BTreeMap<(Key, Version), Instant>,
 }
 
 /// Runs on every member, and acts while it leads, until `shutdown` is true or its sender is dropped.
@@ -53,7 +55,14 @@ pub(super) async fn run(
 ) {
     let (mut leadership, mut records) =
         (store.leadership(), store.changes(&[&OpenApply::KINDS[..], &[SourceKind::KIND]].concat()));
-    let mut judge = ApplyJudge { store, clock, rng, countdown: Countdown::default(), failed: BTreeMap::new() };
+    let mut judge = ApplyJudge {
+        store,
+        clock,
+        rng,
+        countdown: Countdown::default(),
+        failed: BTreeMap::new(),
+        healthy: BTreeMap::new(),
+    };
     while !*shutdown.borrow_and_update() {
         let now = leadership.borrow_and_update().clone();
         records.mark_seen();
@@ -82,9 +91,11 @@ impl ApplyJudge {
         let open: Vec<OpenApply> = records.iter().cloned().filter_map(OpenApply::of).collect();
         // Every member keeps the countdown, so that the next leader continues where the last one was.
         self.countdown.observe(open.iter().map(OpenApply::time), self.clock.now(), Instant::now());
-        self.failed.retain(|(key, version), _| {
+        let is_judged = |(key, version): &(Key, Version)| {
             leadership.is_me && open.iter().any(|it| (&it.record.key, it.record.version()) == (key, *version))
-        });
+        };
+        self.failed.retain(|id, _| is_judged(id));
+        self.healthy.retain(|id, _| is_judged(id));
         let mut wait = POLL_INTERVAL;
         for apply in open.iter().filter(|_| leadership.is_me) {
             let left = self.countdown.left(apply.time(), Instant::now()).unwrap_or_default();
@@ -121,10 +132,18 @@ impl ApplyJudge {
         let superseded = superseded(store, apply, &history)?;
         if !self.failed.contains_key(&id) {
             let state = store.part(&|known| apply.read_set(&superseded, known))?;
-            match apply.judge(is_late, (&superseded, &state), &|it| lacks_inherited(store, it)) {
+            let since = self.healthy.remove(&id).unwrap_or_else(Instant::now);
+            let goes_on = |time: Duration| !is_late && since.elapsed() < time;
+            let verdict = apply.judge(is_late, (&superseded, &state), &|it| lacks_inherited(store, it));
+            self.healthy.extend((verdict != ApplyVerdict::Open).then(|| (id.clone(), since)));
+            match verdict {
+                ApplyVerdict::Passed(..) if goes_on(apply.watch_time()) => return Ok(None),
+                ApplyVerdict::Doubtful(_, recovery) if goes_on(recovery) => return Ok(None),
                 ApplyVerdict::Passed(expect, changes) => return Ok(Some(self.entry(record, expect, changes))),
-                ApplyVerdict::Failed(cause) if may_roll_back => self.failed.insert(id.clone(), (cause, Instant::now())),
-                ApplyVerdict::Failed(_) | ApplyVerdict::Open => return Ok(None),
+                ApplyVerdict::Failed(cause) | ApplyVerdict::Doubtful(cause, _) if may_roll_back => {
+                    self.failed.insert(id.clone(), (cause, Instant::now()))
+                }
+                ApplyVerdict::Failed(_) | ApplyVerdict::Doubtful(..) | ApplyVerdict::Open => return Ok(None),
             };
         }
         let members = MemberSet::read(store, leadership, &server_config(store)?)?.filter(|_| may_roll_back);

@@ -120,6 +120,7 @@ impl Decider<'_> {
         let (uid, generation, digest) = (object.uid, object.generation, inputs.digest());
         let was_made = placement.applied_generation == generation && placement.inputs == digest;
         let is_new = !was_made || intent == Intent::Absent;
+        let inputs = inputs.held(is_new && self.held.contains(&object.key));
         let work = Work { local: Local { inputs, ..local }, intent };
         Ok(Task {
             object: object.clone(),

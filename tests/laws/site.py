@@ -13,7 +13,7 @@ OWNERS = ("hand", *SOURCES)
 SERVERS = ("lxd", "incus")
 RENAMEABLE = ("instances", "storage_volumes", "profiles", "networks")
 KEEP_DELETED, LONG_RETENTION = "storage.keep_deleted", "7d"
-REFERENCE = re.compile(r"(\w+/)?<([\w-]+)\.(\w+)>")
+REFERENCE = re.compile(r"(\w+/)?<([\w-]+)\.(\w+)>(:\d+)?")
 
 
 @dataclass
@@ -115,10 +115,10 @@ class Site:
                 return None
             return {name: it for name, it in fields.items() if it is not None}
         if isinstance(value, str) and (reference := REFERENCE.fullmatch(value)):
-            prefix, identity, name = reference.groups()
+            prefix, identity, name, suffix = reference.groups("")
             entry = self.entries.get(identity)
             found = entry and self._resolved(entry.body.get(name))
-            return prefix + found if prefix and found else found
+            return prefix + found + suffix if (prefix or suffix) and found else found
         return value
 
 

@@ -57,6 +57,13 @@ pub trait ExecutionControl: Send + Sync {
     /// Sends it a signal, by its number.
     fn signal(&self, number: i32) -> HostFuture<'_, ()>;
 
+    /// Kills the program and the processes that it has started.
+    #[doc(hidden)]
+    fn kill_all(&self) -> HostFuture<'_, ()> {
+        const SIGKILL: i32 = 9;
+        self.signal(SIGKILL)
+    }
+
     /// Gives its terminal another size. Without a terminal nothing happens.
     ///
     /// # Errors

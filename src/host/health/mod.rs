@@ -59,7 +59,7 @@ impl Probes {
 
     /// Whether the check of a container runs and passes.
     pub fn is_healthy(&self, name: &str) -> bool {
-        self.get(name).is_some_and(|check| check.tracker.lock().report().state == HealthState::Healthy)
+        self.get(name).is_some_and(|check| check.tracker.lock().is_serving())
     }
 
     /// Ends the check of a container, and forgets its results.

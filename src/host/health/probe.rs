@@ -9,7 +9,6 @@ use crate::{ByteSink, ByteStream, Containers, ExecRequest, Execution, HostError}
 
 /// How much is kept of the end of each output stream, and read of a response.
 const OUTPUT_BYTES_MAX: usize = 4 << 10;
-const SIGKILL: i32 = 9;
 
 /// What is tried.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,12 +74,18 @@ async fn status_of((from, mut to): (ByteStream, ByteSink), path: &str) -> std::i
     to.write_all(request.as_bytes()).await?;
     let (mut from, mut head) = (from.take(OUTPUT_BYTES_MAX as u64), Vec::with_capacity(OUTPUT_BYTES_MAX));
     while from.read_buf(&mut head).await? > 0 {
+        // An interim response, such as 103, comes before the answer.
+        while head.get(9) == Some(&b'1')
+            && let Some(end) = head.windows(4).position(|it| it == b"\r\n\r\n")
+        {
+            head.drain(..end + 4);
+        }
         let mut response = httparse::Response::new(&mut []);
         let parsed = response.parse(&head);
         // The headers are of no interest, and so there is no room for them.
         match (response.code, parsed) {
+            (Some(100..200), _) | (None, Ok(_)) => {}
             (Some(status), _) => return Ok(status),
-            (None, Ok(_)) => {}
             (None, Err(_)) => break,
         }
     }
@@ -110,7 +115,7 @@ pub async fn run_command(
             code => format!("`{program}` exited with {code}"),
         },
         Err(_) => {
-            control.signal(SIGKILL).await?;
+            control.kill_all().await?;
             format!("`{program}` did not exit within {limit:?}")
         }
     };

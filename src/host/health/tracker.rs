@@ -28,14 +28,28 @@ pub struct ProbePolicy {
     pub failures: u32,
     /// How long failures are excused after a start or a change, until the first probe passes.
     pub grace: Duration,
+    /// How long all probes have to pass before the instance is healthy.
+    pub min_healthy: Duration,
     /// Whether an unhealthy instance is restarted.
     pub restarts: bool,
+}
+
+impl ProbePolicy {
+    /// The longest time between a fault of a healthy instance and the verdict.
+    pub fn detection_time(&self) -> Duration {
+        (self.interval + self.timeout) * self.failures
+    }
+
+    /// The longest time between the end of a fault and the verdict.
+    pub fn recovery_time(&self) -> Duration {
+        (self.interval + self.timeout) * RECOVERY_PASSES + self.min_healthy
+    }
 }
 
 /// The health of an instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HealthState {
-    /// No probe has passed since its start or its last change.
+    /// Its probes have not passed, or not for long enough, since its start or its last change.
     Starting,
     /// Its probes pass.
     Healthy,
@@ -56,6 +70,7 @@ pub struct CheckReport {
 pub struct HealthTracker {
     policy: ProbePolicy,
     report: CheckReport,
+    passing_since: Option<Instant>,
     passes: u32,
     failures: u32,
     excused_until: Instant,
@@ -71,6 +86,7 @@ impl HealthTracker {
             excused_until: now + policy.grace,
             policy,
             report,
+            passing_since: None,
             passes: 0,
             failures: 0,
             restarts: 0,
@@ -88,6 +104,12 @@ impl HealthTracker {
         self.report.clone()
     }
 
+    /// Whether it is healthy, or only lacks the time for that after a start.
+    pub fn is_serving(&self) -> bool {
+        self.report.state == HealthState::Healthy
+            || self.report.state == HealthState::Starting && self.passing_since.is_some()
+    }
+
     /// The pause before the next probe.
     pub fn pause(&self) -> Duration {
         match self.report.state {
@@ -103,14 +125,19 @@ impl HealthTracker {
         match result {
             Ok(()) => {
                 (self.passes, self.failures, self.report.needs_restart) = (self.passes.saturating_add(1), 0, false);
+                let is_stable = now >= *self.passing_since.get_or_insert(now) + self.policy.min_healthy;
                 if !is_unhealthy || self.passes >= RECOVERY_PASSES {
-                    (self.report.state, self.excused_until) = (HealthState::Healthy, now);
+                    self.excused_until = now;
+                    if is_stable {
+                        self.report.state = HealthState::Healthy;
+                    }
                 }
                 if now >= self.next_restart + RESTARTS_EXPIRE {
                     self.restarts = 0;
                 }
             }
             Err(failure) => {
+                self.passing_since = None;
                 (self.passes, self.failures) = (0, self.failures.saturating_add(1));
                 if self.failures >= self.policy.failures && now >= self.excused_until {
                     self.report.needs_restart = self.policy.restarts && now >= self.next_restart;
@@ -140,6 +167,7 @@ mod tests {
     fn tracker(grace_s: u64, restarts: bool, now: Instant) -> HealthTracker {
         let (second, grace) = (Duration::from_secs(1), Duration::from_secs(grace_s));
         let policy = ProbePolicy {
+            min_healthy: Duration::ZERO,
             probe: HealthProbe::Tcp(80),
             interval: second,
             timeout: second,

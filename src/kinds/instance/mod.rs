@@ -48,13 +48,15 @@ mod steps;
 mod templates;
 #[cfg(test)]
 mod tests;
+mod turn;
 mod volumes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use service::file_history::UNDONE_FILES;
 
 use self::service::files::DeclaredFile;
 use self::service::health::HealthCheck;
@@ -63,7 +65,7 @@ use super::backups::{self, BackupRestore, FROM_BACKUP};
 use super::data::{LINEAGE, Predecessor};
 use super::declared_object::DeclaredObject;
 use super::device;
-use super::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
+use super::follow_up::{FOLLOW_UP, FollowUp};
 use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
@@ -147,7 +149,8 @@ pub struct InstanceSpec {
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "HealthCheck::is_empty")]
     #[schemars(schema_with = "service::schemas::health")]
     pub health: HealthCheck,
-    /// The instances of its project that must run and be healthy before it starts. A name with a `count` stands for all of them.
+    /// The instances of its project that must run and be healthy before it starts. A name with a `count` stands for all of them,
+    /// and `web:2` for any two.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
     pub after: Vec<String>,
     /// How it is to be stopped. Clients set it.
@@ -199,6 +202,10 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub from_kept: Option<KeptRestore>,
+    /// See [`UNDONE_FILES`].
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[schemars(skip)]
+    pub undone_files: BTreeSet<String>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -216,21 +223,6 @@ fn types(_: &mut SchemaGenerator) -> Schema {
 impl InstanceSpec {
     fn instance_type(&self) -> &str {
         self.instance_type.as_deref().unwrap_or(CONTAINER)
-    }
-
-    /// The restart or rebuild of the instance in a rollout, once it is due.
-    fn due_turn(&self) -> Option<InstanceTurn> {
-        self.follow_up.clone()?.turn().filter(|turn| turn.is_due && !turn.keeps_running)
-    }
-
-    /// Whether it has a turn in a rollout for its files alone.
-    fn has_file_turn(&self) -> bool {
-        matches!(&self.follow_up, Some(FollowUp::Turn(turn)) if turn.keeps_running)
-    }
-
-    /// Whether earlier waves of a rollout go first.
-    fn awaits_turn(&self) -> bool {
-        matches!(&self.follow_up, Some(FollowUp::Turn(turn)) if !turn.is_due)
     }
 }
 
@@ -304,6 +296,7 @@ impl Resource for Instance {
             FROM_KEPT,
             TAKEOVER,
             LINEAGE,
+            UNDONE_FILES,
             InstanceIdentity::FIELD,
             RootVolume::FIELD,
         ],

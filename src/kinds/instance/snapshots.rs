@@ -43,6 +43,7 @@ impl InstanceSpec {
             from_backup: None,
             takeover: None,
             from_kept: None,
+            undone_files: Default::default(),
             ..self.clone()
         }
     }
@@ -72,6 +73,7 @@ impl InstanceSpec {
             from_backup: self.from_backup.clone(),
             takeover: self.takeover.clone(),
             from_kept: self.from_kept.clone(),
+            undone_files: self.undone_files.clone(),
             unknown: self.unknown.clone(),
             ..snapshot.instance.clone()
         }

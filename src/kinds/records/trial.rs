@@ -2,13 +2,14 @@
 //!
 //! Each source has one record, and users share one. It is written in the entry of the apply, and stays until the next trial.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use seedbed_model::{Key, MemberName, Timestamp, read_duration};
 use serde::{Deserialize, Serialize};
 
 use super::confirmation::RemainingChange;
-use seedbed_model::{Key, Timestamp, read_duration};
 
 const TIME: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(24 * 3600);
 
@@ -24,6 +25,15 @@ pub struct Trial {
     pub applies: Vec<String>,
     /// The objects that they have changed.
     pub keys: Vec<Key>,
+    /// The instances that were healthy before, and belong to the source or depend on a changed object. They must stay healthy.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub witnesses: BTreeSet<Key>,
+    /// For how long they are watched once the changed objects are healthy.
+    #[serde(skip_serializing_if = "Duration::is_zero")]
+    pub watch_time: Duration,
+    /// The members that were silent before. Nothing waits for them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub silent: BTreeSet<MemberName>,
     /// When the first was committed.
     pub begun: Timestamp,
     /// The deadline.

@@ -20,6 +20,8 @@ pub struct Inputs {
     is_moving: bool,
     /// Whether a restore from a backup is requested, and not yet reported as done.
     pub(crate) is_restoring: bool,
+    /// Whether a requested change is made during a hold, and so is to repair nothing else.
+    pub(crate) is_held: bool,
     pub(crate) grants: GrantCheck,
 }
 
@@ -95,6 +97,13 @@ impl Inputs {
     #[must_use]
     pub fn restoring(self, object: &Object) -> Self {
         Self { is_restoring: crate::backups::BackupRestore::is_open(object), ..self }
+    }
+
+    /// The same inputs, for a change that is made during a hold.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn held(self, is_held: bool) -> Self {
+        Self { is_held, ..self }
     }
 
     /// Whether another member may have the object, too. Its data then comes from there, and it must not run.

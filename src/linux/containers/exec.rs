@@ -10,7 +10,7 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustix::process::{ioctl_tiocsctty, setsid};
+use rustix::process::{Pid, Signal, ioctl_tiocsctty, kill_process_group, setsid};
 use tokio::io::AsyncWrite;
 use tokio::process::Command;
 use tokio::sync::watch;
@@ -194,6 +194,16 @@ impl ExecutionControl for Control {
 
     fn signal(&self, number: i32) -> HostFuture<'_, ()> {
         Box::pin(self.signal_now(number))
+    }
+
+    fn kill_all(&self) -> HostFuture<'_, ()> {
+        Box::pin(async move {
+            // The program of the engine leads the process group.
+            let group = self.process.filter(|_| self.ended.borrow().is_none()).and_then(|it| Pid::from_raw(it.pid));
+            let killed = self.signal_now(libc::SIGKILL).await;
+            let _it_may_be_empty = group.map(|group| kill_process_group(group, Signal::KILL));
+            killed
+        })
     }
 
     fn resize(&self, size: TerminalSize) -> Result<(), HostError> {

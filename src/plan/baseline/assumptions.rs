@@ -148,7 +148,9 @@ fn undeclared(set: &WantedObjects<'_>, known: &BTreeSet<Key>, state: &ClusterSta
     let mut found = BTreeMap::new();
     for (key, declared) in set {
         let is_unknown = |name: &&str| order::meant(key, name, &|it| known.contains(it)).is_empty();
-        let earlier = order::names(&declared.spec).filter(is_unknown).map(|it| Key { name: it.into(), ..key.clone() });
+        let earlier = order::names(&declared.spec)
+            .filter(is_unknown)
+            .map(|it| Key { name: order::split(it).0.into(), ..key.clone() });
         let project = (!key.project.is_default()).then(|| Project::key(key.project.as_str()));
         let members = members(declared).filter(|member| member.name != ANY_MEMBER);
         let required = earlier.chain(project).chain(members).map(|key| (key, true));

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_kinds::instance::service::{file_history, files};
 use serde_json::{Map, Value};
 
 use crate::change::FieldChange;
 use crate::{masked_text, secrets};
 use seedbed_kinds::data::FROM_KEPT;
 use seedbed_kinds::follow_up::FOLLOW_UP;
-use seedbed_kinds::instance::service::files;
 use seedbed_kinds::server::MASK_ENVIRONMENT;
 use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_kinds::tables::value::read_bool;
@@ -19,7 +19,8 @@ use seedbed_model::{ApplyMode, ClusterState, CollectMap as _, Config, Key, Manag
 pub const OWNER: &str = "source";
 
 /// Stored fields that are never compared. A snapshot has a copy of the configuration, with its secrets.
-const UNDECLARABLE: [&str; 8] = [
+const UNDECLARABLE: [&str; 9] = [
+    file_history::UNDONE_FILES,
     kinds::instance::InstanceIdentity::FIELD,
     FOLLOW_UP,
     FROM_KEPT,

@@ -15,3 +15,4 @@ mod suspension;
 pub mod three_way;
 mod trial;
 pub mod undo;
+pub mod witnesses;

@@ -1,6 +1,7 @@
 //! An apply that the leader may still roll back. A missed confirmation and a failed trial are two triggers of the same rollback.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::history::{Occasion, record, spec_of};
 use super::prior_state::PriorState;
@@ -41,6 +42,8 @@ pub enum ApplyVerdict {
     Open,
     /// These preconditions and changes make it final.
     Passed(Vec<Expect>, Vec<Change>),
+    /// Its own objects are healthy, and this witness is not. It fails unless the witness recovers within this time.
+    Doubtful(String, Duration),
     /// It is rolled back, for this cause.
     Failed(String),
 }
@@ -103,6 +106,14 @@ impl OpenApply {
         }
     }
 
+    /// How long the verdict waits once its own objects are healthy, so that the checks of others can fail .
+    pub fn watch_time(&self) -> Duration {
+        match &self.trigger {
+            RollbackTrigger::Unconfirmed(_) => Duration::ZERO,
+            RollbackTrigger::Unhealthy(trial) => trial.watch_time,
+        }
+    }
+
     /// Whether it waits for a person. No other apply and no other rollback is committed meanwhile.
     pub fn needs_confirmation(&self) -> bool {
         matches!(self.trigger, RollbackTrigger::Unconfirmed(_))
@@ -131,6 +142,7 @@ impl OpenApply {
                     ApplyVerdict::Passed(vec![Expect::unchanged(&self.record)], ended(trial, TrialVerdict::Passed))
                 }
                 TrialProgress::Failed(cause) => ApplyVerdict::Failed(cause),
+                TrialProgress::Harmful(recovery, cause) => ApplyVerdict::Doubtful(cause, recovery),
                 TrialProgress::Queued(_) | TrialProgress::Pending(_) if !is_late => ApplyVerdict::Open,
                 TrialProgress::Queued(cause) | TrialProgress::Pending(cause) => {
                     ApplyVerdict::Failed(format!("it was not healthy in time: {cause}"))
@@ -203,6 +215,6 @@ impl OpenApply {
 /// The changes that store the verdict of a trial.
 fn ended(trial: &Trial, verdict: TrialVerdict) -> Vec<Change> {
     let written = trial.applies.iter().map(|apply| Change::Forget { key: Trial::written_key(apply) });
-    let ended = Trial { verdict: Some(verdict), keys: Vec::new(), ..trial.clone() };
+    let ended = Trial { verdict: Some(verdict), keys: Vec::new(), witnesses: BTreeSet::new(), ..trial.clone() };
     written.chain([record(Trial::key(&trial.source), spec_of(&ended))]).collect()
 }

@@ -15,11 +15,14 @@ use crate::rules::effective::is_instance;
 pub fn leave_out(past: &mut PriorState, findings: &PlanFindings, state: &ClusterState) -> Vec<RemainingChange> {
     let mut refused: BTreeMap<Key, Vec<&str>> = BTreeMap::new();
     for (subject, error) in findings.errors() {
-        let first = subject.map(|key| past.earlier_keys.get(key).filter(|it| is_renamed(past, it)).unwrap_or(key));
-        if let Some(key) = first.filter(|key| past.object(key).is_some()) {
+        // The planner may have placed a volume on another member.
+        let unlocated = |key: &Key| past.existing().map(|it| &it.key).find(|it| it.unlocated() == key.unlocated());
+        if let Some(key) = subject.and_then(|key| past.object(key).map(|_| key).or_else(|| unlocated(key))) {
+            let key = past.earlier_keys.get(key).filter(|it| is_renamed(past, it)).unwrap_or(key);
             refused.entry(key.clone()).or_default().push(&error.message);
         }
     }
+    // An object outside the rollback is planned only because it follows a rename, so the renames go first.
     if refused.is_empty() {
         let all = Vec::from_iter(findings.errors().map(|(_, error)| error.message.as_str()));
         refused.extend(past.objects.keys().map(|key| (key.clone(), all.clone())));

@@ -52,9 +52,10 @@ pub(super) fn revert_with_subjects(
         it.action == Action::Create && DataId::applies_to(&it.key) && past.object(&it.key).flatten().is_none()
     };
     for change in plan.changes.iter().filter(is_new) {
-        let declared = past.existing().find(|it| it.key.unlocated() == change.key.unlocated());
-        let text = format!("{} would begin empty: its data is on another member", change.key);
-        findings.about(declared.map_or(&change.key, |it| &it.key), [Code::NoRollback.error(text)]);
+        findings.add(ObjectFinding::predicate(
+            &change.key,
+            Code::NoRollback.error("would begin empty: its data is on another member"),
+        ));
     }
     if findings.has_error() {
         return Err(findings);

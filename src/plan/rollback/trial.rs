@@ -1,6 +1,7 @@
 //! Trials: whether the objects of an apply have become healthy, and what a rollback cannot restore.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use crate::change::{Action, PlannedChange};
 use crate::read_set::of_users;
@@ -8,12 +9,13 @@ use crate::report::Plan;
 use crate::rules::references::users;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::instance::service::files;
+use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::{self as kinds, Prune};
 use seedbed_model::{
-    ClusterState, Code, ConditionState, Finding, Key, Object, PartialState, Phase, ReadSet, ReasonCode, Timestamp,
-    printable,
+    ClusterState, Code, ConditionState, Finding, Key, MemberName, Object, PartialState, Phase, Placement, ReadSet,
+    ReasonCode, printable,
 };
 
 /// How far an object of a trial is. The worst one decides.
@@ -25,6 +27,8 @@ pub enum TrialProgress {
     Queued(String),
     /// Its members are at work.
     Pending(String),
+    /// The changed objects are healthy, and a witness is not. Its check needs this time to pass again.
+    Harmful(Duration, String),
     /// It is unhealthy, or a member cannot go on with it.
     Failed(String),
 }
@@ -40,7 +44,7 @@ fn subjects(trial: &Trial, superseded: &BTreeSet<Key>) -> (BTreeSet<Key>, Vec<Ke
 pub fn read_set(trial: &Trial, superseded: &BTreeSet<Key>, known: &PartialState) -> ReadSet {
     let (keys, inherited) = subjects(trial, superseded);
     let mut reads = of_users(&inherited, known);
-    reads.keys.extend(keys);
+    reads.keys.extend(keys.into_iter().chain(trial.witnesses.iter().cloned()));
     reads
 }
 
@@ -52,23 +56,40 @@ pub fn progress(
 ) -> TrialProgress {
     let (mut keys, inherited) = subjects(trial, superseded);
     keys.extend(users(&inherited, state).into_values().flatten().filter(|key| !superseded.contains(key)));
-    let all = keys.iter().filter_map(|key| state.get(key)).map(|it| of_object(it, trial.begun, lacks_inherited(it)));
-    all.max().unwrap_or(TrialProgress::Done)
+    let all = keys.iter().filter_map(|key| state.get(key)).map(|it| of_object(it, trial, lacks_inherited(it)));
+    // A person may stop or restart a witness meanwhile, so only its check counts.
+    let is_unhealthy = |it: &&Object| it.assigned().any(|(_, it)| it.condition.reason == ReasonCode::Unhealthy);
+    let broken = trial.witnesses.difference(superseded).filter_map(|key| state.get(key)).filter(is_unhealthy);
+    let own = all.max().unwrap_or(TrialProgress::Done);
+    // A dependent may fail for a moment, while the instance that it needs restarts.
+    match own == TrialProgress::Done {
+        true => broken.filter_map(|it| of_witness(it, trial)).min().unwrap_or(own),
+        false => own,
+    }
 }
 
-fn of_object(object: &Object, begun: Timestamp, lacks_inherited: bool) -> TrialProgress {
+fn of_witness(instance: &Object, trial: &Trial) -> Option<TrialProgress> {
+    let TrialProgress::Failed(cause) = of_object(instance, trial, false) else { return None };
+    Some(TrialProgress::Harmful(HealthCheck::of(&instance.spec).policy().ok()??.recovery_time(), cause))
+}
+
+fn of_object(object: &Object, trial: &Trial, lacks_inherited: bool) -> TrialProgress {
     let key = &object.key;
-    if InstanceTurn::waits(&object.spec) {
+    // A member that has reported since is back, and counts again.
+    let counts = |(member, it): &(&MemberName, &Placement)| {
+        !trial.silent.contains(*member) || it.condition.since >= trial.begun && it.observed == object.generation
+    };
+    if InstanceTurn::waits(&object.spec) && object.assigned().any(|it| counts(&it)) {
         return TrialProgress::Queued(format!("{key} waits for its wave"));
     }
-    let of_members = object.assigned().map(|(member, placement)| {
+    let of_members = object.assigned().filter(counts).map(|(member, placement)| {
         let (condition, is_current) = (&placement.condition, placement.observed == object.generation);
         let fails = condition.state == ConditionState::Stalled || condition.reason == ReasonCode::Unhealthy;
         let cause = Some(condition.cause()).filter(|cause| is_current && !cause.is_empty());
         let text = format!("{key} on {member}: {}", cause.unwrap_or("the member has not reported on the change"));
         match () {
             // It has failed before the apply, which has not touched it.
-            () if is_current && fails && condition.since < begun => TrialProgress::Done,
+            () if is_current && fails && condition.since < trial.begun => TrialProgress::Done,
             () if is_current && fails => TrialProgress::Failed(text),
             () if !placement.has_made(object.generation) || placement.lacks_health() => TrialProgress::Pending(text),
             () if FollowUp::is_open(&object.spec) || lacks_inherited => TrialProgress::Pending(text),
@@ -97,12 +118,12 @@ impl Plan {
             };
             Some(Code::NoRollback.warning(format!("{}: a rollback {text}", change.key)))
         };
-        let updates = self.changes.iter().filter(|change| change.action == Action::Update);
+        let updates = self.changes.iter().filter(|change| change.action == Action::Update && !keeps_data);
         self.changes.iter().filter_map(warning).chain(updates.filter_map(new_files)).collect()
     }
 }
 
-/// The history has only declared texts, and an instance may have a file before it is declared.
+/// Below level 3, a member may not save what a path held before it was declared.
 fn new_files(change: &PlannedChange) -> Option<Finding> {
     let added = change.fields.iter().filter(|field| field.before.is_none() && field.after.is_some());
     let paths: Vec<&str> = added.filter_map(|field| files::path_of_text(&field.path)).collect();

@@ -4,6 +4,10 @@
 //! and ends it when the instance is ready. A failure keeps its turn, and so stops the later waves.
 
 use data_encoding::HEXLOWER;
+use seedbed_kinds::instance::service::{FILES, HEALTH, file_history, files};
+use seedbed_kinds::instance::{
+    Expanded, InstanceSpec, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, power,
+};
 use sha2::{Digest as _, Sha256};
 
 use super::canary::instance_waves;
@@ -18,10 +22,6 @@ use seedbed_kinds::data::holds_data;
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RESTART};
 use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
 use seedbed_kinds::instance::service::health::HealthCheck;
-use seedbed_kinds::instance::service::{FILES, files};
-use seedbed_kinds::instance::{
-    Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, power,
-};
 use seedbed_model::{
     Change, ClusterState, Code, Declared, Finding, Generation, Key, MemberName, Object, Phase, ReasonCode, Spec,
 };
@@ -104,15 +104,25 @@ pub(crate) fn arrange(
     findings.all.extend(assign_waves(input, changes).err().map(|error| *error));
 }
 
-/// Gives a running instance a turn for a change of its files, if a command or a health check can tell that it has failed.
+/// Tells the members which changes of files are a rollback.
+pub(crate) fn mark_undone_files(input: &PlanInput<'_>, changes: &mut [(PlannedChange, Change)], is_rollback: bool) {
+    for (_, change) in changes.iter_mut().filter(|_| input.hosts == HostedBy::Seedbed) {
+        if let Change::Put(put) = change
+            && let Some(stored) = input.state.get(&put.key)
+        {
+            file_history::mark_undone(&stored.spec, &mut put.spec, is_rollback);
+        }
+    }
+}
+
+/// Gives a running instance a turn for another health check, and for a change of its files if a command or a health check can tell that it has failed.
 fn add_file_turn(change: &mut Change, input: &PlanInput<'_>) {
     let Change::Put(put) = change else { return };
-    let Some(stored) = input.state.get(&put.key).filter(|it| it.spec.0.get(FILES) != put.spec.0.get(FILES)) else {
-        return;
-    };
+    let differs = |stored: &Object, field| stored.spec.0.get(field) != put.spec.0.get(field);
+    let Some(stored) = input.state.get(&put.key).filter(|it| differs(it, FILES) || differs(it, HEALTH)) else { return };
     let (old, new) = (files::of(&stored.spec), files::of(&put.spec));
     let mut changed = old.iter().chain(&new).filter(|(path, _)| old.get(*path) != new.get(*path));
-    let can_fail = changed.any(|(_, file)| !file.on_change.is_empty() || !HealthCheck::of(&put.spec).is_empty());
+    let can_fail = !HealthCheck::of(&put.spec).is_empty() || changed.any(|(_, file)| !file.on_change.is_empty());
     let stays = stored.assigned().all(|(member, _)| put.placements.contains_key(member));
     let stays_up = stays && is_up_or_due(stored) && ["", PowerState::Running.word()].contains(&put.spec.text("state"));
     let is_free = InstanceTurn::of(&put.spec).is_none_or(|turn| turn.keeps_running);
@@ -121,19 +131,34 @@ fn add_file_turn(change: &mut Change, input: &PlanInput<'_>) {
     }
 }
 
+/// The instances that need a wave, with their members. One that waits keeps its check, and for its files also its place, unless
+/// the instance at which its rollout stands changes too.
+fn queue<'a>(state: &'a ClusterState, changes: &mut [(PlannedChange, Change)]) -> Vec<(&'a Object, MemberName)> {
+    let due = changes.iter().filter_map(|(it, _)| InstanceTurn::of(&state.get(&it.key)?.spec)).filter(|it| it.is_due);
+    let (restarted, mut queue) =
+        (Vec::from_iter(due.flat_map(|it| it.places().map(|(rollout, _)| rollout).collect::<Vec<_>>())), Vec::new());
+    for (planned, change) in changes {
+        let (Change::Put(put), Some(stored)) = (change, state.get(&planned.key)) else { continue };
+        let Some(turn) = InstanceTurn::of(&put.spec) else { continue };
+        let stays = |it: &InstanceTurn| it.keeps_running && turn.keeps_running && !restarted.contains(&it.rollout);
+        let turn = InstanceTurn::of(&stored.spec).filter(stays).unwrap_or(turn);
+        queue.extend(put.placements.keys().next().filter(|_| turn.rollout.is_zero()).map(|it| (stored, it.clone())));
+        let in_force = stored.spec.read().ok().map(|spec: InstanceSpec| spec.health_in_force());
+        let earlier_health = in_force.filter(|it| *it != HealthCheck::of(&put.spec)).map(|it| serde_json::json!(it));
+        InstanceTurn { earlier_health, ..turn }.write(&mut put.spec);
+    }
+    queue
+}
+
 /// Puts the new turns into waves. An instance is in a later wave than those that it starts after.
 fn assign_waves(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)>) -> Result<(), Box<Finding>> {
-    let mut queue: Vec<(&Object, MemberName)> = Vec::new();
-    for (planned, change) in changes.iter_mut() {
-        let (Change::Put(put), Some(stored)) = (change, input.state.get(&planned.key)) else { continue };
-        let Some(turn) = InstanceTurn::of(&put.spec) else { continue };
-        queue.extend(put.placements.keys().next().filter(|_| turn.rollout.is_zero()).map(|it| (stored, it.clone())));
-    }
+    let mut queue = queue(input.state, changes);
     if queue.is_empty() {
         return Ok(());
     }
     let depths = start_order::depths(input).unwrap_or_default();
-    let depth = |instance: &Object| depths.get(&instance.key).copied().unwrap_or(0);
+    let stuck = start_order::stuck(input, &depths);
+    let depth = |instance: &Object| (stuck.contains(&instance.key), depths.get(&instance.key).copied().unwrap_or(0));
     // One that an earlier rollout has stopped at goes first, and so does an unhealthy one: it serves nobody.
     let serves = |it: &Object| {
         InstanceTurn::of(&it.spec).is_none_or(|turn| !turn.is_due) && !it.assigned().any(|(_, it)| it.lacks_health())
@@ -149,8 +174,7 @@ fn assign_waves(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)
     for (wave, instances) in waves.iter().enumerate() {
         for instance in instances {
             let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
-            let InstanceTurn { needs_address, addressed_interfaces, .. } =
-                InstanceTurn::of(&instance.spec).unwrap_or_default();
+
             let (turn, place) =
                 (InstanceTurn::of(&put.spec).unwrap_or_default(), format!("{} of {}", wave + 1, waves.len()));
             if turn.keeps_running {
@@ -163,7 +187,10 @@ fn assign_waves(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)
                 let unless = if is_unsure { ", unless it runs with these keys already" } else { "" };
                 (planned.impact, planned.restarts) = (Impact::Restart, format!("the instance in wave {place}{unless}"));
             }
-            InstanceTurn { rollout: input.state.revision, wave, needs_address, addressed_interfaces, ..turn }
+            let unfinished = InstanceTurn::of(&instance.spec);
+            let replaced = unfinished.iter().flat_map(InstanceTurn::places).collect();
+            let InstanceTurn { needs_address, addressed_interfaces, .. } = unfinished.unwrap_or_default();
+            InstanceTurn { rollout: input.state.revision, wave, needs_address, addressed_interfaces, replaced, ..turn }
                 .write(&mut put.spec);
         }
     }
@@ -276,7 +303,8 @@ pub fn next_step<'a>(instance: &Object, mut others: impl Iterator<Item = &'a Obj
     }
     let is_made = instance.assigned().all(|(_, placement)| placement.applied_generation > Generation(0));
     let goes_before = |other: &Object| {
-        InstanceTurn::of(&other.spec).is_some_and(|it| it.rollout == turn.rollout && it.wave < turn.wave)
+        InstanceTurn::of(&other.spec)
+            .is_some_and(|it| it.places().any(|(rollout, wave)| rollout == turn.rollout && wave < turn.wave))
             && other.phase != Phase::Deleting
             && !other.is_lost()
     };

@@ -1,7 +1,7 @@
 //! The order of starts after a plan: the names under `after` must exist, and form no cycle.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::context::PlanInput;
 use crate::diff::subject::PlanFindings;
@@ -38,11 +38,33 @@ pub fn check(input: &PlanInput<'_>, findings: &mut PlanFindings) {
             );
         }
     }
+    let is_as_stored = |key: &Key, it: &Declared| {
+        input.state.get(key).is_some_and(|stored| order::names(&stored.spec).eq(order::names(&it.spec)))
+    };
     if let Err(cycle) = depths(input)
-        && let Some((key, declared)) = cycle.iter().find_map(|key| input.wanted.get_key_value(key))
+        && let Some((key, declared)) =
+            cycle.iter().filter_map(|key| input.wanted.get_key_value(key)).min_by_key(|(key, it)| is_as_stored(key, it))
     {
         findings.about(key, [order::cycle_finding(&cycle).at(declared.place(&[AFTER]))]);
     }
+}
+
+/// The instances whose turns cannot end now: those on silent members, and those that cannot start without them.
+pub fn stuck(input: &PlanInput<'_>, depths: &BTreeMap<Key, usize>) -> BTreeSet<Key> {
+    let (mut stuck, mut all) =
+        (BTreeSet::new(), Vec::from_iter(input.state.of_kind(Instance::KIND).filter(|_| !input.offline.is_empty())));
+    all.sort_by_key(|it| depths.get(&it.key));
+    for Object { key, spec, placements, .. } in all {
+        let is_unmet = |entry| {
+            let named = order::meant(key, entry, &|it| exists(it, input));
+            named.iter().filter(|it| stuck.contains(*it)).count() > order::spare(entry, named.len())
+        };
+        let spec = input.wanted.get(key).map_or(spec, |it| &it.spec);
+        if input.offline.iter().any(|it| placements.contains_key(&it.member)) || order::names(spec).any(is_unmet) {
+            stuck.insert(key.clone());
+        }
+    }
+    stuck
 }
 
 /// The names under `after` of a stored instance that still mean an instance. An export has only these.

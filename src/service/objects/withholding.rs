@@ -165,7 +165,7 @@ fn remove_copies(key: &Key, spec: &mut Spec) {
         reports.filter(|(_, it)| it.as_str().is_some_and(|it| !it.is_empty())).for_each(|(_, it)| *it = REPORT.into());
     }
     if let Some(turn) = InstanceTurn::of(spec) {
-        InstanceTurn { started_with: None, ..turn }.write(spec);
+        InstanceTurn { started_with: None, earlier_health: None, ..turn }.write(spec);
     }
     let snapshots = spec.0.get_mut("snapshots").and_then(Value::as_object_mut).into_iter().flat_map(Map::values_mut);
     for copy in snapshots.filter_map(|it| it.get_mut("instance")?.as_object_mut()) {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seedbed_kinds::instance::{InstanceSpec, PowerState, machine_name, power};
 use serde_json::json;
 
 use super::connections::{Channel, Peers};
@@ -13,9 +14,7 @@ use crate::replica::Replica;
 use seedbed_api::{ApiError, internal};
 use seedbed_host::health::Probes;
 use seedbed_host::{Containers, HostError, HostFuture, Power, Prerequisites};
-use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::instance::service::order;
-use seedbed_kinds::instance::{PowerState, machine_name, power};
 use seedbed_model::{Key, MemberName, Phase, ReadSet, ReasonCode};
 
 const ANSWER_MAX: Duration = Duration::from_secs(2);
@@ -37,17 +36,23 @@ impl Prerequisites for MemberInstances {
         let failed =
             |error: ApiError| HostError::transient("read what it starts after", ReasonCode::Unreadable, error.message);
         Box::pin(async move {
-            for (member, keys) in self.awaited(instance, after).map_err(failed)? {
-                let unready = match member == self.replica.node().name {
-                    true => unready_here(&self.replica, (self.containers.as_ref(), &self.probes), &keys).await.ok(),
-                    false => self.unready_on(&member, &keys).await,
-                };
-                let why = match unready {
-                    Some(unready) => unready.first().map(|key| format!("{key}, which is not running or not healthy")),
-                    None => keys.first().map(|key| format!("{key}, whose member {member} does not answer")),
-                };
-                if let Some(why) = why {
-                    return Ok(Some(format!("it starts after {why}")));
+            for entry in after {
+                let (awaited, mut causes) = (self.awaited(instance, entry).map_err(failed)?, Vec::new());
+                let spare = order::spare(entry, awaited.values().map(Vec::len).sum());
+                for (member, keys) in awaited {
+                    let unready = match member == self.replica.node().name {
+                        true => unready_here(&self.replica, (self.containers.as_ref(), &self.probes), &keys).await.ok(),
+                        false => self.unready_on(&member, &keys).await,
+                    };
+                    match unready {
+                        Some(unready) => causes
+                            .extend(unready.iter().map(|key| format!("{key}, which is not running or not healthy"))),
+                        None => causes
+                            .extend(keys.iter().map(|key| format!("{key}, whose member {member} does not answer"))),
+                    }
+                    if causes.len() > spare {
+                        return Ok(Some(format!("it starts after {}", causes[..=spare].join(", or "))));
+                    }
                 }
             }
             Ok(None)
@@ -57,11 +62,11 @@ impl Prerequisites for MemberInstances {
 
 impl MemberInstances {
     /// The named instances by member. One that is missing, lost or meant to be stopped holds nobody back.
-    fn awaited(&self, instance: &Key, after: &[String]) -> Result<BTreeMap<MemberName, Vec<Key>>, ApiError> {
-        let keys = after.iter().flat_map(|name| order::candidates(instance, name)).collect();
+    fn awaited(&self, instance: &Key, entry: &str) -> Result<BTreeMap<MemberName, Vec<Key>>, ApiError> {
+        let keys = order::candidates(instance, entry).collect();
         let reads = ReadSet { keys, ..ReadSet::default() };
         let state = self.replica.store().part(&|_| reads.clone()).map_err(store_failed)?;
-        let named = after.iter().flat_map(|name| order::meant(instance, name, &|key| state.get(key).is_some()));
+        let named = order::meant(instance, entry, &|key| state.get(key).is_some()).into_iter();
         let mut awaited: BTreeMap<MemberName, Vec<Key>> = BTreeMap::new();
         for other in named.filter(|key| key != instance).filter_map(|key| state.get(&key)) {
             let is_to_run = other.phase != Phase::Deleting && power::wanted(other) == PowerState::Running;
@@ -90,7 +95,9 @@ pub async fn unready_here(
     let mut unready = Vec::new();
     for key in keys {
         let (name, stored) = (machine_name(key), replica.store().get(key).map_err(store_failed)?);
-        let is_healthy = stored.is_some_and(|it| HealthCheck::of(&it.spec).is_empty() || probes.is_healthy(&name));
+        let is_healthy = stored
+            .and_then(|it| it.spec.read().ok())
+            .is_some_and(|it: InstanceSpec| it.health_in_force().is_empty() || probes.is_healthy(&name));
         if !is_healthy || containers.power_of(&name).await != Ok(Power::Running) {
             unready.push(key.clone());
         }

@@ -13,7 +13,7 @@ use seedbed_kinds::records::history::{ApplyRecord, PriorObject};
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::tables::level;
 use seedbed_model::{Change, Key, Object, Write};
-use seedbed_plan::Plan;
+use seedbed_plan::{Plan, add_witnesses, of_witnesses};
 
 /// The trial that an apply asks for.
 #[derive(Clone, Copy, Debug)]
@@ -62,8 +62,11 @@ pub fn add(
             "an earlier apply may still be rolled back: wait for it, or apply without --rollback",
         ));
     }
+    let silent = plan.offline.iter().map(|it| it.member.clone()).collect();
     let mut trial =
-        open.unwrap_or_else(|| Trial { source: terms.source.to_owned(), begun: write.at, ..Trial::default() });
+        open.unwrap_or_else(|| Trial { source: terms.source.to_owned(), begun: write.at, silent, ..Trial::default() });
+    trial.silent.retain(|member| plan.offline.iter().any(|it| it.member == *member));
+    add_witnesses(&mut trial, plan, &replica.store().part(&of_witnesses).map_err(store_failed)?);
     let keys: BTreeSet<Key> = plan.changes.iter().map(|change| change.key.clone()).chain(trial.keys).collect();
     let name = ApplyRecord::name(write.at, &write.request);
     if retires(replica) {

@@ -70,3 +70,65 @@ fn a_manifest_reads_no_file_outside_of_its_directory() {
         }
     });
 }
+
+#[test]
+fn a_rollback_restores_what_each_path_held() {
+    with_image(|lab| {
+        let once = "{content: first, apply: if-not-present, delete: allow}";
+        let good = site(&format!("/enforced: {once}, /pruned: {once}"));
+        let back = apply(lab, &good, &[]);
+        lab.sh(
+            0,
+            "printf mine >own; for to in enforced pruned replaced adopted; do seedbed file push own web/$to; done",
+            &[],
+        );
+        let bad = "/enforced: {content: x}, /replaced: {secret: x}, /new: {content: x}";
+        apply(lab, &site(&format!("{bad}, /adopted: {once}, /unused: {once}, /used: {once}")), &[]);
+        lab.sh(1, "seedbed file push own web/used; seedbed file pull web/pruned -", &[]);
+        lab.sh(0, &back, &[]);
+        for path in ["enforced", "pruned", "replaced", "adopted", "used"] {
+            assert_eq!(pull(lab, &format!("web/{path}")), "mine", "{path}");
+        }
+        lab.sh(1, "seedbed file pull web/new - || seedbed file pull web/unused -", &[]);
+        submit(lab, (0, "plan"), &good, &[]);
+
+        // An edit that removes the same declaration is no rollback.
+        apply(lab, &site("/new: {content: y}"), &[]);
+        apply(lab, &good, &[]);
+        assert_eq!(pull(lab, "web/new"), "y");
+    });
+}
+
+#[test]
+fn a_file_that_was_too_large_to_save_is_not_called_rolled_back() {
+    with_image(|lab| {
+        let back = apply(lab, &site("/a: {content: a}"), &[]);
+        lab.sh(0, "head -c 513K /dev/zero >large; seedbed file push large web/large", &[]);
+        apply(lab, &site("/a: {content: b}, /large: {content: b}"), &[]);
+        lab.sh(4, &back, &["roll back /large", "512 KiB"]);
+        assert_eq!(pull(lab, "web/a"), "a");
+        apply(lab, &site("/large: {content: '', apply: if-not-present}"), &[]);
+    });
+}
+
+#[test]
+fn a_restart_repairs_no_file_of_a_held_instance() {
+    with_image(|lab| {
+        apply(lab, &site("/conf: {content: declared}"), &[]);
+        lab.sh(
+            0,
+            "seedbed hold instance/web --for 1h --reason hotfix; printf hotfix >own; seedbed file push own web/conf",
+            &[],
+        );
+        lab.sh(0, "seedbed restart web", &[]);
+        assert_eq!(pull(lab, "web/conf"), "hotfix");
+    });
+}
+
+#[test]
+fn a_copy_keeps_the_marks_of_its_secrets() {
+    with_image(|lab| {
+        apply(lab, "instances: [{name: web, image: box, secrets: [user.a], config: {user.a: witness}}]", &[]);
+        assert!(!lab.sh(0, "seedbed copy web twin; seedbed export", &["twin"]).contains("witness"));
+    });
+}

@@ -46,3 +46,39 @@ fn an_unhealthy_instance_is_restarted_where_it_asks_for_that() {
         });
     });
 }
+
+#[test]
+fn a_second_change_of_the_failed_instance_releases_no_wave() {
+    with_image(|lab| {
+        let site = |a, b| format!("instances: [{{name: a, {}}}, {{name: b, {}}}]", answering(a), answering(b));
+        apply(lab, &site(200, 200), &[]);
+        submit(lab, (4, "apply"), &site(500, 204), &[]);
+        submit(lab, (4, "apply"), &site(503, 204), &["503"]);
+        assert!(pull(lab, "b/ports/80").contains("200"));
+        apply(lab, &site(204, 204), &[]);
+        lab.until("seedbed file pull b/ports/80 - | grep 204");
+    });
+}
+
+#[test]
+fn a_wrong_check_reaches_only_the_first_wave() {
+    with_image(|lab| {
+        let site = format!("instances: [{{name: web, count: 2, {}}}]", answering(200));
+        apply(lab, &site, &[]);
+        submit(lab, (4, "apply"), &site.replace("path: /ready", "port: 81"), &["web-1", "port 81"]);
+        assert!(!lab.sh(4, "seedbed status instance/web-2", &[]).contains("port 81"));
+        apply(lab, &site, &[]);
+    });
+}
+
+#[test]
+fn an_interim_response_is_not_the_answer() {
+    with_image(|lab| {
+        let site = |status| {
+            format!("instances: [{{name: web, {}}}]", answering(status))
+                .replace("HTTP", r"HTTP/1.1 103 Hints\r\nA: b\r\n\r\nHTTP")
+        };
+        apply(lab, &site(200), &[]);
+        submit(lab, (4, "apply"), &site(500), &["got the status 500"]);
+    });
+}

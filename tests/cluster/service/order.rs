@@ -64,3 +64,18 @@ fn the_files_of_an_instance_wait_for_a_new_one_that_it_starts_after() {
         assert_eq!(pull(lab, "proxy/conf"), "two");
     });
 }
+
+#[test]
+fn some_instances_of_a_count_are_enough_where_a_number_says_so() {
+    with_image(|lab| {
+        let servers = format!("instances: [{{name: web-1, {}}}, {{name: web-2, {}}}]", answering(200), answering(500));
+        submit(lab, (4, "apply"), &servers, &[]);
+        lab.until("seedbed status instance/web-1");
+        let proxy = |after| format!("instances: [{{name: proxy, image: box, after: ['{after}']}}]");
+        submit(lab, (1, "plan"), &proxy("web:0"), &["a number from 1 to 100"]);
+        for (after, code) in [("web", 1), ("web:2", 1), ("web:1", 0)] {
+            apply(lab, &proxy(after), &[]);
+            lab.sh(code, "seedbed start proxy", &[]);
+        }
+    });
+}

@@ -2,6 +2,7 @@
 
 use super::{answering, pull, with_image};
 use crate::interplay::{apply, revision, submit};
+use crate::lab::Lab;
 
 fn site(status: u16) -> String {
     format!("instances: [{{name: web, count: 2, rebuild: allow, {}}}]", answering(status))
@@ -16,8 +17,6 @@ fn an_apply_that_fails_its_first_wave_is_rolled_back() {
         submit(lab, (0, "plan"), &site(200), &[]);
         assert!(pull(lab, "web-1/ports/80").contains("200"));
         submit(lab, (0, "apply --rollback"), &site(204), &[]);
-        let new_file = site(204).replace("files: {", "files: {/own: {content: a}, ");
-        submit(lab, (2, "plan --rollback"), &new_file, &["cannot restore what it may have at /own now"]);
         submit(
             lab,
             (2, "plan --rollback"),
@@ -40,9 +39,12 @@ fn a_source_names_the_set_that_failed_and_tries_only_a_new_one() {
         let before = revision(lab);
         lab.sh(1, "seedbed source sync site", &["was rolled back"]);
         assert_eq!(revision(lab), before);
+        lab.sh(1, "seedbed source retry site", &["was rolled back"]);
+        assert_ne!(revision(lab), before);
         lab.write("site.yaml", &site(204));
         lab.sh(0, "seedbed source sync site", &[]);
         assert!(pull(lab, "web-2/ports/80").contains("204"));
+        lab.sh(5, "seedbed source retry site", &["no set that was rolled back"]);
     });
 }
 
@@ -122,5 +124,66 @@ instances:\n- {{name: web, {}, {}}}\n",
         assert!(pull(lab, "web/ports/80").contains("200"));
         submit(lab, (0, "plan"), &site("new", "", 200), &[]);
         assert!(!lab.sh(0, "seedbed network list; seedbed storage volume list data", &["new"]).contains("old"));
+    });
+}
+
+/// The fields of an instance whose port is no declared file, so that its member does not repair it.
+const BREAKABLE: &str =
+    "image: box, state: running, health: {tcp: 81, interval: 1s, timeout: 8s, failures: 2, grace: 0s}";
+
+/// Applies a change of `web-1` on trial, and then breaks the server of an instance.
+fn fails_when_broken(lab: &Lab, site: &str, broken: &str) {
+    lab.write("trial.yaml", site);
+    let script = format!(
+        "seedbed apply trial.yaml --rollback=2m &
+         timeout 60 sh -c 'until seedbed file pull web-1/ports/80 - | grep 204; do sleep 0.2; done'
+         sleep 2; seedbed file delete {broken}/ports/81; wait $!"
+    );
+    lab.sh(1, &script, &[&format!("was rolled back: instance/{broken}")]);
+}
+
+#[test]
+fn a_server_that_fails_within_its_minimum_time_reaches_no_second_instance() {
+    with_image(|lab| {
+        let site = |text| {
+            format!("instances: [{{name: web, count: 2, {BREAKABLE}, files: {{/ports/80: {{content: '{text}'}}}}}}]")
+        };
+        submit(lab, (4, "apply"), &site(200), &[]);
+        lab.until("for web in web-1 web-2; do seedbed file push a.yaml $web/ports/81; done; seedbed status");
+        fails_when_broken(lab, &site(204).replace("grace: 0s", "grace: 0s, min_healthy: 5m"), "web-1");
+        assert!(pull(lab, "web-2/ports/80").contains("200"));
+    });
+}
+
+#[test]
+fn a_dependent_that_was_healthy_fails_the_trial() {
+    with_image(|lab| {
+        apply(lab, &site(200), &[]);
+        submit(lab, (4, "apply"), &format!("instances: [{{name: proxy, after: [web], {BREAKABLE}}}]"), &[]);
+        submit(lab, (0, "apply --rollback"), &site(201), &[]);
+        lab.sh(0, "seedbed file push --create-dirs a.yaml proxy/ports/81", &[]);
+        lab.until("seedbed status");
+        fails_when_broken(lab, &site(204), "proxy");
+        lab.until("seedbed file pull web-2/ports/80 - | grep 201");
+    });
+}
+
+#[test]
+fn only_the_change_that_would_exceed_a_limit_is_left_out_of_a_rollback() {
+    with_image(|lab| {
+        let instance =
+            |name: &str, memory: u8| format!("{{name: {name}, project: shop, config: {{limits.memory: {memory}GiB}}}}");
+        let site = |small, large| {
+            format!(
+                "projects: [{{name: shop, config: {{limits.memory: 6GiB, features.profiles: 'false'}}}}]
+instances: [{}, {}]",
+                instance("a", small),
+                instance("b", large)
+            )
+        };
+        apply(lab, &site(1, 5), &[]);
+        submit(lab, (0, "apply --confirm 5m"), &site(2, 1), &[]);
+        lab.sh(0, "seedbed project set shop limits.memory=3GiB; seedbed confirm --revert || true", &["shop:b"]);
+        lab.sh(0, "for name in a b; do seedbed config get $name limits.memory --project shop; done", &["1GiB\n1GiB"]);
     });
 }

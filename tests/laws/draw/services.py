@@ -11,7 +11,7 @@ TIMES = {"interval": "5s", "timeout": "20s", "failures": 3, "grace": "1m"}
 CHECKS = [
     None,
     {"exec": ["true"], "on_failure": "restart"} | TIMES,
-    {"tcp": 80},
+    {"tcp": 80, "min_healthy": "1s"},
     {"http": {"port": 80, "path": "/image"}} | TIMES,
 ]
 
@@ -28,7 +28,7 @@ def files_and_health(stream, site, file):
 
 
 def order(stream, _site, file):
-    yield ["set", f"{file}-web", "after", stream.choice([[f"<{file}-db.name>"]] * 3 + [None])]
+    yield ["set", f"{file}-web", "after", stream.choice([[f"<{file}-db.name>{it}"] for it in ("", "", ":1")] + [None])]
 
 
 def count(stream, site, file):

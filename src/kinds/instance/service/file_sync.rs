@@ -1,34 +1,55 @@
 //! Compares the declared files of an instance with its container, writes them, and runs their commands.
 
-use std::io::Cursor;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use seedbed_model::{CollectMap as _, Config, ReasonCode, Revision};
 use serde::{Deserialize, Serialize};
-use tokio::io::AsyncReadExt as _;
 
+use tokio::time::{sleep, timeout};
+
+use super::file_access::FileAccess;
+use super::file_history::{PathHistory, SAVED_BYTES_MAX, SavedContent, room};
 use super::file_record::FileRecord;
-use super::files::DeclaredFile;
+
 use super::output;
-use crate::instance::InstanceSpec;
 use crate::instance::names::machine_name;
+use crate::instance::{InstanceSpec, expand};
 use crate::registry::Local;
 use seedbed_host::health::{CheckFailure, run_command};
-use seedbed_host::{
-    FileAttributes, FoundContent, FoundFile, Host, HostError, MetadataFile, NewContent, NewFile, Stability, VolumeId,
-};
-use seedbed_model::{ReasonCode, Revision};
+use seedbed_host::{Host, HostError, MetadataFile, Stability, VolumeId};
 
 /// The time limit of `on_change`.
 pub const COMMAND_LIMIT: Duration = Duration::from_secs(120);
 /// A server that reloads may pass a probe with its old configuration for a moment.
 pub const RELOAD_TIME: Duration = Duration::from_secs(2);
+/// How long an init may take to mount `/run`, and the pause between two looks.
+const MOUNT_WAIT: (Duration, Duration) = (Duration::from_secs(20), Duration::from_millis(50));
+const RUN: [&str; 2] = ["/run", "/var/run"];
 
 /// The record as it is kept beside the root. A copy of the root has it too, and must not act on it.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct OwnedRecord {
     owner: (Revision, String),
     #[serde(flatten)]
     record: FileRecord,
+    #[serde(default)]
+    history: BTreeMap<String, PathHistory>,
+    /// The `on_change` of declarations that were rolled back. Each runs once more, so that its program reads the restored files.
+    #[serde(default)]
+    undone_commands: BTreeSet<Vec<String>>,
+    /// Whether the root has yet to get all of its first files.
+    #[serde(default)]
+    is_new: bool,
+}
+
+/// What one attempt does.
+struct FileWork {
+    /// The new content of each path.
+    writes: BTreeMap<String, SavedContent>,
+    /// The record that has to be stored before the writes, and the one for afterwards.
+    before: OwnedRecord,
+    after: OwnedRecord,
 }
 
 /// The files of one instance on its member.
@@ -36,12 +57,12 @@ pub struct FileSync<'a> {
     host: &'a Host,
     local: &'a Local<InstanceSpec>,
     root: &'a VolumeId,
-    name: String,
+    guest: FileAccess<'a>,
 }
 
 impl<'a> FileSync<'a> {
     pub fn new(host: &'a Host, local: &'a Local<InstanceSpec>, root: &'a VolumeId) -> Self {
-        Self { host, local, root, name: machine_name(&local.key) }
+        Self { host, local, root, guest: FileAccess { host, name: machine_name(&local.key) } }
     }
 
     /// What is to be done in the running container, as the text of a step; `None` when that is nothing.
@@ -50,32 +71,46 @@ impl<'a> FileSync<'a> {
         if self.local.spec.awaits_turn() || files.is_empty() && stored.is_none() {
             return None;
         }
-        let stale = self.stale().await;
-        let record = stored.clone().unwrap_or_default().before_writing(files, &stale);
-        let deleted = record.undeclared(files).map(|path| format!("delete {path}"));
-        let mut work: Vec<String> = stale.iter().map(|path| format!("write {path}")).chain(deleted).collect();
-        work.extend((!record.commands(files).is_empty()).then(|| "run `on_change`".to_owned()));
-        work.extend((work.is_empty() && stored != Some(record)).then(|| "record its files".to_owned()));
+        let Ok(FileWork { writes, after, .. }) = self.work(stored.as_ref(), &[]).await else {
+            return Some("compare its files".to_owned());
+        };
+        let verb = |content: &SavedContent| if *content == SavedContent::Absent { "delete" } else { "write" };
+        let mut work: Vec<String> = writes.iter().map(|(path, it)| format!("{} {path}", verb(it))).collect();
+        let has_commands = !after.record.commands(files).is_empty() || !after.undone_commands.is_empty();
+        work.extend(has_commands.then(|| "run `on_change`".to_owned()));
+        work.extend((work.is_empty() && stored != Some(after)).then(|| "record its files".to_owned()));
         (!work.is_empty()).then(|| work.join(", "))
     }
 
-    /// Writes the files into the stopped container. A new root needs no commands: its programs have not read the files yet.
+    /// Writes the files into the stopped container, except those that a mount would hide.
     pub async fn before_start(&self) -> Result<(), HostError> {
-        let files = &self.local.spec.files;
-        match self.record().await {
-            None if files.is_empty() => Ok(()),
-            None => {
-                self.write_all(&self.stale().await).await?;
-                self.save(FileRecord::default().before_writing(files, &[])).await
-            }
-            Some(_) if self.local.spec.awaits_turn() => Ok(()),
-            Some(stored) => {
-                // An instance that has run must come back. The error shows again once it runs.
-                let written = self.write(stored).await;
-                written.err().into_iter().for_each(|error| tracing::warn!(%error, "starting anyway"));
-                Ok(())
-            }
+        let stored = self.record().await;
+        let is_new = stored.as_ref().is_none_or(|it| it.is_new);
+        if stored.is_none() && self.local.spec.files.is_empty() || !is_new && self.local.spec.awaits_turn() {
+            return Ok(());
         }
+        let written = async {
+            let mounts = self.mount_points().await;
+            let mut work = self.work(stored.as_ref(), &mounts).await?;
+            for (path, file) in
+                self.local.spec.files.iter().filter(|(path, it)| it.secret.is_some() && is_below(path, &mounts))
+            {
+                // Release 6b3c8e9a wrote them there, where a published image would have them.
+                work.writes.extend(self.guest.has(path, file).await.then(|| (path.clone(), SavedContent::Absent)));
+            }
+            // A new root needs no commands, because its programs have not read the files yet.
+            if is_new {
+                work.before.is_new = true;
+                work.after.record.due.clear();
+            }
+            self.write(stored.as_ref(), work).await?.1
+        };
+        match written.await {
+            // An instance that has run must come back. The error shows again once it runs.
+            Err(error) if !is_new => tracing::warn!(%error, "starting anyway"),
+            written => written?,
+        }
+        Ok(())
     }
 
     /// Does what is [pending](Self::pending).
@@ -83,17 +118,25 @@ impl<'a> FileSync<'a> {
         if self.pending().await.is_none() {
             return Ok(());
         }
-        let (files, record) = (&self.local.spec.files, self.write(self.record().await.unwrap_or_default()).await?);
-        let (mut outcome, mut failed, commands) = (Ok(()), Vec::new(), record.commands(files));
+        self.await_run().await;
+        let (files, stored) = (&self.local.spec.files, self.record().await.unwrap_or_default());
+        let (written, mut outcome) = self.write(Some(&stored), self.work(Some(&stored), &[]).await?).await?;
+        let (mut failed, commands) = (Vec::new(), written.record.commands(files));
+        let run = |command| run_command(self.host.containers.as_ref(), &self.guest.name, command, COMMAND_LIMIT);
+        for command in written.undone_commands.iter().filter(|it| commands.iter().all(|(_, due)| due != it)) {
+            let _it_may_be_the_cause_of_the_rollback = run(command).await;
+        }
         for (path, command) in &commands {
-            if let Err(failure) = run_command(self.host.containers.as_ref(), &self.name, command, COMMAND_LIMIT).await {
+            if let Err(failure) = run(command).await {
                 failed.push(*command);
                 outcome = outcome.and(Err(self.command_failed(path, &failure)));
             }
         }
-        self.save(record.after_commands(files, &failed)).await?;
-        if outcome.is_ok() && !commands.is_empty() && !self.local.spec.health.is_empty() {
-            tokio::time::sleep(RELOAD_TIME).await;
+        let record = written.record.after_commands(files, &failed);
+        self.save(&OwnedRecord { record, undone_commands: BTreeSet::new(), ..written.clone() }).await?;
+        let has_reloaded = !commands.is_empty() || !written.undone_commands.is_empty();
+        if outcome.is_ok() && has_reloaded && !self.local.spec.health.is_empty() {
+            sleep(RELOAD_TIME).await;
         }
         outcome
     }
@@ -102,7 +145,7 @@ impl<'a> FileSync<'a> {
         let (doing, cause) =
             (format!("run `on_change` of {path}"), output::shown(failure, &output::secrets_of(self.local)));
         // Its init may not take commands yet.
-        match self.host.containers.stability(&self.name).uptime < Stability::STABLE_AFTER {
+        match self.host.containers.stability(&self.guest.name).uptime < Stability::STABLE_AFTER {
             true => HostError::transient(doing, ReasonCode::CommandFailed, cause),
             false => {
                 HostError::permanent(doing, ReasonCode::CommandFailed, cause).hinting("correct the file or the command")
@@ -110,89 +153,145 @@ impl<'a> FileSync<'a> {
         }
     }
 
-    /// Writes and deletes files, and returns the record with their commands.
-    async fn write(&self, stored: FileRecord) -> Result<FileRecord, HostError> {
-        let (files, stale) = (&self.local.spec.files, self.stale().await);
-        let record = stored.before_writing(files, &stale);
-        if record != stored {
-            self.save(record.clone()).await?;
+    /// Compares all paths that are not below one of the `mounts`.
+    async fn work(&self, stored: Option<&OwnedRecord>, mounts: &[String]) -> Result<FileWork, HostError> {
+        let InstanceSpec { files, undone_files, .. } = &self.local.spec;
+        let mut before = OwnedRecord { owner: self.owner(), ..stored.cloned().unwrap_or_default() };
+        // `delete: allow` is rolled back too. Without a history, release 6b3c8e9a has written the file.
+        before.record.deletable.retain(|path, _| !(undone_files.contains(path) && before.history.contains_key(path)));
+        let all = files.keys().chain(before.history.keys()).chain(before.record.deletable.keys());
+        let paths: BTreeSet<String> = all.filter(|path| !is_below(path, mounts)).cloned().collect();
+        let (mut writes, mut next) = (BTreeMap::new(), before.history.clone());
+        let disks = self.disks();
+        for path in paths {
+            let disk = disks.iter().rfind(|(at, _)| is_below(&path, &[at]));
+            let (file, mut history) = (
+                files.get(&path),
+                next.remove(&path).unwrap_or_default().on(disk.map(|(_, it)| it.clone()).unwrap_or_default()),
+            );
+            let content = self.wanted(&path, &history, before.record.deletable.contains_key(&path)).await?;
+            // A text that is there already may be replaced by a later declaration.
+            let is_taken_over = file.is_some_and(|it| it.content.is_some() && !it.is_written_once());
+            if (content.is_some() || is_taken_over) && history.must_save(file) {
+                self.guest.read(&path, room(&before.history)).await?.into_iter().for_each(|it| history.save(it));
+                before.history.insert(path.clone(), history.clone());
+            }
+            let is_undone = content.is_some() && undone_files.contains(&path);
+            before.undone_commands.extend(history.orphaned_command(file).filter(|_| is_undone));
+            next.extend(history.after(file).map(|it| (path.clone(), it)));
+            writes.extend(content.map(|it| (path, it)));
         }
-        for path in record.undeclared(files) {
-            match self.host.containers.delete_file(&self.name, path).await {
-                // What has taken its place is not the declared file.
-                Err(error) if !is_missing(&error) && error.reason != ReasonCode::DirectoryNotEmpty => {
-                    return Err(error);
+        before.record = before.record.before_writing(files, &Vec::from_iter(writes.keys().cloned()));
+        Ok(FileWork { writes, after: OwnedRecord { history: next, is_new: false, ..before.clone() }, before })
+    }
+
+    /// The content that a path is to get; `None` if it stays as it is.
+    async fn wanted(
+        &self,
+        path: &str,
+        history: &PathHistory,
+        is_deletable: bool,
+    ) -> Result<Option<SavedContent>, HostError> {
+        let file = self.local.spec.files.get(path);
+        if let Some(saved) = history.to_restore(file).filter(|_| self.local.spec.undone_files.contains(path)) {
+            let found = self.guest.read(path, SAVED_BYTES_MAX).await?;
+            // No rollback undoes what programs have written into a file that was theirs.
+            let is_theirs = history.is_of_instance() && !history.has_declared(found.as_ref());
+            return Ok(Some(saved).filter(|it| !is_theirs && found.as_ref() != Some(it)));
+        }
+        let Some(file) = file else { return Ok(is_deletable.then_some(SavedContent::Absent)) };
+        let declared = SavedContent::declared(file);
+        let is_left_alone =
+            file.is_written_once() || self.local.inputs.is_held && history.has_declared(declared.as_ref());
+        // A file that cannot be read is written, so that the write reports why.
+        let is_current = if is_left_alone { self.guest.exists(path).await } else { self.guest.has(path, file).await };
+        Ok(declared.filter(|_| !is_current))
+    }
+
+    /// Writes and deletes files, and returns the record with their commands. A file that cannot be rolled back holds nothing else
+    /// back, so its error comes beside the record.
+    async fn write(
+        &self,
+        stored: Option<&OwnedRecord>,
+        FileWork { writes, before, mut after }: FileWork,
+    ) -> Result<(OwnedRecord, Result<(), HostError>), HostError> {
+        if stored != Some(&before) {
+            self.save(&before).await?;
+        }
+        // A directory may take the place of a deleted file.
+        let (deleted, written): (Vec<_>, Vec<_>) = writes.iter().partition(|(_, it)| **it == SavedContent::Absent);
+        let mut outcome = Ok(());
+        for (path, content) in deleted.into_iter().chain(written) {
+            match self.guest.write(path, content).await {
+                Err(error) if self.local.spec.undone_files.contains(path) => {
+                    after.history.extend(before.history.get(path).map(|it| (path.clone(), it.clone())));
+                    outcome = Err(error);
                 }
-                _ => {}
+                written => written?,
             }
         }
-        self.write_all(&stale).await.map(|()| record)
-    }
-
-    async fn write_all(&self, paths: &[String]) -> Result<(), HostError> {
-        let containers = &self.host.containers;
-        for (path, file) in self.local.spec.files.iter().filter(|(path, _)| paths.contains(path)) {
-            match containers.read_file(&self.name, path).await.map(|found| found.content) {
-                Ok(FoundContent::Symlink(_)) => containers.delete_file(&self.name, path).await?,
-                Err(error) if is_missing(&error) => self.make_parents(path).await?,
-                _ => {}
-            }
-            let ((uid, gid, mode), text) = (file.attributes(), file.text().unwrap_or_default().to_owned());
-            let content = NewContent::File { bytes: Box::pin(Cursor::new(text)), append: false };
-            containers
-                .write_file(&self.name, path, NewFile { uid: Some(uid), gid: Some(gid), mode: Some(mode), content })
-                .await?;
+        if after != before {
+            self.save(&after).await?;
         }
-        Ok(())
+        Ok((after, outcome))
     }
 
-    async fn make_parents(&self, path: &str) -> Result<(), HostError> {
-        for parent in path.match_indices('/').skip(1).map(|(at, _)| &path[..at]) {
-            if self.host.containers.read_file(&self.name, parent).await.is_err_and(|error| is_missing(&error)) {
-                let directory = NewFile { uid: None, gid: None, mode: None, content: NewContent::Directory };
-                self.host.containers.write_file(&self.name, parent, directory).await?;
-            }
-        }
-        Ok(())
+    /// The pool and the source of each attached disk, by its path.
+    fn disks(&self) -> BTreeMap<String, String> {
+        let disk = |it: &Config| {
+            Some((
+                format!("/{}", it.value("path")?.trim_matches('/')),
+                format!("{}/{}", it.value("pool").unwrap_or_default(), it.value("source")?),
+            ))
+        };
+        expand(&self.local.spec, &self.local.inputs).devices.values().filter_map(disk).collect_map()
     }
 
-    /// The paths to write. A file that cannot be read is among them, so that the write reports why.
-    async fn stale(&self) -> Vec<String> {
-        let mut stale = Vec::new();
-        for (path, file) in self.local.spec.files.iter().filter(|(_, file)| file.text().is_some()) {
-            let is_current = match self.host.containers.read_file(&self.name, path).await {
-                Ok(found) => file.is_written_once() || is_as_declared(found, file).await,
-                Err(_) => false,
+    /// Where the running container has other files than its root.
+    async fn mount_points(&self) -> Vec<String> {
+        let run = self.guest.sign_of_run().await.map(|_| RUN).into_iter().flatten();
+        run.chain(["/dev"]).map(str::to_owned).chain(self.disks().into_keys()).collect()
+    }
+
+    /// Waits until the init of a container that has just started has mounted `/run`, if a file is declared there.
+    async fn await_run(&self) {
+        let (limit, pause) = MOUNT_WAIT;
+        if self.local.spec.files.keys().any(|path| is_below(path, &RUN))
+            && let Some(sign) = self.guest.sign_of_run().await
+        {
+            let mounted = async {
+                while !self.guest.exists(sign).await {
+                    sleep(pause).await;
+                }
             };
-            stale.extend((!is_current).then(|| path.clone()));
+            let _another_init_may_run = timeout(limit, mounted).await;
         }
-        stale
     }
 
     fn owner(&self) -> (Revision, String) {
-        (self.local.spec.first_uid(self.local.uid), self.local.spec.first_name(&self.name).to_owned())
+        (self.local.spec.first_uid(self.local.uid), self.local.spec.first_name(&self.guest.name).to_owned())
     }
 
-    async fn record(&self) -> Option<FileRecord> {
+    async fn record(&self) -> Option<OwnedRecord> {
         let bytes = self.host.metadata.read(self.root, &MetadataFile::declared_files()).await.ok()??;
-        let OwnedRecord { owner, record } = serde_json::from_slice(&bytes).ok()?;
-        (owner == self.owner()).then_some(record)
+        let mut stored = serde_json::from_slice(&bytes).ok().filter(|it: &OwnedRecord| it.owner == self.owner())?;
+        // Release 6b3c8e9a kept no history. Its files that are as declared need no step.
+        if stored.history.is_empty() {
+            for (path, file) in &self.local.spec.files {
+                if file.is_written_once() && self.guest.exists(path).await || self.guest.has(path, file).await {
+                    stored.history.extend(PathHistory::default().after(Some(file)).map(|it| (path.clone(), it)));
+                }
+            }
+        }
+        Some(stored)
     }
 
-    async fn save(&self, record: FileRecord) -> Result<(), HostError> {
-        let text = serde_json::json!(OwnedRecord { owner: self.owner(), record }).to_string();
+    async fn save(&self, record: &OwnedRecord) -> Result<(), HostError> {
+        let text = serde_json::json!(record).to_string();
         self.host.metadata.write(self.root, &MetadataFile::declared_files(), Some(text.as_bytes())).await
     }
 }
 
-fn is_missing(error: &HostError) -> bool {
-    ReasonCode::is_any(error.reason, &[ReasonCode::FileMissing, ReasonCode::NotADirectory])
-}
-
-async fn is_as_declared(found: FoundFile, file: &DeclaredFile) -> bool {
-    let FoundFile { attributes: FileAttributes { uid, gid, mode, .. }, content } = found;
-    let (FoundContent::File { bytes, .. }, Some(text)) = (content, file.text()) else { return false };
-    let mut held = Vec::new();
-    let is_read = bytes.take(text.len() as u64 + 1).read_to_end(&mut held).await.is_ok();
-    is_read && held == text.as_bytes() && (uid, gid, mode) == file.attributes()
+fn is_below(path: &str, directories: &[impl AsRef<str>]) -> bool {
+    directories.iter().any(|it| std::path::Path::new(path).starts_with(it.as_ref()))
 }

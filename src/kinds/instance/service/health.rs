@@ -12,6 +12,8 @@ use seedbed_host::health::{HealthProbe, ProbePolicy};
 use seedbed_model::{Code, Spec, read_duration};
 
 const FAILURES: RangeInclusive<i64> = 1..=100;
+/// The field for [`ProbePolicy::min_healthy`].
+pub const MIN_HEALTHY: &str = "min_healthy";
 const PATH_BYTES_MAX: usize = 1024;
 const TIME_MAX: Duration = Duration::from_secs(3600);
 
@@ -33,6 +35,8 @@ pub struct HealthCheck {
     failures: Option<i64>,
     #[serde(deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     grace: String,
+    #[serde(deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    min_healthy: String,
     #[serde(deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     on_failure: String,
 }
@@ -73,6 +77,7 @@ impl HealthCheck {
             timeout: time("timeout", &self.timeout, (1, 5))?,
             failures: failures.and_then(|count| count.try_into().ok()).ok_or_else(wrong_count)?,
             grace: time("grace", &self.grace, (0, 60))?,
+            min_healthy: time(MIN_HEALTHY, &self.min_healthy, (0, 0))?,
             restarts: self.on_failure == "restart",
         }))
     }
@@ -106,7 +111,8 @@ fn port(path: &[&str], number: i64) -> Result<u16, Box<Problem>> {
 
 fn time(field: &str, text: &str, (shortest_s, usual_s): (u64, u64)) -> Result<Duration, Box<Problem>> {
     let read = if text.is_empty() { Some(Duration::from_secs(usual_s)) } else { read_duration(text) };
-    let wrong = || invalid(&[field], &format!("must be a duration from {shortest_s}s to 1h, such as {usual_s}s"));
+    let wrong =
+        || invalid(&[field], &format!("must be a duration from {shortest_s}s to 1h, such as {}s", usual_s.max(5)));
     read.filter(|time| (Duration::from_secs(shortest_s)..=TIME_MAX).contains(time)).ok_or_else(wrong)
 }
 

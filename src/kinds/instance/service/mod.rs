@@ -1,5 +1,7 @@
 //! The fields that make a service of an instance: its files, its health check, and the instances that it starts after.
 
+mod file_access;
+pub mod file_history;
 pub mod file_record;
 pub(super) mod file_sync;
 pub mod files;

@@ -17,6 +17,17 @@ pub fn names(spec: &Spec) -> impl Iterator<Item = &str> {
     spec.0.get(AFTER).and_then(|after| after.as_array()).into_iter().flatten().filter_map(|name| name.as_str())
 }
 
+/// The name in an entry of `after`, and for `NAME:NUMBER` how many of its instances are enough.
+pub fn split(entry: &str) -> (&str, Option<usize>) {
+    let read = |number: &str| number.parse().ok().filter(|it| (1..=COUNT_MAX).contains(it));
+    entry.split_once(':').and_then(|(name, number)| Some((name, Some(read(number)?)))).unwrap_or((entry, None))
+}
+
+/// How many instances of an entry may be down, if `count` of them are to run.
+pub fn spare(entry: &str, count: usize) -> usize {
+    split(entry).1.map_or(0, |needed| count.saturating_sub(needed))
+}
+
 /// The key of one of the instances that a declaration with a `count` stands for.
 pub fn numbered(declaration: &Key, number: usize) -> Key {
     Key { name: format!("{}-{number}", declaration.name), ..declaration.clone() }
@@ -30,7 +41,7 @@ pub fn unnumbered(instance: &Key) -> Key {
 
 /// Every key that a name under `after` of an instance may mean.
 pub fn candidates(instance: &Key, name: &str) -> impl Iterator<Item = Key> + use<> {
-    let exact = Key { name: name.to_owned(), ..instance.clone() };
+    let exact = Key { name: split(name).0.to_owned(), ..instance.clone() };
     [exact.clone()].into_iter().chain((1..=COUNT_MAX).map(move |number| numbered(&exact, number)))
 }
 
@@ -108,7 +119,12 @@ pub(super) fn check(after: &[String]) -> Option<Problem> {
         return Some(Problem::in_key(Code::InvalidOrder, &[AFTER], format!("`after` takes at most {NAMES_MAX} names")));
     }
     after.iter().enumerate().find_map(|(index, name)| {
-        let text = format!("`{}` cannot name an instance: {}", printable(name), hostname_fault(name)?);
+        let text = match split(name).0 {
+            name if name.contains(':') => {
+                format!("`{}` needs a number from 1 to {COUNT_MAX} after the colon", printable(name))
+            }
+            name => format!("`{}` cannot name an instance: {}", printable(name), hostname_fault(name)?),
+        };
         Some(Problem::in_value(Code::InvalidOrder, &[AFTER, &index.to_string()], text))
     })
 }

@@ -11,7 +11,7 @@ use seedbed_model::ReasonCode;
 /// The health of an instance that has a check and runs. Any other is not probed.
 pub async fn observe(member: &MemberServices, local: &Local<InstanceSpec>, power: Power) -> Option<CheckReport> {
     let (probes, name) = (&member.cluster.probes, machine_name(&local.key));
-    let Some(policy) = local.spec.health.policy().ok().flatten().filter(|_| power == Power::Running) else {
+    let Some(policy) = local.spec.health_in_force().policy().ok().flatten().filter(|_| power == Power::Running) else {
         probes.forget(&name);
         return None;
     };
@@ -22,7 +22,18 @@ pub async fn observe(member: &MemberServices, local: &Local<InstanceSpec>, power
 pub fn notice(local: &Local<InstanceSpec>, health: &CheckReport) -> Option<Notice> {
     let (reason, message) = match &health.state {
         HealthState::Healthy => return None,
-        HealthState::Starting => (ReasonCode::Starting, "its health check has not passed yet".to_owned()),
+        HealthState::Starting => {
+            let time = local
+                .spec
+                .health_in_force()
+                .policy()
+                .ok()
+                .flatten()
+                .map(|it| it.min_healthy)
+                .filter(|it| !it.is_zero());
+            let time = time.map(|it| format!(" for {it:?}")).unwrap_or_default();
+            (ReasonCode::Starting, format!("its health check has not passed{time} yet"))
+        }
         HealthState::Unhealthy(failure) => (
             ReasonCode::Unhealthy,
             format!("its health check fails: {}", output::shown(failure, &output::secrets_of(local))),

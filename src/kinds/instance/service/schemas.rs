@@ -57,6 +57,7 @@ pub fn health(_: &mut SchemaGenerator) -> Schema {
             "timeout": text("The time limit of one probe. The default is 5s."),
             "failures": number("This number of consecutive failures makes the instance unhealthy. The default is 3."),
             "grace": text("How long the first probe may take to pass after a start or a change. The default is 60s."),
+            "min_healthy": text("How long all probes must pass before it counts as healthy. The default is 0s."),
             "on_failure": word(["report", "restart"], "Whether an unhealthy instance is restarted."),
         },
     })

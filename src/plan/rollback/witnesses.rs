@@ -1,0 +1,82 @@
+//! The instances that a trial watches beside the changed objects.
+
+use std::collections::BTreeSet;
+
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::instance::service::health::HealthCheck;
+use seedbed_kinds::instance::service::order;
+use seedbed_kinds::instance::{Instance, power};
+use seedbed_kinds::project::Project;
+use seedbed_kinds::records::trial::Trial;
+use seedbed_model::{Change, ClusterState, Key, Object, PartialState, ReadSet};
+
+use crate::report::Plan;
+use crate::rules::effective::is_inherited;
+use crate::rules::references::users;
+
+/// The read set of [`add_witnesses`].
+pub fn of_witnesses(known: &PartialState) -> ReadSet {
+    let has_checks = known.state.of_kind(Instance::KIND).any(|it| !HealthCheck::of(&it.spec).is_empty());
+    let named = Instance::NAMES.iter().chain([&Project::KIND]).filter(|_| has_checks);
+    ReadSet { kinds: named.chain([&Instance::KIND]).map(|kind| (*kind).into()).collect(), ..ReadSet::default() }
+}
+
+/// Adds the [witnesses](Trial::witnesses) of a plan to its trial. `state` is from before the plan.
+pub fn add_witnesses(trial: &mut Trial, plan: &Plan, state: &ClusterState) {
+    let reached = with_users(plan.changes.iter().map(|it| it.stored_key()).collect(), state);
+    let has_turn = |key: &Key| {
+        plan.planned_write
+            .changes
+            .iter()
+            .any(|it| matches!(it, Change::Put(put) if put.key == *key && InstanceTurn::waits(&put.spec)))
+    };
+    let dependents = dependents(&reached, state);
+    for instance in state.of_kind(Instance::KIND).filter(|it| power::is_up(it) && it.is_converged()) {
+        let key = &instance.key;
+        let is_concerned = reached.contains(key)
+            || dependents.contains(key)
+            || instance.management.source.as_ref() == Some(&trial.source);
+        let is_healthy = instance.assigned().all(|(member, it)| !it.lacks_health() && !trial.silent.contains(member));
+        let Some(check) =
+            HealthCheck::of(&instance.spec).policy().ok().flatten().filter(|_| is_concerned && is_healthy)
+        else {
+            continue;
+        };
+        trial.witnesses.insert(key.clone());
+        // A dependent with a turn is probed anew, after those that it depends on.
+        if !check.min_healthy.is_zero() || dependents.contains(key) && !has_turn(key) {
+            trial.watch_time = trial.watch_time.max(check.min_healthy).max(check.detection_time());
+        }
+    }
+}
+
+/// These objects and their users, also through profiles and networks.
+fn with_users(mut all: BTreeSet<Key>, state: &ClusterState) -> BTreeSet<Key> {
+    let mut open = Vec::from_iter(all.iter().cloned());
+    while !open.is_empty() {
+        open = users(&open, state)
+            .into_values()
+            .flatten()
+            .filter(|key| all.insert(key.clone()) && is_inherited(key))
+            .collect();
+    }
+    all
+}
+
+/// The instances that start after one of these, also through others.
+fn dependents(keys: &BTreeSet<Key>, state: &ClusterState) -> BTreeSet<Key> {
+    let mut found = BTreeSet::new();
+    loop {
+        let depends = |it: &&Object| {
+            let mut earlier =
+                order::names(&it.spec).flat_map(|name| order::meant(&it.key, name, &|key| state.get(key).is_some()));
+            !found.contains(&it.key) && earlier.any(|key| keys.contains(&key) || found.contains(&key))
+        };
+        let next: Vec<Key> = state.of_kind(Instance::KIND).filter(depends).map(|it| it.key.clone()).collect();
+        if next.is_empty() {
+            return found;
+        }
+        found.extend(next);
+    }
+}
