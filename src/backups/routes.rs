@@ -10,6 +10,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use seedbed_kinds::backup_target::{BackupTarget, BackupTargetSpec};
+use seedbed_kinds::backups::BackupStatus;
 use seedbed_service::{Caller, ServerCore, store_failed, typed};
 use serde_json::Map;
 use tokio::io::AsyncReadExt as _;
@@ -86,7 +87,13 @@ async fn list(State(it): Routed, Extension(caller): Extension<Caller>, query: Re
     let repositories = search::repositories(&state, &from, object.as_ref())?;
     let contents = search::list(&server.host, &repositories).await?;
     check::note_missing(server, &state, &contents, false).await;
-    for repository in repositories.iter().filter(|_| contents.damage().is_some()) {
+    let was_damaged = |target: &String| {
+        state
+            .of_kind(BackupStatus::KIND)
+            .filter_map(BackupStatus::of)
+            .any(|it| it.target == *target && it.listing_error.is_some())
+    };
+    for repository in repositories.iter().filter(|it| contents.damage().is_some() || was_damaged(&it.target)) {
         let _the_status_shows_it = check::compare(server, &repository.target).await;
     }
     let mut all = contents.backups;

@@ -72,6 +72,7 @@ apply site.yaml --from-backups --skip-unreadable
 same "$(inside $db 'busybox cat /srv/witness')" first
 expect 0 "$second in offsite cannot be read" seedbed backup list --all
 cp "$second"* repository/snapshots/
+same "$(seedbed backup list --all 2>&1 >/dev/null)" ""
 expect 5 read_only seedbed backup create $db
 expect 5 read_only seedbed backup delete "$first"
 

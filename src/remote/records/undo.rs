@@ -13,9 +13,9 @@ use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::rand::{SystemRandom, generate};
+use seedbed_model::{ClusterState, Revision, decode};
 
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
-use seedbed_model::{ClusterState, Revision, decode};
 use seedbed_plan::Plan;
 
 /// The size of all records in an inventory, which every apply writes several times. The oldest are dropped.
@@ -84,8 +84,9 @@ mod tests {
     fn a_record_opens_only_with_its_key_and_its_revision() {
         let dir = tempfile::tempdir().expect("a directory");
         let key = |name: &str| HistoryKey::read_or_create(&dir.path().join("new").join(name)).expect("a key");
-        let objects =
-            PriorObjects { objects: vec![PriorObject { key: Key::server(), action: "update".into(), object: None }] };
+        let objects = PriorObjects {
+            objects: vec![PriorObject { key: seedbed_model::Key::server(), action: "update".into(), object: None }],
+        };
         let text = key("one").encrypt(Revision(4), &objects).expect("a record");
         assert_eq!(key("one").decrypt(Revision(4), &text), Some(objects));
         assert_eq!(key("one").decrypt(Revision(5), &text), None);
