@@ -15,7 +15,7 @@ def remember(world):
         world.past = [it for it in world.past if it[0].owners == world.site.owners]
         if not world.past or world.past[-1][0] != world.site:
             world.past.append((world.site, world.revision()))
-            witnesses = {it: world.latest.hosts.witnesses(world.site.key(it)) for it in world.site.declared()}
+            witnesses = {key: world.latest.hosts.witnesses(key) for key in map(world.site.key, world.site.declared())}
             world.past_witnesses[world.past[-1][1]] = witnesses
 
 
@@ -61,7 +61,7 @@ def rollback(world, back):
         world.promise.add(plan)
         world.promise.kept = kept_data(world.site, site)
         world.promise.fields |= {(key_of(it["key"]), f["path"]) for it in plan.changes for f in it.get("fields", [])}
-        then = {site.key(it): witnesses for it, witnesses in world.past_witnesses[revision].items()}
+        then = world.past_witnesses[revision]
         world.promise.returns = undo.of_rollback(then, plan, before)
         now = view.View(exported=world.read(lambda: view.exported(world.lab)))
         protected = [plan.renames().get(it, it) for it in before.exported if before.is_protected(it)]
