@@ -149,9 +149,12 @@ debian: packages toolchain
 	tests/cargo test --test cluster images::debian -- --ignored
 
 # The tutorial with real nginx and PostgreSQL, and the tests that need the program `sops`. Some minutes.
-.PHONY: service service-image
+.PHONY: service service-image service-quick
 service: service-image
 	PATH="$(CURDIR)/target/sops/bin:$$PATH" tests/cargo test --test cluster service:: -- --skip drill:: --ignored --nocapture --test-threads 1
+
+service-quick: test-program
+	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts services/files
 
 service backups bench-backups service-image: PACKAGES += mmdebstrap age
 service-image: packages toolchain

@@ -142,17 +142,7 @@ fn with_returning(
         }
     }
     if !findings.has_error() {
-        violations::check(
-            (&changes, &completed.changes),
-            (state, &input),
-            &|key| past.is_some_and(|it| it.object(key).is_some()),
-            &mut findings,
-        );
-        // A rollback may also delete the holder of an address, after this plan is made.
-        if hosts == HostedBy::Seedbed && context.sync_policy.is_some() {
-            findings.all.extend(addresses::clashes(&changes, &assumed));
-            findings.all.extend(addresses::shared_by_profiles(&changes, &assumed));
-        }
+        check_changes((&changes, &completed.changes), (state, &input), *past, &mut findings);
     }
     findings.all.extend(overlap::check(&input, changes.iter().map(|(_, change)| change)));
     let waves = arrange(&input, &mut changes, &completed.at_once).unwrap_or_else(|finding| {
@@ -186,6 +176,21 @@ fn with_returning(
 /// How many objects are as declared, and are changed by a succession or a restart.
 fn count_added(changes: &[(PlannedChange, Change)], wanted: &WantedObjects<'_>) -> usize {
     changes.iter().filter(|(planned, _)| planned.at.is_none() && wanted.contains_key(&planned.key)).count()
+}
+
+/// Adds the findings about all changes together.
+fn check_changes(
+    all @ (changes, _): (&[(PlannedChange, Change)], &[Change]),
+    (state, input): (&ClusterState, &PlanInput<'_>),
+    past: Option<&PriorState>,
+    findings: &mut PlanFindings,
+) {
+    violations::check(all, (state, input), &|key| past.is_some_and(|it| it.object(key).is_some()), findings);
+    // A rollback may also delete the holder of an address, after this plan is made.
+    if input.hosts == HostedBy::Seedbed && input.context.sync_policy.is_some() {
+        findings.all.extend(addresses::clashes(changes, input.state));
+        findings.all.extend(addresses::shared_by_profiles(changes, input.state));
+    }
 }
 
 /// Adds the findings that need no comparison.

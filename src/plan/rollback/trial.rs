@@ -8,6 +8,7 @@ use crate::read_set::of_users;
 use crate::report::Plan;
 use crate::rules::references::users;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::instance::service::file_history::SAVED_BYTES_MAX;
 use seedbed_kinds::instance::service::files;
 use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::profile::is_heritable;
@@ -118,16 +119,21 @@ impl Plan {
             };
             Some(Code::NoRollback.warning(format!("{}: a rollback {text}", change.key)))
         };
-        let updates = self.changes.iter().filter(|change| change.action == Action::Update && !keeps_data);
+        let updates = self.changes.iter().filter(|change| change.action == Action::Update);
         self.changes.iter().filter_map(warning).chain(updates.filter_map(new_files)).collect()
     }
 }
 
-/// Below level 3, a member may not save what a path held before it was declared.
+/// An instance may have a file before it is declared, and only its member knows.
 fn new_files(change: &PlannedChange) -> Option<Finding> {
     let added = change.fields.iter().filter(|field| field.before.is_none() && field.after.is_some());
     let paths: Vec<&str> = added.filter_map(|field| files::path_of_text(&field.path)).collect();
     let text =
-        format!("{}: a rollback cannot restore what it may have at {} now", change.key, printable(&paths.join(", ")));
-    (!paths.is_empty()).then(|| Code::NoRollback.warning(text).helping("declare the present text in an earlier apply"))
+        format!("{}: a rollback may not restore what it has at {} now", change.key, printable(&paths.join(", ")));
+    (!paths.is_empty()).then(|| {
+        Code::NoRollback.warning(text).helping(format!(
+            "that needs level 3, at most {} KiB, and for a file on a volume the same root and disks",
+            SAVED_BYTES_MAX >> 10
+        ))
+    })
 }

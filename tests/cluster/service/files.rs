@@ -75,7 +75,7 @@ fn a_manifest_reads_no_file_outside_of_its_directory() {
 fn a_rollback_restores_what_each_path_held() {
     with_image(|lab| {
         let once = "{content: first, apply: if-not-present, delete: allow}";
-        let good = site(&format!("/enforced: {once}, /pruned: {once}"));
+        let good = site(&format!("/enforced: {once}, /pruned: {once}, /rewritten: {once}"));
         let back = apply(lab, &good, &[]);
         lab.sh(
             0,
@@ -84,9 +84,13 @@ fn a_rollback_restores_what_each_path_held() {
         );
         let bad = "/enforced: {content: x}, /replaced: {secret: x}, /new: {content: x}";
         apply(lab, &site(&format!("{bad}, /adopted: {once}, /unused: {once}, /used: {once}")), &[]);
-        lab.sh(1, "seedbed file push own web/used; seedbed file pull web/pruned -", &[]);
+        lab.sh(
+            1,
+            "seedbed file push own web/used; seedbed file push own web/rewritten; seedbed file pull web/pruned -",
+            &[],
+        );
         lab.sh(0, &back, &[]);
-        for path in ["enforced", "pruned", "replaced", "adopted", "used"] {
+        for path in ["enforced", "pruned", "replaced", "adopted", "used", "rewritten"] {
             assert_eq!(pull(lab, &format!("web/{path}")), "mine", "{path}");
         }
         lab.sh(1, "seedbed file pull web/new - || seedbed file pull web/unused -", &[]);
@@ -130,5 +134,27 @@ fn a_copy_keeps_the_marks_of_its_secrets() {
     with_image(|lab| {
         apply(lab, "instances: [{name: web, image: box, secrets: [user.a], config: {user.a: witness}}]", &[]);
         assert!(!lab.sh(0, "seedbed copy web twin; seedbed export", &["twin"]).contains("witness"));
+    });
+}
+
+#[test]
+fn the_latest_saved_file_displaces_older_ones() {
+    with_image(|lab| {
+        apply(lab, &site("/a: {content: a}"), &[]);
+        lab.sh(0, "head -c 300K /dev/urandom >own; seedbed file push own web/b; seedbed file push own web/c", &[]);
+        let back = apply(lab, &site("/b: {content: b}"), &[]);
+        apply(lab, &site("/b: {content: b}, /c: {content: c}"), &[]);
+        lab.sh(0, &format!("{back}; seedbed file pull web/c - | cmp own"), &[]);
+    });
+}
+
+#[test]
+fn a_rollback_names_a_new_file_on_a_volume_that_it_detaches() {
+    with_image(|lab| {
+        lab.sh(0, "seedbed storage volume create data home", &[]);
+        let back = apply(lab, &site("/a: {content: a}"), &[]);
+        let disk = "devices: {home: {type: disk, pool: data, source: home, path: /srv}}, files:";
+        apply(lab, &site("/srv/b: {content: b}").replace("files:", disk), &[]);
+        lab.sh(0, &back, &["keeps the declared text at /srv/b"]);
     });
 }

@@ -104,9 +104,16 @@ impl PathHistory {
         file.filter(|_| *saved == SavedContent::Absent).map_or_else(|| Some(saved.clone()), SavedContent::declared)
     }
 
-    /// Whether the programs of the instance were free to write the file.
-    pub fn is_of_instance(&self) -> bool {
-        self.control == FileControl::IfNotPresent
+    /// Whether the programs of the instance have written what is `found`, while no declaration enforced the path.
+    pub fn is_of_instance(&self, found: Option<&SavedContent>) -> bool {
+        match self.control {
+            FileControl::IfNotPresent => !self.has_declared(found),
+            // With such an entry, an interrupted attempt has written it.
+            FileControl::Undeclared => {
+                found != Some(&SavedContent::Absent) && self.saved_under(FileControl::Undeclared).is_none()
+            }
+            FileControl::Override => false,
+        }
     }
 
     /// Whether the last declaration had this content.
@@ -138,11 +145,17 @@ impl PathHistory {
     }
 }
 
-/// How many more bytes can be saved.
-pub(super) fn room(all: &BTreeMap<String, PathHistory>) -> usize {
-    let size =
-        |(_, it): &(_, SavedContent)| if let SavedContent::File { base64, .. } = it { base64.len() / 4 * 3 } else { 0 };
-    SAVED_BYTES_MAX.saturating_sub(all.values().flat_map(|it| &it.saved).map(size).sum())
+/// Gives up saved files until all fit. Those of the `latest` paths stay if any can.
+pub(super) fn trim(all: &mut BTreeMap<String, PathHistory>, latest: &BTreeSet<String>) {
+    let (mut histories, mut room) = (Vec::from_iter(all), SAVED_BYTES_MAX.div_ceil(3) * 4);
+    histories.sort_by_key(|(path, _)| !latest.contains(*path));
+    for (_, content) in histories.into_iter().flat_map(|(_, it)| it.saved.iter_mut().rev()) {
+        let SavedContent::File { base64, .. } = content else { continue };
+        match room.checked_sub(base64.len()) {
+            Some(left) => room = left,
+            None => *content = SavedContent::TooLarge,
+        }
+    }
 }
 
 fn digest(content: Option<&SavedContent>) -> String {

@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seedbed_model::{CollectMap as _, Config, ReasonCode, Revision};
+use seedbed_model::{ReasonCode, Revision};
 use serde::{Deserialize, Serialize};
 
 use tokio::time::{sleep, timeout};
 
 use super::file_access::FileAccess;
-use super::file_history::{PathHistory, SAVED_BYTES_MAX, SavedContent, room};
+use super::file_history::{PathHistory, SAVED_BYTES_MAX, SavedContent, trim};
 use super::file_record::FileRecord;
+use super::files::disk_of;
 
 use super::output;
 use crate::instance::names::machine_name;
@@ -162,25 +163,24 @@ impl<'a> FileSync<'a> {
         let all = files.keys().chain(before.history.keys()).chain(before.record.deletable.keys());
         let paths: BTreeSet<String> = all.filter(|path| !is_below(path, mounts)).cloned().collect();
         let (mut writes, mut next) = (BTreeMap::new(), before.history.clone());
-        let disks = self.disks();
+        let (devices, mut saved) = (expand(&self.local.spec, &self.local.inputs).devices, BTreeSet::new());
         for path in paths {
-            let disk = disks.iter().rfind(|(at, _)| is_below(&path, &[at]));
-            let (file, mut history) = (
-                files.get(&path),
-                next.remove(&path).unwrap_or_default().on(disk.map(|(_, it)| it.clone()).unwrap_or_default()),
-            );
+            let disk = disk_of(&path, &devices);
+            let (file, mut history) = (files.get(&path), next.remove(&path).unwrap_or_default().on(disk.clone()));
             let content = self.wanted(&path, &history, before.record.deletable.contains_key(&path)).await?;
-            // A text that is there already may be replaced by a later declaration.
-            let is_taken_over = file.is_some_and(|it| it.content.is_some() && !it.is_written_once());
+            // A text that is there already may be replaced by a later declaration. On a volume, a sibling may have just written it.
+            let is_taken_over = disk.is_empty() && file.is_some_and(|it| it.content.is_some() && !it.is_written_once());
             if (content.is_some() || is_taken_over) && history.must_save(file) {
-                self.guest.read(&path, room(&before.history)).await?.into_iter().for_each(|it| history.save(it));
+                self.guest.read(&path, SAVED_BYTES_MAX).await?.into_iter().for_each(|it| history.save(it));
                 before.history.insert(path.clone(), history.clone());
+                saved.insert(path.clone());
             }
             let is_undone = content.is_some() && undone_files.contains(&path);
             before.undone_commands.extend(history.orphaned_command(file).filter(|_| is_undone));
             next.extend(history.after(file).map(|it| (path.clone(), it)));
             writes.extend(content.map(|it| (path, it)));
         }
+        [&mut before.history, &mut next].into_iter().for_each(|all| trim(all, &saved));
         before.record = before.record.before_writing(files, &Vec::from_iter(writes.keys().cloned()));
         Ok(FileWork { writes, after: OwnedRecord { history: next, is_new: false, ..before.clone() }, before })
     }
@@ -196,7 +196,7 @@ impl<'a> FileSync<'a> {
         if let Some(saved) = history.to_restore(file).filter(|_| self.local.spec.undone_files.contains(path)) {
             let found = self.guest.read(path, SAVED_BYTES_MAX).await?;
             // No rollback undoes what programs have written into a file that was theirs.
-            let is_theirs = history.is_of_instance() && !history.has_declared(found.as_ref());
+            let is_theirs = history.is_of_instance(found.as_ref());
             return Ok(Some(saved).filter(|it| !is_theirs && found.as_ref() != Some(it)));
         }
         let Some(file) = file else { return Ok(is_deletable.then_some(SavedContent::Absent)) };
@@ -236,21 +236,12 @@ impl<'a> FileSync<'a> {
         Ok((after, outcome))
     }
 
-    /// The pool and the source of each attached disk, by its path.
-    fn disks(&self) -> BTreeMap<String, String> {
-        let disk = |it: &Config| {
-            Some((
-                format!("/{}", it.value("path")?.trim_matches('/')),
-                format!("{}/{}", it.value("pool").unwrap_or_default(), it.value("source")?),
-            ))
-        };
-        expand(&self.local.spec, &self.local.inputs).devices.values().filter_map(disk).collect_map()
-    }
-
     /// Where the running container has other files than its root.
     async fn mount_points(&self) -> Vec<String> {
         let run = self.guest.sign_of_run().await.map(|_| RUN).into_iter().flatten();
-        run.chain(["/dev"]).map(str::to_owned).chain(self.disks().into_keys()).collect()
+        let devices = expand(&self.local.spec, &self.local.inputs).devices;
+        let disks = devices.values().filter_map(|it| it.value("source").and(it.value("path")));
+        disks.map(|it| format!("/{}", it.trim_matches('/'))).chain(run.chain(["/dev"]).map(str::to_owned)).collect()
     }
 
     /// Waits until the init of a container that has just started has mounted `/run`, if a file is declared there.

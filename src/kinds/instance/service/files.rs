@@ -1,13 +1,14 @@
 //! The files that an instance declares, and their validation.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
+use seedbed_model::{ApplyMode, Code, Config, Finding, Policy, Spec, printable};
 use serde::{Deserialize, Serialize};
 
 use crate::declared_object::DeclaredObject;
 use crate::registry::{Problem, Spot, lenient};
 use crate::secrets::{self, FILES, SECRET};
-use seedbed_model::{ApplyMode, Code, Finding, Policy, Spec, printable};
 
 /// The size limit of one file. Contents go through the log, and are kept in the history.
 pub const FILE_BYTES_MAX: usize = 64 << 10;
@@ -129,6 +130,18 @@ fn id(number: i64) -> Option<u32> {
 /// The files of a spec; none when they do not parse.
 pub fn of(spec: &Spec) -> BTreeMap<String, DeclaredFile> {
     spec.0.get(FILES).and_then(|files| BTreeMap::deserialize(files).ok()).unwrap_or_default()
+}
+
+/// The pool and the source of the attached disk that has a path; empty for the root.
+pub fn disk_of(path: &str, devices: &BTreeMap<String, Config>) -> String {
+    let disks = devices.values().filter_map(|it| {
+        Some((Path::new("/").join(it.value("path")?), it.value("pool").unwrap_or_default(), it.value("source")?))
+    });
+    disks
+        .filter(|(at, ..)| Path::new(path).starts_with(at))
+        .max()
+        .map(|(_, pool, source)| format!("{pool}/{source}"))
+        .unwrap_or_default()
 }
 
 /// Whether a path of a plan is that of a file's text.
