@@ -73,7 +73,7 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
         environment: machine::environment(),
         crash: options.crash,
     });
-    let replication = Arc::new(ReplicationService::new(Arc::clone(&server), Arc::clone(&moves.new_pieces)));
+    let replication = Arc::new(ReplicationService::new(Arc::clone(&server), Arc::clone(&moves)));
     let frontend = Arc::new(Frontend {
         server: Arc::clone(&server),
         sessions: Arc::default(),

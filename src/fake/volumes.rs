@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::metadata::{FakeMetadata, FakeVolumeFiles, changed_by};
 use super::persisted::Persisted;
 use super::{FakeImages, FakeStorage, Faults, archives};
-use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport, bad_archive};
+use seedbed_host::transfer::{ExportMode, VolumeExport, VolumeImport, bad_archive};
 use seedbed_host::{
     ByteStream, DesiredVolume, HostError, HostFuture, Images, ObservedVolume, Overwrite, StepContext, VolumeAbilities,
     VolumeId, VolumeKind, VolumeMedium, VolumeSource, VolumeStep, Volumes, no_quota, no_volumes,
@@ -337,7 +337,7 @@ impl Volumes for FakeVolumes {
         &'a self,
         volume: &'a DesiredVolume,
         import: VolumeImport,
-        _: StreamFormat,
+
         archive: ByteStream,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
@@ -363,10 +363,6 @@ impl Volumes for FakeVolumes {
             all.entry(volume.to_string()).and_modify(|it| it.label = Some(data.to_owned()));
             Ok(())
         })
-    }
-
-    fn native_format(&self, _: &str) -> StreamFormat {
-        StreamFormat::Tar
     }
 
     fn measure<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {

@@ -77,6 +77,23 @@ pub struct WantedVolume {
     pub pieces: BTreeSet<String>,
     /// The format of the receiver's pool.
     pub format: Option<IncrementFormat>,
+    /// What the sender knows about the receiver.
+    #[serde(skip)]
+    pub receiver: PieceReceiver,
+}
+
+/// Who gets an increment. That decides which pieces the sender deletes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum PieceReceiver {
+    /// The standby. Only its pieces stay.
+    #[default]
+    Standby,
+    /// The standby of an instance that moves. The pieces of its next member stay too.
+    StandbyDuringMove,
+    /// That next member. The standby does not wait for its stream.
+    NextMember,
+    /// The receiver of any other move or copy. All pieces stay.
+    Other,
 }
 
 /// The id of the piece for each directory of one tree of files: the empty path for its top, and one for each inner subvolume.
@@ -133,8 +150,8 @@ pub trait ReplicationServices: Send + Sync {
     /// Whether an instance may start only under a lease.
     fn needs_lease(&self, instance: &Key, uid: Revision) -> Result<bool, HostError>;
 
-    /// Makes a volume that moves here from increments, so that its instance runs until the last one. Returns `false` where
-    /// that is not possible.
+    /// Makes a volume of another member from increments, so that a moving instance runs until the last one. Returns `false`
+    /// where that is not possible.
     fn move_in<'a>(
         &'a self,
         host: &'a Host,

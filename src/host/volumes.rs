@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport};
+use super::transfer::{ExportMode, VolumeExport, VolumeImport};
 use super::{ByteStream, Fingerprint, HostError, HostFuture, StepContext};
 use seedbed_model::{ByteSize, ReasonCode, Revision};
 
@@ -52,7 +52,7 @@ pub trait Volumes: Send + Sync {
         &'a self,
         volume: &'a DesiredVolume,
         import: VolumeImport,
-        format: StreamFormat,
+
         stream: ByteStream,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()>;
@@ -69,9 +69,6 @@ pub trait Volumes: Send + Sync {
     fn set_label(&self, _volume: &VolumeId, _data: &str) -> Result<(), HostError> {
         Ok(())
     }
-
-    /// The format in which a pool exports and imports volumes best.
-    fn native_format(&self, pool: &str) -> StreamFormat;
 
     /// The bytes in a volume; `None` when its pool does not count them.
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>>;

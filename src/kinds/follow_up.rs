@@ -3,10 +3,11 @@
 //! A follow-up is a field of the stored spec that no manifest or request can write. Releases that do not know it keep it
 //! and do nothing.
 
+use crate::data::Predecessor;
+use crate::instance::{InstanceIdentity, ReplacedInstance};
+use seedbed_model::{Generation, Key, Revision, Spec};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-
-use seedbed_model::{Key, Revision, Spec};
 
 /// The field of the spec.
 pub const FOLLOW_UP: &str = "follow_up";
@@ -17,15 +18,30 @@ pub const FOLLOW_UP: &str = "follow_up";
 pub enum FollowUp {
     /// The instance is restarted or rebuilt, or gets its files, in its wave.
     Turn(InstanceTurn),
-    /// The volume is a copy of this one, which is deleted once the copy is whole.
+    /// The volume or instance is a copy of this one, which is deleted once the copy is whole.
     Replaces {
-        /// The earlier volume.
+        /// The original.
         key: Key,
         /// Tells it from a later one of the name.
         uid: Revision,
+        /// Only an instance has them.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        terms: Option<ReplacementTerms>,
     },
     /// The volume is being copied to the one with this key.
     ReplacedBy(Key),
+}
+
+/// How a copy takes the place of an instance.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplacementTerms {
+    /// The generation of the original when the copy was requested. It is deleted only while it has this one.
+    pub generation: Generation,
+    /// The name that the copy gets once the original is gone.
+    pub name: String,
+    /// The lineage that the copy gets in the end, so that it continues the backups of the original.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lineage: Vec<Predecessor>,
 }
 
 /// The place of an instance in a rollout of restarts and rebuilds.
@@ -72,7 +88,12 @@ pub struct InstanceTurn {
 impl FollowUp {
     /// The follow-up in a stored spec.
     pub fn of(spec: &Spec) -> Option<Self> {
-        Self::deserialize(spec.0.get(FOLLOW_UP)?).ok()
+        if let Some(stored) = spec.0.get(FOLLOW_UP) {
+            return Self::deserialize(stored).ok();
+        }
+        let ReplacedInstance { original, terms } =
+            ReplacedInstance::deserialize(spec.0.get(InstanceIdentity::FIELD)?.get("replaces")?).ok()?;
+        Some(Self::Replaces { key: original.key, uid: original.uid, terms: Some(terms) })
     }
 
     /// Stores it in a spec.

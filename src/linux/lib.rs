@@ -59,7 +59,7 @@ pub fn host_with(state_dir: &Path, runner: Arc<dyn Runner>) -> Host {
     Host {
         storage: Arc::new(storage::LinuxStorage::new(state_dir, Arc::clone(&runner))),
         backups: Arc::new(volumes::LinuxBackups(Arc::clone(&volumes))),
-        replicas: Arc::new(volumes::LinuxReplicas(Arc::clone(&volumes))),
+        replicas: Arc::new(volumes::LinuxReplicas::new(Arc::clone(&volumes))),
         guard: Arc::new(containers::LinuxGuard {
             state: state_dir.to_owned(),
             runner: Arc::clone(&runner),

@@ -196,11 +196,13 @@ fn superseded(store: &Store, apply: &OpenApply, history: &[Object]) -> Result<BT
 
 fn recorded(store: &Store, apply: &OpenApply) -> Result<Vec<RecordedApply>, StoreError> {
     let one = |name: &String| {
-        let before = read(store, &PriorObjects::key(name))?;
-        Ok(match apply.needs_confirmation() {
-            true => RecordedApply { before, after: read::<AppliedObjects>(store, &AppliedObjects::key())?.objects },
-            false => RecordedApply::on_trial(before, read(store, &Trial::written_key(name))?),
-        })
+        let mut recorded =
+            RecordedApply::open(read(store, &PriorObjects::key(name))?, read(store, &Trial::written_key(name))?);
+        // Below level 3, a confirmation has a record of its own.
+        if recorded.after.is_empty() && apply.needs_confirmation() {
+            recorded.after = read::<AppliedObjects>(store, &AppliedObjects::key())?.objects;
+        }
+        Ok(recorded)
     };
     apply.applies().iter().map(one).collect()
 }

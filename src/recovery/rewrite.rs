@@ -1,7 +1,7 @@
 //! Makes an old state fit to go on from. Pure.
 
 use seedbed_kinds::data::{KeptData, KeptRecord};
-use seedbed_kinds::records::confirmation::{AppliedObjects, PendingConfirmation};
+use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
 use seedbed_kinds::token::Token;
 use seedbed_kinds::{self as kinds, Resource as _};
@@ -31,8 +31,9 @@ pub fn changed(state: ClusterState, changes: Vec<Change>, at: Timestamp) -> Clus
 /// Returns what was cancelled, in sentences.
 pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<String> {
     let mut notes = halt_maintenance(state);
-    if state.objects.remove(&PendingConfirmation::key()).is_some() {
-        state.objects.remove(&AppliedObjects::key());
+    if let Some(record) = state.get(&PendingConfirmation::key()) {
+        let records = record.spec.read::<PendingConfirmation>().unwrap_or_default().records();
+        state.objects.retain(|key, _| !records.contains(key));
         notes.push("The apply that waited to be confirmed is kept.".to_owned());
     }
     if state.of_kind(Token::KIND).next().is_some() {

@@ -25,7 +25,7 @@ use seedbed_service::machine::failed;
 use seedbed_service::{ServerCore, store_failed};
 use seedbed_store::TopicSubscription;
 
-pub use step::advance;
+pub use step::{advance, end_container};
 pub use sweep::SweepLoop;
 
 /// The pause between two rounds, in which a burst of changes ends.
@@ -78,9 +78,9 @@ impl BackgroundLoop for Collector {
             state = records::read(&server.replica, &[RECORDS.as_slice(), &USERS].concat())?;
         }
         let (due, mut outcome) = (due(&state, &me, now), Ok(()));
-        // No container waits for the volumes of another one.
-        for (record, _) in due.iter().filter(|(it, _)| it.kept.retirement.is_none()) {
-            outcome = outcome.and(step::end_container(&server.host, &record.kept).await.map_err(failed));
+        // No container waits for the volumes of another one. A member that the instance was moving to has a container too.
+        for KeptRecord { kept, .. } in KeptRecord::all(&state).filter(|it| it.kept.retirement.is_none()) {
+            outcome = outcome.and(end_container(&server.host, &kept.object, kept.uid).await.map_err(failed));
         }
         for (record, is_expired) in &due {
             let advanced = async {

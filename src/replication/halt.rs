@@ -90,18 +90,20 @@ pub async fn last_rounds(service: &ReplicationService) {
             tracing::warn!(%error, "a container is not stopped before its last round");
         }
     }
-    let rounds = left.iter().filter(|it| it.phase != ReplicationPhase::Seeding).map(async |it| {
-        if let Err(error) =
-            ask::<Value>(service, it, internal::ROUND, json!(it.instance), ROUNDS_MAX[usize::from(!is_halting)]).await
-        {
-            tracing::warn!(object = %it.instance, error, "its last changes are not replicated");
-        }
-    });
-    join_all(rounds).await;
+    join_all(left.iter().map(|it| last_round(service, it, ROUNDS_MAX[usize::from(!is_halting)]))).await;
     // A daemon that ended during a capture would leave the container frozen.
     match timeout(CAPTURE_MAX, service.captures_ended.write()).await {
         Ok(mut have_ended) => *have_ended = true,
         Err(_) => tracing::warn!("a capture has not ended, and its container may stay frozen until the daemon is back"),
+    }
+}
+
+/// Lets a standby with a complete replica fetch the last changes.
+pub async fn last_round(service: &ReplicationService, record: &Replication, limit: Duration) {
+    if record.phase != ReplicationPhase::Seeding
+        && let Err(error) = ask::<Value>(service, record, internal::ROUND, json!(record.instance), limit).await
+    {
+        tracing::warn!(object = %record.instance, error, "its last changes are not replicated");
     }
 }
 

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use crate::fetch::client;
 use crate::lease::{LEASE, LeaseVerdict, RENEWAL, STANDBY_SILENCE_MAX, verdict};
-use crate::records::{self, CheckedChange, OWN_KINDS, StoredReplication, member_of};
+use crate::records::{self, CheckedChange, OWN_KINDS, StoredReplication};
 use crate::standby::claims::Tenure;
 use crate::state::ReplicationService;
 use seedbed_api::{ApiError, internal};
@@ -159,7 +159,7 @@ impl LeaseLoop {
         let lifetime = |(address, key): (IpAddr, Key)| {
             let instance = server.replica.store().get(&key).ok()??;
             let until = leases.get(&machine_name(&key)).map(|lease| lease.until);
-            (member_of(&instance) == Some(&me) && until.is_none_or(|until| until > server.host.guard.now()))
+            (instance.placements.contains_key(&me) && until.is_none_or(|until| until > server.host.guard.now()))
                 .then_some((address, until))
         };
         let wanted: BTreeMap<_, _> = self.followers(state).into_iter().filter_map(lifetime).collect();

@@ -5,6 +5,7 @@
 //! earlier member are marked with the earlier uids, so no actuator starts or deletes them. [`lease`] has the argument that two
 //! copies never run.
 
+mod before_move;
 mod collector;
 mod failover;
 mod fetch;

@@ -5,15 +5,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use seedbed_host::replication::{IncrementFormat, ReplicaContent, ReplicationServices};
+use seedbed_host::transfer::{RemoteVolume, Transfer, VolumePart};
+use seedbed_host::{DesiredVolume, Held, Host, HostError, HostFuture, Locks, StepContext, VolumeId};
+use seedbed_kinds::data;
+use seedbed_kinds::replication::{ReplicatedPart, Replication, ReplicationPhase};
 use tokio::sync::Notify;
 
 use crate::fetch::{IncrementRequest, fetch};
 use crate::records::{self, ALL_KINDS, StoredReplication, member_of};
-use seedbed_host::replication::{ReplicaContent, ReplicationServices};
-use seedbed_host::transfer::Transfer;
-use seedbed_host::{DesiredVolume, Host, HostError, HostFuture, Locks, StepContext, VolumeId};
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::replication::{ReplicatedPart, Replication};
 use seedbed_kinds::standby::{InstanceFiles, part_of_volume};
 use seedbed_model::{Assignment, ClusterState, Generation, Key, MemberName, Object, ReasonCode, Revision};
 use seedbed_service::{Peers, Replica};
@@ -28,7 +29,7 @@ pub struct MemberReplication {
     replica: Arc<Replica>,
     peers: Arc<Peers>,
     /// Tells that this member may have new pieces.
-    pub new_pieces: Arc<Notify>,
+    pub(crate) new_pieces: Arc<Notify>,
     /// One transfer at a time for each volume.
     locks: Locks,
 }
@@ -45,7 +46,7 @@ struct IncomingVolume {
 impl IncomingVolume {
     fn of(object: &Object, me: &MemberName, state: &ClusterState) -> Option<Self> {
         object.assigned().find(|(member, it)| *member == me && it.applied_generation == Generation(0))?;
-        if let Some(FollowUp::Replaces { key, uid }) = FollowUp::of(&object.spec) {
+        if let Some(FollowUp::Replaces { key, uid, terms: None }) = FollowUp::of(&object.spec) {
             let earlier = state.get(&key).filter(|it| it.uid == uid)?;
             let from = member_of(earlier).filter(|member| *member != me)?.clone();
             return Some(Self { from, source: part_of_volume(earlier)?, own: part_of_volume(object)?.volume.id });
@@ -57,7 +58,17 @@ impl IncomingVolume {
         Some(Self { from: from.clone(), own: source.volume.id.clone(), source })
     }
 
-    /// That of `key`, and all that arrive together with it. A replica of another instance may be in the way.
+    /// A copy with all snapshots is one increment from nothing.
+    fn of_copy(of: &RemoteVolume, own: &VolumeId, state: &ClusterState) -> Option<Self> {
+        let original = state.get(&of.of).filter(|it| it.uid == of.uid && of.part == VolumePart::WithSnapshots)?;
+        // The archive of a volume that moves stops its users, so that no write is lost.
+        let from =
+            member_of(original).filter(|_| !original.is_moving() && data::copy_of(original, state).is_none())?.clone();
+        let source = ReplicatedPart { key: of.of.clone(), volume: data::volume_of(original, state)? };
+        Some(Self { from, source, own: own.clone() })
+    }
+
+    /// That of `key`, and all that arrive together with it.
     fn with_companions(key: &Key, me: &MemberName, state: &ClusterState) -> Option<(Self, Vec<Self>)> {
         let own = Self::of(state.get(key)?, me, state)?;
         let mut keys = BTreeSet::from([key]);
@@ -68,16 +79,26 @@ impl IncomingVolume {
             }
         }
         let all: Vec<Self> = keys.into_iter().filter_map(|key| Self::of(state.get(key)?, me, state)).collect();
-        let mut replicas = StoredReplication::all(state).filter(|it| it.it.standby == *me).flat_map(|it| it.it.parts);
-        let is_taken = replicas.any(|part| all.iter().any(|it| it.own == part.volume.id && it.source != part));
+        let is_taken =
+            replicas_on(me, state).any(|part| all.iter().any(|it| it.own == part.volume.id && it.source != part));
         (!is_taken).then_some((own, all))
     }
+}
+
+/// The replicas on a member. One of them may have the name of a volume that arrives.
+fn replicas_on(member: &MemberName, state: &ClusterState) -> impl Iterator<Item = ReplicatedPart> {
+    StoredReplication::all(state).filter(move |it| it.it.standby == *member).flat_map(|it| it.it.parts)
 }
 
 impl MemberReplication {
     /// The services of the member with this replica of the state.
     pub fn new(replica: Arc<Replica>, peers: Arc<Peers>) -> Self {
         Self { replica, peers, new_pieces: Arc::default(), locks: Locks::default() }
+    }
+
+    /// Waits until no other transfer changes the pieces of a volume on this member.
+    pub(crate) async fn lock(&self, volume: &VolumeId) -> Held {
+        self.locks.hold(&volume.to_string()).await
     }
 
     async fn pass(
@@ -95,6 +116,7 @@ impl MemberReplication {
         Ok(fetched?.pop().unwrap_or_default())
     }
 
+    /// `all` are the volumes that move together. A copy has none.
     async fn receive(
         &self,
         host: &Host,
@@ -105,7 +127,7 @@ impl MemberReplication {
         for _ in 0..PASSES_MAX {
             let begun = Instant::now();
             for arrival in all.iter().filter(|it| host.replicas.supports(&it.own.pool)) {
-                let _held = self.locks.hold(&arrival.own.to_string()).await;
+                let _held = self.lock(&arrival.own).await;
                 let passed = self.pass(host, arrival, false, context).await;
                 // The actuator of a companion reports its own failure.
                 if arrival == own {
@@ -116,8 +138,8 @@ impl MemberReplication {
                 break;
             }
         }
-        let _held = self.locks.hold(&own.own.to_string()).await;
-        let content = self.pass(host, own, true, context).await?;
+        let _held = self.lock(&own.own).await;
+        let content = self.pass(host, own, !all.is_empty(), context).await?;
         host.replicas.promote(&own.own, &content, volume, context).await
     }
 }
@@ -126,7 +148,9 @@ impl ReplicationServices for MemberReplication {
     fn needs_lease(&self, instance: &Key, uid: Revision) -> Result<bool, HostError> {
         let unreadable = |cause| HostError::transient("read its replication", ReasonCode::NoLease, cause);
         let record = self.replica.store().get(&Replication::key(instance)).map_err(unreadable)?;
-        Ok(record.as_ref().and_then(Replication::of).is_some_and(|it| it.uid == uid && it.needs_lease()))
+        // After a move, the record still names the earlier member. A later claim sees that the move has ended.
+        let binds = |it: &Replication| it.active == self.replica.node().name || it.phase == ReplicationPhase::Claimed;
+        Ok(record.as_ref().and_then(Replication::of).is_some_and(|it| it.uid == uid && it.needs_lease() && binds(&it)))
     }
 
     fn move_in<'a>(
@@ -140,9 +164,16 @@ impl ReplicationServices for MemberReplication {
             if matches!(transfer, Transfer::Backup { .. }) || !host.replicas.supports(&volume.id.pool) {
                 return Ok(false);
             }
-            let state = records::read(&self.replica, &ALL_KINDS).ok();
-            let arrivals =
-                state.and_then(|state| IncomingVolume::with_companions(key, &self.replica.node().name, &state));
+            let Ok(state) = records::read(&self.replica, &ALL_KINDS) else { return Ok(false) };
+            let me = self.replica.node().name.clone();
+            let arrivals = IncomingVolume::with_companions(key, &me, &state).or_else(|| match transfer {
+                // On btrfs, only an archive keeps the holes of files.
+                Transfer::Copy(of) if host.replicas.format(&volume.id.pool) == Some(IncrementFormat::Zfs) => {
+                    let own = IncomingVolume::of_copy(of, &volume.id, &state)?;
+                    replicas_on(&me, &state).all(|it| it.volume.id != own.own).then_some((own, Vec::new()))
+                }
+                _ => None,
+            });
             let Some((own, all)) = arrivals.filter(|(own, _)| own.own == volume.id) else { return Ok(false) };
             let received = tokio::select! {
                 received = self.receive(host, (&own, &all), volume, context) => received,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use seedbed_kinds::replication::{Replication, ReplicationPhase, Takeover};
 use seedbed_model::{ClusterState, CollectMap as _, Key, millis};
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +18,6 @@ use seedbed_kinds::data;
 use seedbed_kinds::data::{KeptData, KeptRecord, LossCause};
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_kinds::replication::{Replication, ReplicationPhase};
 use seedbed_service::peers::fanout;
 use seedbed_status::time::{rfc3339, spoken};
 
@@ -193,11 +193,21 @@ fn kept_statuses(service: &ReplicationService) -> Result<(Vec<KeptStatus>, Vec<K
     let state = records::read(&service.server.replica, &[KeptData::KIND, Trial::KIND, PendingConfirmation::KIND])?;
     let (open, mut all) = (data::open_applies(&state, None), Vec::from_iter(KeptRecord::all(&state)));
     all.sort_by_key(|it| it.record.uid);
-    Ok(all.iter().map(|it| kept_status(&it.kept, &open)).partition(|it| it.retired_at.is_none()))
+    let has_lost_nothing = |kept: &KeptData| {
+        let instance = service.server.replica.store().get(&kept.object).ok().flatten();
+        instance.is_some_and(|it| {
+            data::includes(&it, &kept.object, kept.uid) && Takeover::last_failover(&it).is_some_and(|at| at <= kept.uid)
+        })
+    };
+    Ok(all
+        .iter()
+        .map(|it| kept_status(&it.kept, &open, has_lost_nothing(&it.kept)))
+        .partition(|it| it.retired_at.is_none()))
 }
 
-fn kept_status(kept: &KeptData, open_applies: &[String]) -> KeptStatus {
+fn kept_status(kept: &KeptData, open_applies: &[String], has_lost_nothing: bool) -> KeptStatus {
     let cause = match kept.cause() {
+        None if has_lost_nothing => "switchover",
         None => "failover",
         Some(LossCause::Deleted) => "pruned",
         Some(LossCause::Rebuilt) => "rebuilt",

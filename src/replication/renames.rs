@@ -20,7 +20,7 @@ pub async fn follow(service: &ReplicationService, state: &ClusterState) -> Resul
     all.retain(|it| ReplicationSettings::of(&it.expanded.config).is_some());
     let in_use: BTreeSet<VolumeId> =
         all.iter().filter_map(InstanceFiles::parts).flatten().map(|it| it.volume.id).collect();
-    for files in &all {
+    for files in all.iter().filter(|it| !it.instance.is_moving()) {
         let parts =
             files.parts().unwrap_or_default().into_iter().filter(|it| host.replicas.supports(&it.volume.id.pool));
         let renames: Vec<_> = parts.filter_map(|part| Some((earlier(&part, state)?, part))).collect();

@@ -73,7 +73,7 @@ async fn forwarded(
 async fn promotable(service: &ReplicationService, instance: &str) -> Result<StoredReplication, ApiError> {
     let state = records::read_current(&service.server.replica, &ALL_KINDS).await?;
     let stored = StoredReplication::named(&instance_key(instance)?, &state)?;
-    failover::promotable(&stored.it, &state)?;
+    failover::promotable(&stored.it, &*failover::without_move(&stored.it, &state)?)?;
     let Replication { instance, standby, phase, .. } = &stored.it;
     if *phase == ReplicationPhase::Seeding {
         return Err(ApiError::conflict(format!(

@@ -6,9 +6,10 @@ use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
 use seedbed_api::ApiError;
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
 
 use crate::lease::StandbyClock;
+use crate::moves::MemberReplication;
 use seedbed_host::{Held, Locks};
 use seedbed_model::{Key, MemberName, Revision};
 use seedbed_service::ServerCore;
@@ -38,8 +39,8 @@ pub struct ReplicationService {
     pub(crate) left_armed: Mutex<BTreeSet<Key>>,
     /// As a standby, the running switchovers. Each tells its result to all who wait for it.
     pub(crate) switchovers: Mutex<BTreeMap<(Key, Revision), SwitchoverResult>>,
-    /// Tells that this member may have new pieces.
-    pub(crate) new_pieces: Arc<Notify>,
+    /// The moves and copies to this member.
+    pub(crate) moves: Arc<MemberReplication>,
     /// Held while the replica of an instance is changed or used.
     locks: Locks,
     /// The instance whose round is to be cancelled.
@@ -47,8 +48,8 @@ pub struct ReplicationService {
 }
 
 impl ReplicationService {
-    /// A state that remembers nothing. `new_pieces` is that of the member's moves.
-    pub fn new(server: Arc<ServerCore>, new_pieces: Arc<Notify>) -> Self {
+    /// A state that remembers nothing.
+    pub fn new(server: Arc<ServerCore>, moves: Arc<MemberReplication>) -> Self {
         let (clocks, failures, takeover_failures, lease_failure, alone, is_stopping, locks, urgent) =
             Default::default();
         Self {
@@ -63,7 +64,7 @@ impl ReplicationService {
             captures_ended: Arc::default(),
             left_armed: Mutex::default(),
             switchovers: Mutex::default(),
-            new_pieces,
+            moves,
             locks,
             urgent,
         }

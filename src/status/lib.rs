@@ -245,6 +245,10 @@ impl Row {
             }
             Some(turn) if turn.keeps_running => (State::Waiting, "its files are written in its wave"),
             Some(_) => (State::Waiting, "it is restarted or rebuilt in its wave"),
+            None if object.key.location.is_none() => (
+                State::Waiting,
+                "the instance that it replaces is still to be deleted; if either was used since the copy, delete one of them",
+            ),
             None => (State::Waiting, "the volume that it replaces is still to be deleted"),
         };
         let only_waits = |cell: &Cell| cell.state == State::Waiting && cell.reason == ReasonCode::Unhealthy;

@@ -120,6 +120,12 @@ fn kept_problem(kept: &KeptStatus) -> (String, String) {
             ),
         ),
     };
+    if kept.cause == "switchover" {
+        return (
+            format!("{instance} was switched over with all its writes, and {member} still has its earlier files{size}"),
+            advice,
+        );
+    }
     let problem = format!(
         "{instance} has failed over: what it wrote after {replica_at} is only on {member}{size}, as are any staged backups of it{of_volumes}"
     );

@@ -1,5 +1,5 @@
 //! The loop that carries out the [follow-ups](seedbed_kinds::follow_up) of this member's objects: it begins and ends the turns
-//! of instances, deletes a moved volume once its copy is whole, and finishes the move of an instance to another pool.
+//! of instances, and deletes a moved volume or instance once its copy is whole.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,8 +8,9 @@ use crate::instances::replace;
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::instance::{Instance, InstanceIdentity, addressed_interfaces, machine_name};
+use seedbed_kinds::instance::{Instance, addressed_interfaces, machine_name};
 use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_kinds::tables::level;
 use seedbed_model::{Expect, Key, Object, PartialState, Phase, Revision};
 use seedbed_plan::lxd::{self, ApiRequest};
 use seedbed_plan::{read_set, turns};
@@ -69,18 +70,13 @@ impl OpenFollowUps {
         let (changed, is_all) = read_kinds(&node.store, &KINDS, self.seen).map_err(store_failed)?;
         self.seen = Some(changed.revision);
         self.objects.retain(|key, _| !is_all && !changed.objects.contains_key(key));
-        let open = changed
-            .objects
-            .into_values()
-            .flatten()
-            .filter(|it| FollowUp::is_open(&it.spec) || is_unused_replacement(it));
+        let open = changed.objects.into_values().flatten().filter(|it| FollowUp::is_open(&it.spec));
         self.objects.extend(open.map(|object| (object.key.clone(), object)));
         let (me, mut outcome) = (server.replica.node().name.clone(), Ok(()));
         for object in self.objects.values().filter(|object| object.assigned().any(|(member, _)| *member == me)) {
             let done = match FollowUp::of(&object.spec) {
-                Some(FollowUp::Replaces { key, uid }) => delete_replaced(server, object, (&key, uid)).await,
-                None => replace::advance(server, &Caller::Member(me.clone()), object).await,
-                Some(FollowUp::Turn(_) | FollowUp::ReplacedBy(_)) => self.take_turn(server, object).await,
+                Some(FollowUp::Replaces { .. }) => end_replacement(server, object).await,
+                _ => self.take_turn(server, object).await,
             };
             let note = |error: &ApiError| tracing::debug!(object = %object.key, error = %error.message, "tried again");
             outcome = outcome.and(done.inspect_err(note));
@@ -96,21 +92,26 @@ impl OpenFollowUps {
     }
 }
 
-/// Whether an instance is a whole copy that waits to take the place of another. One that a person has started, or has given
-/// another name, stays as it is.
-fn is_unused_replacement(copy: &Object) -> bool {
-    let is_as_named = |name: String| name == copy.key.name || seedbed_kinds::data::predecessors(copy).is_empty();
-    InstanceIdentity::replaced_by(&copy.spec).is_some_and(|replaced| is_as_named(replaced.name))
-        && copy.is_converged()
-        && copy.spec.text("state").is_empty()
+/// Takes the next step for a copy that replaces a volume or an instance.
+async fn end_replacement(server: &ServerCore, copy: &Object) -> Result<(), ApiError> {
+    match FollowUp::of(&copy.spec) {
+        Some(FollowUp::Replaces { key, uid, terms: None }) => delete_replaced(server, copy, (&key, uid)).await,
+        _ => replace::advance(server, copy).await,
+    }
+}
+
+/// Takes that step for the member of the copy while the cluster is below level 2, because its release may take none.
+pub(crate) async fn stand_in(server: &ServerCore, copy: &Key) {
+    let store = server.replica.store();
+    if store.level() < level::NEEDED
+        && let Ok(Some(copy)) = store.get(copy)
+    {
+        let _its_member_may_be_first = end_replacement(server, &copy).await;
+    }
 }
 
 /// Deletes the volume that `copy` replaces, once the copy is whole and nothing uses the earlier one.
-pub(crate) async fn delete_replaced(
-    server: &ServerCore,
-    copy: &Object,
-    (key, uid): (&Key, Revision),
-) -> Result<(), ApiError> {
+async fn delete_replaced(server: &ServerCore, copy: &Object, (key, uid): (&Key, Revision)) -> Result<(), ApiError> {
     if !copy.has_arrived() || copy.phase == Phase::Deleting {
         return Ok(());
     }

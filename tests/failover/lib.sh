@@ -73,6 +73,7 @@ holders() {
 }
 boots() { inside "$1" 'busybox wc -l </boots'; }
 
+in_mounts_of() { nsenter --mount --target "$(cat "$1.pid")" "${@:2}"; }
 init_of() { sed -n '3s/ .*//p' "$1/containers/$2/run"; }
 is_frozen() { grep -qsE '^(FROZEN|frozen 1)' "$(group_of "$@")"/{freezer.state,cgroup.events}; }
 group_of() {

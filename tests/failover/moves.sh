@@ -47,8 +47,21 @@ expect 1 'stop it first' seedbed move $web --target node3
 expect 0 "$web is on node3\$" seedbed move $web --target node3 --restart
 same "$(member_of $web) $(boots $web)" "node3 Running 2"
 
+section "a copy to another member has the snapshots, and on ZFS it is an increment from nothing"
+expect 0 '' seedbed snapshot $web early
+expect 0 '' seedbed copy $web $web-copy --target node1
+snapshot_ids() { zfs list -Hr -t snapshot -o name,guid "$ZFS_PARENT/$1" | awk "/$web.*@snapshot/ { print \$2 }"; }
+[ "$DRIVER" != zfs ] || expect 0 "^$(snapshot_ids node3)\$" snapshot_ids node1
+expect 0 '' seedbed restore $web-copy early
+expect 0 '' seedbed start $web-copy
+eventually '^3$' boots $web-copy
+expect 0 '' seedbed delete --force $web-copy
+
 section "an evacuation and its restore"
-expect 0 '' seedbed cluster evacuate node3 --force
+backups() { curl -s --unix-socket node3/unix.socket localhost/1.0/instances/$web/backups "$@"; }
+expect 0 operation backups -d '{"name": "staged"}'
+eventually staged backups
+expect 0 'staged. stay on node3' seedbed cluster evacuate node3 --force
 eventually '^node[12] Running$' member_of $web
 expect 0 '' seedbed cluster restore node3
 same "$(member_of $web) $(boots $web)" "node3 Running 4"

@@ -9,7 +9,7 @@ failover-quick: test-program
 FAILOVER_FAULTS ?= 50
 failover: PACKAGES += mmdebstrap age
 failover: test-program service-image
-	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts failover/protection failover/site failover/recovery
+	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts failover/protection failover/protected-moves failover/site failover/recovery
 	PROGRAM=$(TEST_PROGRAM) JOBS=4 tests/laws/run-scripts \
 	    $(foreach lab,1 2 3 4,"failover/faults $(FAILOVER_FAULTS) $$(($(SEED) % 10000 + $(lab)))")
 

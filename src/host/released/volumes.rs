@@ -4,7 +4,7 @@ use std::future::ready;
 use std::sync::Arc;
 
 use super::frozen_trait::{Adapted, Shared};
-use crate::transfer::{ExportMode, RemoteVolume, StreamFormat, TransferRequest, VolumeExport, VolumeImport};
+use crate::transfer::{ExportMode, RemoteVolume, VolumeExport, VolumeImport};
 use crate::{
     ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, Overwrite, StepContext, VolumeAbilities,
     VolumeId, VolumeStep,
@@ -23,6 +23,8 @@ frozen_trait! {
         fn observe(volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>>;
         /// Does one step, which may be repeated after a crash.
         fn act(volume: &'a DesiredVolume, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()>;
+        /// Creates the volume from a tar archive, unless it exists.
+        fn import(volume: &'a DesiredVolume, import: VolumeImport, archive: ByteStream, context: &'a StepContext) -> HostFuture<'a, ()>;
         /// Waits until no step or export uses a volume. The default does not wait.
         fn wait_until_idle(volume: &'a VolumeId) -> HostFuture<'a, ()> = Box::pin(ready(Ok(())));
         /// The bytes in a volume; `None` when its pool does not count them.
@@ -34,33 +36,15 @@ frozen_trait! {
         /// The volume as a tar archive. An incomplete stream ends with an error.
         fn export(volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream>
             => this.export(volume, export, ExportMode::Live);
-        /// Creates the volume from a tar archive, unless it exists.
-        fn import(volume: &'a DesiredVolume, import: VolumeImport, archive: ByteStream, context: &'a StepContext) -> HostFuture<'a, ()>
-            => this.import(volume, import, StreamFormat::Tar, archive, context);
     }
     adapted {
         fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport, _: ExportMode) -> HostFuture<'a, ByteStream> {
             self.0.export(volume, export)
         }
 
-        fn import<'a>(
-            &'a self,
-            volume: &'a DesiredVolume,
-            import: VolumeImport,
-            _: StreamFormat,
-            archive: ByteStream,
-            context: &'a StepContext,
-        ) -> HostFuture<'a, ()> {
-            self.0.import(volume, import, archive, context)
-        }
-
         fn overwrite<'a>(&'a self, _: &'a DesiredVolume, _: &'a Overwrite, _: &'a StepContext) -> HostFuture<'a, ()> {
             let error = HostError::permanent("keep the files of a volume", ReasonCode::Unsupported, "this host cannot");
             Box::pin(ready(Err(error)))
-        }
-
-        fn native_format(&self, _: &str) -> StreamFormat {
-            StreamFormat::Tar
         }
     }
 }
@@ -68,16 +52,10 @@ frozen_trait! {
 frozen_trait! {
     /// The volumes of other members.
     VolumePeers = crate::transfer::VolumePeers;
-    unchanged {}
-    changed(this) {
+    unchanged {
         /// The output of `send_volume` on a member that has the volume.
-        fn open(volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream> => Box::pin(async move {
-            this.open(&TransferRequest { volume: volume.clone(), accepts: StreamFormat::Tar }).await
-        });
+        fn open(volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream>;
     }
-    adapted {
-        fn open<'a>(&'a self, request: &'a TransferRequest) -> HostFuture<'a, ByteStream> {
-            self.0.open(&request.volume)
-        }
-    }
+    changed(this) {}
+    adapted {}
 }

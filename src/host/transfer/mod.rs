@@ -8,7 +8,5 @@ mod types;
 
 pub use backup_files::BackupFiles;
 pub use stream::{receive_volume, send_volume};
-pub use types::TransferRequest;
-pub use types::{
-    ExportMode, RemoteVolume, StreamFormat, Transfer, VolumeExport, VolumeImport, VolumePart, VolumePeers, bad_archive,
-};
+
+pub use types::{ExportMode, RemoteVolume, Transfer, VolumeExport, VolumeImport, VolumePart, VolumePeers, bad_archive};

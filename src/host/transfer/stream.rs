@@ -1,5 +1,4 @@
-//! A volume on its way between members: one line of JSON that says what follows, and a tar archive or the
-//! native stream of both pools.
+//! A volume on its way between members: one line of JSON that says what follows, and a tar archive.
 
 use std::io::Cursor;
 use std::time::Duration;
@@ -8,10 +7,7 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::time::timeout;
 
-use super::{
-    BackupFiles, ExportMode, RemoteVolume, StreamFormat, Transfer, TransferRequest, VolumeExport, VolumeImport,
-    VolumePart, VolumePeers,
-};
+use super::{BackupFiles, ExportMode, RemoteVolume, Transfer, VolumeExport, VolumeImport, VolumePart, VolumePeers};
 use crate::archive::Section;
 use crate::{ByteStream, DesiredVolume, HostError, MemberServices, StepContext};
 use seedbed_model::{Key, ReasonCode, Revision, decode};
@@ -25,11 +21,9 @@ const HEAD_TIME_MAX: Duration = Duration::from_secs(30);
 struct Head {
     sections: Vec<Section>,
     fulfilled: Revision,
-    #[serde(default)]
-    format: StreamFormat,
 }
 
-/// Exports a volume for another member, which `accepts` a format besides tar. The volume stays.
+/// Exports a volume for another member. The volume stays.
 ///
 /// # Errors
 /// When the volume is missing, and when a container runs with it, unless that `may_run`.
@@ -37,7 +31,7 @@ pub async fn send_volume(
     member: &MemberServices,
     volume: &DesiredVolume,
     part: VolumePart,
-    accepts: StreamFormat,
+
     may_run: bool,
 ) -> Result<ByteStream, HostError> {
     let (host, doing) = (&member.host, format!("send the volume `{}`", volume.id));
@@ -46,17 +40,14 @@ pub async fn send_volume(
     };
     let snapshots = observed.snapshots.iter().filter(|_| part == VolumePart::WithSnapshots);
     let snapshots = snapshots.map(|name| Section::snapshot(format!("snapshots/{name}"), name));
-    // A snapshot alone becomes a volume without that snapshot, which no native stream does.
-    let is_native = accepts == host.volumes.native_format(&volume.id.pool) && !matches!(part, VolumePart::Snapshot(_));
-    let format = if is_native { accepts } else { StreamFormat::Tar };
     let sections = snapshots.chain([Section::volume(VOLUME)]).collect();
-    let head = Head { sections, fulfilled: observed.fulfilled, format };
+    let head = Head { sections, fulfilled: observed.fulfilled };
     let (sections, must_be_unused) = match part {
         VolumePart::Snapshot(request) => (vec![Section::snapshot(VOLUME, request.to_string())], false),
         VolumePart::Alone | VolumePart::WithSnapshots => (head.sections.clone(), !may_run),
     };
     let export = VolumeExport { sections, must_be_unused, ..VolumeExport::default() };
-    let archive = host.volumes.export(volume, export, ExportMode::Consistent(format)).await?;
+    let archive = host.volumes.export(volume, export, ExportMode::Consistent).await?;
     let line =
         serde_json::to_string(&head).map_err(|cause| HostError::permanent(doing, ReasonCode::InvalidName, cause))?;
     Ok(Box::pin(Cursor::new(line + "\n").chain(archive)))
@@ -76,9 +67,8 @@ pub async fn receive_volume(
     if cluster.replication.move_in(host, (key, transfer), volume, context).await? {
         return Ok(());
     }
-    let accepts = host.volumes.native_format(&volume.id.pool);
-    let from_member = |volume| from_member(cluster.volume_peers.as_ref(), TransferRequest { volume, accepts });
-    let (import, format, stream) = match transfer {
+    let from_member = |volume| from_member(cluster.volume_peers.as_ref(), volume);
+    let (import, stream) = match transfer {
         Transfer::Move => {
             from_member(RemoteVolume { of: key.clone(), uid: volume.uid, part: VolumePart::WithSnapshots }).await?
         }
@@ -87,23 +77,20 @@ pub async fn receive_volume(
             let (archive, size) = BackupFiles::of(host).read(file).await?;
             let fulfilled = Revision(sections.iter().filter(|section| section.snapshot.is_some()).count() as u64);
             let bytes_max = BackupFiles::unpacked_max(size);
-            (VolumeImport { sections: sections.clone(), fulfilled, bytes_max }, StreamFormat::Tar, archive)
+            (VolumeImport { sections: sections.clone(), fulfilled, bytes_max }, archive)
         }
     };
-    host.volumes.import(volume, import, format, stream, context).await
+    host.volumes.import(volume, import, stream, context).await
 }
 
-async fn from_member(
-    peers: &dyn VolumePeers,
-    request: TransferRequest,
-) -> Result<(VolumeImport, StreamFormat, ByteStream), HostError> {
-    let doing = format!("get the files of {}", request.volume.of);
+async fn from_member(peers: &dyn VolumePeers, volume: RemoteVolume) -> Result<(VolumeImport, ByteStream), HostError> {
+    let doing = format!("get the files of {}", volume.of);
     let broken = |cause: String| HostError::transient(&doing, ReasonCode::TransferBroken, cause);
-    let mut stream = BufReader::new(peers.open(&request).await?);
+    let mut stream = BufReader::new(peers.open(&volume).await?);
     let mut line = String::new();
     let read = timeout(HEAD_TIME_MAX, (&mut stream).take(HEAD_BYTES_MAX).read_line(&mut line)).await;
     read.map_err(|_| broken("the other member is silent".to_owned()))?.map_err(|cause| broken(cause.to_string()))?;
-    let Head { sections, fulfilled, format } = decode::text(&line).map_err(|cause| broken(cause.to_string()))?;
+    let Head { sections, fulfilled } = decode::text(&line).map_err(|cause| broken(cause.to_string()))?;
     // The stream is not compressed, and has fitted into a pool before.
-    Ok((VolumeImport { sections, fulfilled, bytes_max: u64::MAX }, format, Box::pin(stream)))
+    Ok((VolumeImport { sections, fulfilled, bytes_max: u64::MAX }, Box::pin(stream)))
 }

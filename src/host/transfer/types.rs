@@ -49,47 +49,24 @@ pub enum VolumePart {
     Snapshot(Revision),
 }
 
-/// How a volume is written on its way between members.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum StreamFormat {
-    /// Streams of `zfs send`.
-    Zfs,
-    /// A tar archive, which every member and driver has. It also stands for the formats of later releases.
-    #[default]
-    #[serde(other)]
-    Tar,
-}
-
 /// How a volume is read while a container may run with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExportMode {
-    /// As a tar archive, while the container may write.
+    /// While the container may write.
     Live,
-    /// As it is at one moment, in this format.
-    Consistent(StreamFormat),
-}
-
-/// The request of a member for a volume of another.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TransferRequest {
-    /// The volume.
-    #[serde(flatten)]
-    pub volume: RemoteVolume,
-    /// What the member takes besides tar.
-    #[serde(default)]
-    pub accepts: StreamFormat,
+    /// As it is at one moment.
+    Consistent,
 }
 
 /// The volumes of other members.
 pub trait VolumePeers: Send + Sync {
     /// The output of [`send_volume`](super::send_volume) on a member that has the volume.
-    fn open<'a>(&'a self, request: &'a TransferRequest) -> HostFuture<'a, ByteStream>;
+    fn open<'a>(&'a self, volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream>;
 }
 
 impl VolumePeers for NoSource {
-    fn open<'a>(&'a self, request: &'a TransferRequest) -> HostFuture<'a, ByteStream> {
-        let doing = format!("get the files of {}", request.volume.of);
+    fn open<'a>(&'a self, volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream> {
+        let doing = format!("get the files of {}", volume.of);
         Box::pin(async move { Err(HostError::transient(doing, ReasonCode::SourceMissing, "there is no other member")) })
     }
 }

@@ -58,7 +58,7 @@ impl fmt::Display for DataId {
 
 /// Whether an object has files that may be nowhere else. One that takes files over has them before its member has reported.
 pub fn holds_data(object: &Object) -> bool {
-    let is_copied = || matches!(FollowUp::of(&object.spec), Some(FollowUp::Replaces { .. }));
+    let is_copied = || matches!(FollowUp::of(&object.spec), Some(FollowUp::Replaces { terms: None, .. }));
     DataId::applies_to(&object.key) && (object.may_hold_data() || object.spec.0.contains_key(LINEAGE) && !is_copied())
 }
 
@@ -67,8 +67,10 @@ pub fn holders(state: &ClusterState) -> BTreeMap<DataId, &Object> {
     let mut holders = BTreeMap::new();
     for object in state.objects.values().filter(|object| object.phase != Phase::Deleting) {
         let Some(id) = DataId::of(object) else { continue };
-        let is_second = matches!(FollowUp::of(&object.spec), Some(FollowUp::ReplacedBy(_)))
-            || InstanceIdentity::replaced_by(&object.spec).is_some();
+        let is_second = matches!(
+            FollowUp::of(&object.spec),
+            Some(FollowUp::ReplacedBy(_) | FollowUp::Replaces { terms: Some(_), .. })
+        );
         if !(is_second && holders.contains_key(&id)) {
             holders.insert(id, object);
         }

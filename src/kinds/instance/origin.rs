@@ -6,9 +6,10 @@ use serde_json::json;
 use super::InstanceSpec;
 use super::names::machine_name;
 use crate::data::Predecessor;
+use crate::follow_up::{FollowUp, ReplacementTerms};
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
-use seedbed_model::{Generation, Object, ReasonCode, Revision, Spec};
+use seedbed_model::{Object, ReasonCode, Revision, Spec};
 
 /// Where the root of an instance comes from, when it is neither an image nor empty. It matters until the root is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,7 +58,7 @@ pub struct InstanceIdentity {
     /// Whether the instance whose place it takes may still be there, with the same addresses.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_waiting: bool,
-    /// While it waits, the instance whose place it takes.
+    /// The stored form of [`FollowUp::Replaces`] below level 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaces: Option<ReplacedInstance>,
 }
@@ -67,13 +68,17 @@ pub struct InstanceIdentity {
 pub struct ReplacedInstance {
     /// The instance.
     pub original: Predecessor,
-    /// Its generation when the copy was requested. It is deleted only while it has this one.
-    pub generation: Generation,
-    /// The name that the copy gets once the instance is gone.
-    pub name: String,
-    /// The lineage that the copy gets in the end, so that it continues the backups of the instance.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub lineage: Vec<Predecessor>,
+    /// How.
+    #[serde(flatten)]
+    pub terms: ReplacementTerms,
+}
+
+impl ReplacedInstance {
+    /// The instance that one with this spec is to replace.
+    pub fn of(spec: &Spec) -> Option<Self> {
+        let FollowUp::Replaces { key, uid, terms } = FollowUp::of(spec)? else { return None };
+        Some(Self { original: Predecessor { key, uid }, terms: terms? })
+    }
 }
 
 impl InstanceIdentity {
@@ -96,11 +101,6 @@ impl InstanceIdentity {
             RootOrigin::Renamed { first, first_name, .. } => Some((first_name, first)),
             RootOrigin::Copy { .. } => None,
         }
-    }
-
-    /// The field `replaces` of a stored spec.
-    pub fn replaced_by(spec: &Spec) -> Option<ReplacedInstance> {
-        Self::deserialize(spec.0.get(Self::FIELD)?).ok()?.replaces
     }
 
     /// Lets the `next` spec of an instance that was never started keep its [pending trigger](InstanceSpec::pending_trigger),

@@ -46,6 +46,9 @@ pub struct Replication {
     /// While a switchover keeps the instance stopped: the state that it is to have again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resumes_as: Option<PowerState>,
+    /// The member of the instance before its last move.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moved_from: Option<MemberName>,
 }
 
 /// An instance or a volume, with its files on both members.

@@ -61,7 +61,7 @@ impl Trial {
     /// The kind of these records.
     pub const KIND: &'static str = "trial";
 
-    /// The kind of the records of [`Self::written_key`]. They exist while the trial is open.
+    /// The kind of the records of [`Self::written_key`]. They exist while a trial or a confirmation is open.
     pub const WRITTEN_KIND: &'static str = "trial-written";
     /// What a valid time is, for errors.
     pub const TIME_RULE: &'static str = "a duration from 1s to 24h";
@@ -71,7 +71,7 @@ impl Trial {
         Key::new(Self::KIND, &if source.is_empty() { "apply".to_owned() } else { format!("source-{source}") })
     }
 
-    /// The key of the record with the objects as one of its applies has left them.
+    /// The key of the record with the objects as an open apply has left them.
     pub fn written_key(apply: &str) -> Key {
         Key::new(Self::WRITTEN_KIND, apply)
     }

@@ -16,11 +16,10 @@ use super::users::VolumeUsers;
 use crate::background::in_background;
 use crate::io_failure;
 use crate::storage::mark::{Mark, Owners};
-use seedbed_host::Held;
 use seedbed_host::archive::{ArchiveEntry, EntryKind, Section, Writer};
-use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport};
+use seedbed_host::transfer::{ExportMode, VolumeExport};
 use seedbed_host::{
-    ByteStream, DesiredVolume, HostError, ImageMetadata, MetadataFile, StepContext, VolumeId, VolumeKind, task,
+    ByteStream, DesiredVolume, Held, HostError, ImageMetadata, MetadataFile, StepContext, VolumeId, VolumeKind, task,
 };
 use seedbed_model::ReasonCode;
 
@@ -79,14 +78,10 @@ impl Export {
         guard: &StepGuard<'_>,
     ) -> Result<(), HostError> {
         let names: Vec<String> = self.export.sections.iter().filter_map(|section| section.snapshot.clone()).collect();
-        if let Some(pool) = driver.zfs().filter(|_| mode == ExportMode::Consistent(StreamFormat::Zfs)) {
-            return pool.send(&self.root, &names, into, || self.must_be_unused()).await;
-        }
         for name in &names {
             driver.open(&self.place.snapshot(name)?).await?;
         }
-        let still = match mode == ExportMode::Consistent(StreamFormat::Tar) && names.len() < self.export.sections.len()
-        {
+        let still = match mode == ExportMode::Consistent && names.len() < self.export.sections.len() {
             true => Still::begin(self.users.as_ref(), driver, self.root, guard).await?,
             false => Still::of(self.root),
         };

@@ -14,53 +14,24 @@ use crate::background::{TaskContext, in_background};
 use crate::images::{TreeWriter, belongs};
 use crate::storage::mark::Mark;
 use seedbed_host::archive::{self, ArchiveEntry, BackupOwners, EntryKind, Layout};
-use seedbed_host::transfer::{StreamFormat, VolumeImport, bad_archive};
+use seedbed_host::transfer::{VolumeImport, bad_archive};
 use seedbed_host::{ByteStream, HostError, MetadataFile, VolumeKind};
 use seedbed_model::ReasonCode;
 
 /// Makes the volume, unless it is there.
-pub async fn import(
-    site: &VolumeContext<'_>,
-    import: VolumeImport,
-    format: StreamFormat,
-    stream: ByteStream,
-) -> Result<(), HostError> {
+pub async fn import(site: &VolumeContext<'_>, import: VolumeImport, stream: ByteStream) -> Result<(), HostError> {
     if must_be_free(site, &doing(site)).await? {
         return Ok(());
     }
     site.driver.must_limit(site.desired, &doing(site))?;
     // An earlier attempt may have left snapshots, which are not whole without their volume.
     change::remove(site).await?;
-    let received = match format {
-        StreamFormat::Tar => receive_archive(site, import, stream).await,
-        StreamFormat::Zfs => receive_datasets(site, &import, stream).await,
-    };
-    if let Err(error) = received {
+    if let Err(error) = receive_archive(site, import, stream).await {
         // It must not fill the pool until the next attempt.
         let _first_error_wins = change::remove(site).await;
         return Err(error);
     }
     site.driver.rename(&site.place.staging(), &site.place.main()).await
-}
-
-async fn receive_datasets(
-    site: &VolumeContext<'_>,
-    import: &VolumeImport,
-    stream: ByteStream,
-) -> Result<(), HostError> {
-    let pool = site.driver.zfs().ok_or_else(|| bad_archive("it is a stream of ZFS, and the pool is not a zfs pool"))?;
-    if import.sections.iter().any(|section| section.snapshot.is_some()) {
-        make_snapshots(site).await?;
-    }
-    pool.receive(&site.place, stream, site.guard.context).await?;
-    let staging = site.place.staging();
-    // Its files keep the owners that they had on the other member, which its mark says.
-    let mark = site.driver.read_mark(&staging).await?;
-    site.finish_staging(Mark { fulfilled: import.fulfilled, ..mark }).await?;
-    match site.desired.size {
-        Some(size) => site.driver.resize(&staging, Some(size)).await.map(drop),
-        None => Ok(()),
-    }
 }
 
 async fn receive_archive(site: &VolumeContext<'_>, import: VolumeImport, archive: ByteStream) -> Result<(), HostError> {

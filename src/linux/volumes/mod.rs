@@ -31,7 +31,7 @@ use crate::{Runner as _, ToolCommand, Tools};
 use backups::BackupReaders;
 use drivers::Driver;
 use place::{VolumePaths, VolumeSlot};
-use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport};
+use seedbed_host::transfer::{ExportMode, VolumeExport, VolumeImport};
 use seedbed_host::{
     ByteStream, DesiredVolume, HostError, HostFuture, Locks, ObservedVolume, Overwrite, StepContext, VolumeAbilities,
     VolumeId, VolumeKind, VolumeMedium, VolumeStep, Volumes,
@@ -359,19 +359,15 @@ impl Volumes for LinuxVolumes {
         Box::pin(self.export_now(volume, export, mode))
     }
 
-    fn native_format(&self, pool: &str) -> StreamFormat {
-        if self.drivers.of(pool).is_ok_and(|it| it.zfs().is_some()) { StreamFormat::Zfs } else { StreamFormat::Tar }
-    }
-
     fn import<'a>(
         &'a self,
         volume: &'a DesiredVolume,
         import: VolumeImport,
-        format: StreamFormat,
+
         stream: ByteStream,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
-        Box::pin(async move { import::import(&self.site(volume, context).await?, import, format, stream).await })
+        Box::pin(async move { import::import(&self.site(volume, context).await?, import, stream).await })
     }
 
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {

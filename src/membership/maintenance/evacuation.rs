@@ -3,6 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_model::{CollectMap as _, Key, MemberName};
+use seedbed_service::plans::moves::{stranded_backups, stranded_forwards};
 use serde_json::{Map, json};
 use tokio::time::sleep;
 
@@ -11,13 +15,11 @@ use seedbed_api::maintenance::{ClusterMemberStatePost, MemberAction};
 use seedbed_api::{ApiError, Operation};
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase};
-use seedbed_model::{CollectMap as _, MemberName};
 use seedbed_plan::maintenance::{Situation, evacuate, restore};
 use seedbed_service::commit::commit_changes;
 use seedbed_service::error::store_failed;
 use seedbed_service::operations::Subject;
 use seedbed_service::operations::handle::{Cancel, OperationHandle, Outcome, with_warnings};
-use seedbed_service::plans::moves::stranded_forwards;
 use seedbed_service::server::ServerCore;
 
 /// How often an operation looks at the record and at the members.
@@ -38,6 +40,8 @@ pub async fn start(
     if !server.replica.is_clustered()? {
         return Err(ApiError::bad_request("This server is not clustered"));
     }
+    // Only the member of an instance lists its backups.
+    let stranded = if post.action == MemberAction::Evacuate { backups_on(server, &name).await? } else { Vec::new() };
     request(server, &by, &name, post).await?;
     let (action, here) = (post.action, Arc::clone(server));
     let subject = match action {
@@ -46,7 +50,22 @@ pub async fn start(
         }
         MemberAction::Restore => server.subject("Restoring cluster member"),
     };
-    Ok(server.operations.start(subject, move |handle| follow(here, by, name, action, handle)))
+    Ok(server.operations.start(subject, move |handle| follow(here, by, name, (action, stranded), handle)))
+}
+
+/// The instances with staged backups on a member, each with the warning for its move.
+async fn backups_on(server: &ServerCore, member: &MemberName) -> Result<Vec<(Key, String)>, ApiError> {
+    let mut found = Vec::new();
+    for instance in server.replica.store().list(Instance::KIND).map_err(store_failed)? {
+        if instance.placements.contains_key(member) && server.replica.liveness().is_reachable(member) {
+            found.extend(
+                stranded_backups(server, &instance, member, "another member")
+                    .await
+                    .map(|warning| (instance.key, warning)),
+            );
+        }
+    }
+    Ok(found)
 }
 
 async fn request(
@@ -72,7 +91,7 @@ async fn follow(
     server: Arc<ServerCore>,
     by: String,
     mut name: MemberName,
-    action: MemberAction,
+    (action, stranded): (MemberAction, Vec<(Key, String)>),
     handle: OperationHandle,
 ) -> Outcome {
     let id = id_of(&server.replica.member(&name)?);
@@ -82,7 +101,11 @@ async fn follow(
         let evacuation = Evacuation::of(&now.state, &name);
         if let Some(outcome) = outcome(evacuation.as_ref(), &name, action) {
             let displaced = evacuation.iter().flat_map(|it| &it.displaced).map(|it| it.key.clone());
-            let warnings = stranded_forwards(&server, &displaced.collect::<Vec<_>>(), &name);
+            let mut warnings = stranded_forwards(&server, &displaced.collect::<Vec<_>>(), &name);
+            let has_moved = |key: &Key| {
+                evacuation.iter().flat_map(|it| &it.displaced).any(|it| it.key == *key && it.stays.is_none())
+            };
+            warnings.extend(stranded.into_iter().filter(|(key, _)| has_moved(key)).map(|(_, warning)| warning));
             return outcome.map(|result| result.into_iter().chain(with_warnings(warnings)).collect_map());
         }
         if let Some(evacuation) = &evacuation {

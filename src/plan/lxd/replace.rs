@@ -1,12 +1,13 @@
 //! Instances whose place a copy takes: for a move to another pool or project, and for the refresh of an earlier copy.
 
 use seedbed_kinds::data;
+use seedbed_kinds::follow_up::FOLLOW_UP;
+use seedbed_kinds::instance::{InstanceIdentity, ReplacedInstance};
 use serde_json::json;
 
 use super::rename::renamable_instance;
 use super::snapshots::typed;
 use super::{ApiRequest, Refusal, delete, guard};
-use seedbed_kinds::instance::InstanceIdentity;
 use seedbed_kinds::instance::power::is_switched_off;
 use seedbed_model::{Command, Expect, Key, Object, Phase, Stage};
 
@@ -62,7 +63,10 @@ fn delete_beside(request: &ApiRequest<'_>, other: &Object) -> Result<Command, Re
 pub fn take_over(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
     let (kind, stored) = guard::at_its_member(request)?;
     let mut spec = stored.spec.clone();
-    let lineage = InstanceIdentity::replaced_by(&spec).map(|it| [it.lineage, data::predecessors(stored)].concat());
+    let lineage = ReplacedInstance::of(&spec).map(|it| [it.terms.lineage, data::predecessors(stored)].concat());
+    if lineage.is_some() {
+        spec.0.remove(FOLLOW_UP);
+    }
     spec.0.extend(lineage.filter(|all| !all.is_empty()).map(|all| (data::LINEAGE.to_owned(), json!(all))));
     spec.0.insert(InstanceIdentity::FIELD.to_owned(), json!(InstanceIdentity::of(stored, &typed(stored)?)));
     Ok(request.command(vec![request.put(kind, Stage::Live, spec, stored.member_configs())], Vec::new()))

@@ -17,8 +17,9 @@ use seedbed_kinds::records::confirmation::{
     AppliedObject, AppliedObjects, CLUSTER, Content, IncompleteRollback, PendingConfirmation,
 };
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects};
+use seedbed_kinds::records::trial::Trial;
 use seedbed_model::{
-    Change, ClusterState, CollectMap as _, Expect, Finding, Key, Object, Phase, Put, Timestamp, Write,
+    Change, ClusterState, CollectMap as _, Expect, Finding, Key, Object, Phase, PriorObject, Put, Timestamp, Write,
 };
 
 /// The terms of a confirmation.
@@ -46,6 +47,22 @@ impl Plan {
         let puts: BTreeMap<&Key, &Put> = puts.collect_map();
         let objects = self.changes.iter().map(|it| Self::wrote(&it.key, puts.get(&it.key).copied(), state));
         let written = AppliedObjects { objects: objects.collect() };
+        self.add_pending(write, confirm, records);
+        write.changes.push(record(AppliedObjects::key(), spec_of(&written)));
+    }
+
+    /// Stores the objects as the entry of the plan leaves them, for any trigger of a rollback. It needs level 3.
+    #[doc(hidden)]
+    pub fn add_written(&self, write: &mut Write) {
+        let objects = self.changes.iter().map(|change| (change.key.clone(), PriorObject::WRITTEN.to_owned())).collect();
+        write
+            .changes
+            .push(Change::Remember { key: Trial::written_key(&ApplyRecord::name(write.at, &write.request)), objects });
+    }
+
+    /// Stores the deadline of a confirmation.
+    #[doc(hidden)]
+    pub fn add_pending(&self, write: &mut Write, confirm: &Confirm, records: &[Object]) {
         let mut counts = BTreeMap::new();
         self.changes.iter().for_each(|change| *counts.entry(change.action.word()).or_default() += 1);
         let summary = ApplyRecord { counts, ..ApplyRecord::default() }.summary();
@@ -61,7 +78,6 @@ impl Plan {
             given_up_by: String::new(),
         };
         write.changes.push(record(PendingConfirmation::key(), spec_of(&pending)));
-        write.changes.push(record(AppliedObjects::key(), spec_of(&written)));
     }
 
     fn wrote(key: &Key, put: Option<&Put>, state: &ClusterState) -> AppliedObject {
@@ -151,7 +167,7 @@ impl Rollback {
         let mut write = self.entry((object, applies), (stamp, Occasion { why: &why, reason: "" }), state, records);
         // The audit log has no field for a reason, so it is stored with the user.
         write.by = format!("{CLUSTER}: {why}");
-        write.changes.extend([PendingConfirmation::key(), AppliedObjects::key()].map(|key| Change::Forget { key }));
+        write.changes.extend(pending.records().map(|key| Change::Forget { key }));
         let removed = self.plan.changes.iter().filter(|change| change.action == Action::Delete);
         let going = removed.map(|change| change.key.clone()).filter(|key| is_placed(key, state)).collect();
         let left =

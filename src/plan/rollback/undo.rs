@@ -33,8 +33,8 @@ pub struct RecordedApply {
 }
 
 impl RecordedApply {
-    /// An apply on trial, with its [written objects](Trial::written_key).
-    pub fn on_trial(before: PriorObjects, written: PriorObjects) -> Self {
+    /// An open apply, with its [written objects](Trial::written_key).
+    pub fn open(before: PriorObjects, written: PriorObjects) -> Self {
         let content = |object: Object| {
             // The members determine their own keys of a new object.
             let is_new = object.generation == Generation(1) && !DataId::applies_to(&object.key);

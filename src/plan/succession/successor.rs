@@ -59,7 +59,7 @@ impl Succession<'_> {
         }
 
         if self.is_copied() {
-            FollowUp::Replaces { key: old.key.clone(), uid: old.uid }.write(spec);
+            FollowUp::Replaces { key: old.key.clone(), uid: old.uid, terms: None }.write(spec);
         }
         if let Some(member) = self.new.location.as_ref().filter(|member| old.key.location.as_ref() != Some(member)) {
             let remote = RemoteVolume { of: old.key.clone(), uid: old.uid, part: VolumePart::WithSnapshots };

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use seedbed_host::released::Host;
-use seedbed_host::transfer::{self, StreamFormat, Transfer, VolumePart};
+use seedbed_host::transfer::{self, Transfer, VolumePart};
 use seedbed_host::{
     ByteStream, DesiredVolume, ExpectedImage, HostError, ImageFiles, MemberServices, StepContext, VolumeId,
 };
@@ -38,7 +38,7 @@ pub async fn fetch_image(
 
 /// Exports a volume for another member, as tar. No container may run with it.
 pub async fn send_volume(host: &Host, volume: &DesiredVolume, part: VolumePart) -> Result<ByteStream, HostError> {
-    transfer::send_volume(&current(host), volume, part, StreamFormat::Tar, false).await
+    transfer::send_volume(&current(host), volume, part, false).await
 }
 
 /// Creates the volume of the object `key` from another member or from a backup.

@@ -2,7 +2,7 @@
 
 use seedbed_kinds::backups::BackupStatus;
 use seedbed_kinds::data::{DataId, FROM_KEPT, KeptData, KeptRecord, KeptStage, LossCause};
-use seedbed_kinds::follow_up::FOLLOW_UP;
+use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
 use seedbed_kinds::instance::{InstanceIdentity, is_fingerprint};
 use seedbed_kinds::replication::{Replication, TAKEOVER};
 use seedbed_kinds::storage_pool::StoragePool;
@@ -75,7 +75,8 @@ fn unmade(mut object: Object) -> Option<Object> {
 fn in_place_of(old: &Object, now: Object) -> Object {
     let mut spec = old.spec.clone();
     // The turn of an instance is about its settings.
-    for field in OF_PLACE.into_iter().filter(|field| *field != FOLLOW_UP || now.key.location.is_some()) {
+    let is_moved = [old, &now].iter().any(|it| FollowUp::of(&it.spec).is_some_and(|it| it.turn().is_none()));
+    for field in OF_PLACE.into_iter().filter(|field| *field != FOLLOW_UP || is_moved) {
         spec.0.remove(field);
         spec.0.extend(now.spec.0.get(field).map(|value| (field.to_owned(), value.clone())));
     }

@@ -5,7 +5,7 @@ use seedbed_kinds::Resource;
 use seedbed_kinds::data::{KeptData, KeptRecord, KeptStage, disposal};
 use seedbed_kinds::instance::machine_name;
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::{Change, ClusterState, Expect};
+use seedbed_model::{Change, ClusterState, Expect, Key, Revision};
 use seedbed_plan::kept::collect::{self, KeptUsers};
 
 /// Does what is due for a record, and returns its changes.
@@ -35,8 +35,8 @@ pub async fn advance(
 }
 
 /// Kills the container and removes its configuration, unless a later instance has the name by now.
-pub async fn end_container(host: &Host, kept: &KeptData) -> Result<(), HostError> {
-    let container = DesiredContainer::bare(machine_name(&kept.object), kept.uid);
+pub async fn end_container(host: &Host, instance: &Key, uid: Revision) -> Result<(), HostError> {
+    let container = DesiredContainer::bare(machine_name(instance), uid);
     if host.containers.observe(&container).await?.is_some_and(|it| it.medium == ContainerMedium::Ours) {
         host.containers.act(&container, &ContainerStep::Kill).await?;
         host.network.reserve(&container.name, &[]).await?;
@@ -48,7 +48,7 @@ pub async fn end_container(host: &Host, kept: &KeptData) -> Result<(), HostError
 /// Returns whether the files are set aside. After a failover no object is left on this member to do that, so it is done here.
 async fn set_aside(host: &Host, kept: &KeptData, users: KeptUsers) -> Result<bool, HostError> {
     let Some((retirement, part)) = kept.retirement.as_ref().zip(kept.parts.first()) else {
-        end_container(host, kept).await?;
+        end_container(host, &kept.object, kept.uid).await?;
         for part in &kept.parts {
             disposal::set_aside(host, &part.volume, &kept.volume(part)).await?;
         }

@@ -10,11 +10,11 @@ use crate::standby::files;
 use crate::state::ReplicationService;
 use seedbed_api::{ApiError, internal};
 use seedbed_host::VolumeId;
-use seedbed_kinds::Resource as _;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::replication::{ReplicatedPart, Replication, ReplicationPhase, ReplicationSettings, Takeover};
 use seedbed_kinds::standby::{InstanceFiles, part_of_volume};
 use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::{Resource as _, data};
 use seedbed_model::{ClusterState, MemberName, Phase};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::machine::failed;
@@ -88,7 +88,7 @@ impl BackgroundLoop for SweepLoop {
             let changed = async { self.objects.as_mut()?.changed().await.ok() };
             tokio::select! {
                 Some(()) = changed => return,
-                () = self.service.new_pieces.notified() => {}
+                () = self.service.moves.new_pieces.notified() => {}
             }
             if self.with_pieces().await.ok().as_ref() != Some(&self.known) {
                 return;
@@ -152,5 +152,7 @@ fn needed(me: &MemberName, state: &ClusterState) -> BTreeSet<VolumeId> {
     let moving = own().filter(|it| FollowUp::of(&it.spec).is_some());
     parts.extend(moving.filter_map(part_of_volume));
     let promoted = own().filter(|object| !object.may_hold_data()).filter_map(Takeover::of).map(|it| it.replica);
-    parts.into_iter().map(|part| part.volume.id).chain(promoted).collect()
+    let copied = own().filter(|it| !it.may_hold_data() && it.spec.0.contains_key("transfer"));
+    let copied = copied.filter_map(|it| Some(data::volume_of(it, state)?.id));
+    parts.into_iter().map(|part| part.volume.id).chain(promoted).chain(copied).collect()
 }

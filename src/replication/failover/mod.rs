@@ -27,7 +27,7 @@ use seedbed_model::Object;
 use seedbed_service::operations::follow::follow;
 use seedbed_service::operations::handle::{OperationHandle, Outcome};
 
-pub use promotion::promotable;
+pub use promotion::{promotable, without_move};
 use switchover::set_of;
 
 /// How long an operator's claim may take beyond its wait.
@@ -36,7 +36,13 @@ const CLAIM_MARGIN: Duration = Duration::from_secs(40);
 /// Promotes the replica as it is, if the record has not changed.
 pub async fn take_over(service: &ReplicationService, stored: &StoredReplication, by: &str) -> Result<(), ApiError> {
     let _held = service.lock_at_once(&stored.it.instance).await;
-    switchover::promote(service, stored, &records::read(&service.server.replica, &ALL_KINDS)?, (by, false)).await?;
+    switchover::promote(
+        service,
+        stored,
+        &records::read_current(&service.server.replica, &ALL_KINDS).await?,
+        (by, false),
+    )
+    .await?;
     tracing::warn!(object = %stored.it.instance, member = %stored.it.active, "it has failed over from its member to this one");
     Ok(())
 }

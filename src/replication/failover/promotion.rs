@@ -1,5 +1,6 @@
 //! The entry of a failover: the instance and its volumes become new objects on the standby. Pure.
 
+use crate::before_move;
 use crate::records::StoredReplication;
 use crate::standby::files::SnapshotSet;
 use seedbed_api::ApiError;
@@ -7,6 +8,7 @@ use seedbed_kinds::replication::{ReplicatedPart, Replication, Takeover};
 use seedbed_kinds::standby::InstanceFiles;
 use seedbed_model::{Change, ClusterState, Expect, Object, Put, Stage, Timestamp};
 use seedbed_plan::failover::{self, ReplicatedObject};
+use std::borrow::Cow;
 
 /// The instance and then its volumes, if the replica has all of them.
 pub fn objects<'a>(
@@ -40,8 +42,6 @@ pub fn objects<'a>(
 
 /// The instance of a record, if its standby can take over.
 pub fn promotable<'a>(record: &Replication, state: &'a ClusterState) -> Result<InstanceFiles<'a>, ApiError> {
-    let refused =
-        |why: &str| ApiError::conflict(format!("{} cannot fail over to {}: {why}", record.instance, record.standby));
     let all = InstanceFiles::all(state);
     let is_meant = |it: &InstanceFiles<'_>| {
         (&it.instance.key, it.instance.uid, it.member) == (&record.instance, record.uid, &record.active)
@@ -49,11 +49,20 @@ pub fn promotable<'a>(record: &Replication, state: &'a ClusterState) -> Result<I
     };
     let files =
         state.get(&record.instance).and_then(|it| InstanceFiles::of(it, state)).filter(|_| all.iter().any(is_meant));
-    let files = files.ok_or_else(|| refused("it was moved, renamed or deleted"))?;
+    let files = files.ok_or_else(|| refused(record, "it is moving, or was moved, renamed or deleted"))?;
     if let Some(obstacle) = files.obstacle(&record.standby, &all, state) {
-        return Err(refused(&obstacle));
+        return Err(refused(record, &obstacle));
     }
     Ok(files)
+}
+
+fn refused(record: &Replication, why: &str) -> ApiError {
+    ApiError::conflict(format!("{} cannot fail over to {}: {why}", record.instance, record.standby))
+}
+
+/// The state on which a failover is decided.
+pub fn without_move<'a>(record: &Replication, state: &'a ClusterState) -> Result<Cow<'a, ClusterState>, ApiError> {
+    before_move::state(record, state).map_err(|why| refused(record, &why))
 }
 
 /// The entry. That of a switchover `is_planned`.
@@ -64,7 +73,8 @@ pub fn entry(
     state: &ClusterState,
 ) -> Result<(Vec<Expect>, Vec<Change>), ApiError> {
     let (record, key) = (&stored.it, Replication::key(&stored.it.instance));
-    let files = promotable(record, state)?;
+    let before = without_move(record, state)?;
+    let files = promotable(record, &before)?;
     let mut all = objects(&files, record, set)?;
     for it in all.iter_mut().filter(|_| is_planned) {
         it.takeover.earlier_failover = Some(Takeover::last_failover(it.object).unwrap_or_default());
@@ -75,6 +85,12 @@ pub fn entry(
         expect.extend([Expect::unchanged(volume), Expect::absent(there.clone())]);
         let put = Put { stage: Stage::Live, ..failover::successor(volume, there, &record.standby) };
         changes.extend([Change::Forget { key: volume.key.clone() }, Change::Put(put)]);
+    }
+    for (_, copy) in before_move::volumes(record, state) {
+        expect.retain(|it| it.key != copy.key);
+        expect.push(Expect::unchanged(copy));
+        let (is_here, key) = (copy.key.location.as_ref() == Some(&record.standby), copy.key.clone());
+        changes.insert(0, if is_here { Change::Forget { key } } else { Change::Delete { key } });
     }
     expect.push(Expect::at(key.clone(), Some(stored.view.version)));
     changes.insert(0, Change::Forget { key });

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::promotion;
+use crate::collector::end_container;
 use crate::kept;
 use crate::records::{self, ALL_KINDS, StoredReplication};
 use crate::standby::files::{self, SnapshotSet};
@@ -229,6 +230,8 @@ pub async fn promote(
     let (server, (set, at)) = (&service.server, set_of(service, &stored.it)?);
     let (expect, mut changes) = promotion::entry(stored, (&set, at), is_planned, state)?;
     changes.extend(end_of_hold(server, &stored.it.instance)?);
+    // A move to this member has configured the container already.
+    end_container(&server.host, &stored.it.instance, stored.it.uid).await.map_err(failed)?;
     commit_once(server, by, (expect, changes)).await.map(drop)
 }
 

@@ -1,5 +1,6 @@
 //! The record that an instance is to have, and the member that a forward is to be on. Pure.
 
+use crate::before_move;
 use crate::records::{CheckedChange, member_of, start_failure};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::replication::{Replication, ReplicationPhase, ReplicationSettings, Takeover, followed_instance};
@@ -10,7 +11,7 @@ use seedbed_plan::failover::successor;
 /// A standby that has been silent for this long is replaced, if `replication.members` names another.
 const LOST_AFTER_MS: u64 = 60_000;
 
-/// The record of an instance; `None` for one that is not replicated, has no root yet, or is moving.
+/// The record of an instance; `None` for one that is not replicated, or has no root yet.
 pub fn record(
     files: &InstanceFiles<'_>,
     stored: Option<&Replication>,
@@ -19,17 +20,21 @@ pub fn record(
 ) -> Option<Replication> {
     let InstanceFiles { instance, member, .. } = *files;
     let settings = ReplicationSettings::of(&files.expanded.config)?;
+    if instance.is_moving() {
+        return while_moving(stored?, state, liveness);
+    }
     let is_paused = stored.is_some_and(|it| it.is_paused);
-    let stored = stored.filter(|it| it.uid == instance.uid && it.active == *member);
+    let before = stored.filter(|it| it.uid == instance.uid);
+    let stored = before.filter(|it| it.standby != *member);
     // A promoted instance has its files also if it fails to start.
     let is_promoted = Takeover::of(instance).is_some() && start_failure(instance).is_some();
     let has_root = instance.assigned().any(|(_, it)| it.applied_generation > Generation(0)) || is_promoted;
     let active_answers = liveness.is_reachable(member);
-    if instance.is_moving() || !(has_root || stored.is_some()) {
+    if !has_root && stored.is_none() {
         return None;
     }
     // The replica may be all that is left, so it is not given up for one that cannot be seeded.
-    let (named, is_member) = (choose(files, &settings, stored, (all, state), liveness), |name: &MemberName| {
+    let (named, is_member) = (choose(files, &settings, before, (all, state), liveness), |name: &MemberName| {
         state.get(&Key::member(name)).is_some()
     });
     let stays = |it: &&Replication| {
@@ -57,15 +62,38 @@ pub fn record(
             && liveness.is_reachable(standby)
             && files.obstacle(standby, all, state).is_none(),
         resumes_as: stored.and_then(|it| it.resumes_as),
+        moved_from: moved_from(before, member),
     };
-    if record.needs_lease() && !record.is_to_be_armed() && !record.is_forced {
+    // Only the member of an instance arms it.
+    let has_moved = stored.is_some_and(|it| it.active != *member);
+    record.is_forced &= !has_moved;
+    if record.needs_lease() && (has_moved || !record.is_to_be_armed() && !record.is_forced) {
         record.phase = ReplicationPhase::Ready;
     }
     Some(record)
 }
 
+fn moved_from(stored: Option<&Replication>, member: &MemberName) -> Option<MemberName> {
+    stored.and_then(|it| if it.active == *member { it.moved_from.clone() } else { Some(it.active.clone()) })
+}
+
+/// The record stays with the earlier member until the move has ended.
+fn while_moving(stored: &Replication, state: &ClusterState, liveness: &Liveness) -> Option<Replication> {
+    before_move::moving(stored, state)?;
+    match before_move::state(stored, state) {
+        Ok(before) => {
+            let files = InstanceFiles::of(before.get(&stored.instance)?, &before)?;
+            record(&files, Some(stored), (&InstanceFiles::all(&before), &before), liveness)
+        }
+        Err(obstacle) => {
+            let phase = if stored.needs_lease() { ReplicationPhase::Ready } else { stored.phase };
+            Some(Replication { obstacle: Some(obstacle), ..stored.in_phase(phase) })
+        }
+    }
+}
+
 /// The member that is to be the standby. Among more than two, it is the present one until that is lost, and after a takeover
-/// one that the instance came from, which has a base for increments.
+/// or a move one that the instance came from, which has a base for increments.
 fn choose<'a>(
     files: &InstanceFiles<'_>,
     settings: &'a ReplicationSettings,
@@ -73,7 +101,8 @@ fn choose<'a>(
     (all, state): (&[InstanceFiles<'_>], &ClusterState),
     liveness: &Liveness,
 ) -> &'a MemberName {
-    let came_from = Takeover::of(files.instance).map(|it| it.came_from).unwrap_or_default();
+    let mut came_from = Takeover::of(files.instance).map(|it| it.came_from).unwrap_or_default();
+    came_from.extend(moved_from(stored, files.member));
     let rank = |name: &&MemberName| {
         let (is_present, answers) = (stored.is_some_and(|it| it.standby == **name), liveness.is_reachable(name));
         let is_there = answers || is_present && liveness.silent_ms(name).is_none_or(|ms| ms < LOST_AFTER_MS);

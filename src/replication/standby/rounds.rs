@@ -122,6 +122,13 @@ pub async fn round(service: &ReplicationService, record: &Replication) -> Result
     {
         renames::follow(service, &records::read(&service.server.replica, &ALL_KINDS)?).await?;
     }
+    let mut held = Vec::new();
+    for id in BTreeSet::from_iter(&own) {
+        held.push(service.moves.lock(id).await);
+    }
+    if has_moved_here(service, record).await? {
+        return Err(ApiError::conflict("it has moved to its standby"));
+    }
     let mut before = Vec::new();
     for id in &own {
         before.push(host.replicas.pieces(id).await.map_err(failed)?);
@@ -131,7 +138,7 @@ pub async fn round(service: &ReplicationService, record: &Replication) -> Result
     let fetched = fetch_set(service, record, &own).await;
     // A member that returns has pieces already, in pools that were not mounted when the sweep began.
     if before.iter().any(BTreeSet::is_empty) || SnapshotSet::read(host, record).is_none() {
-        service.new_pieces.notify_one();
+        service.moves.new_pieces.notify_one();
     }
     let contents = match fetched {
         Ok(contents) => contents,
@@ -143,6 +150,20 @@ pub async fn round(service: &ReplicationService, record: &Replication) -> Result
         host.replicas.retain(&part.volume.id, &content.pieces()).await.map_err(failed)?;
     }
     Ok(())
+}
+
+/// Whether a move has made a volume of the replica. On ZFS that takes the pieces, and a round would fetch everything again.
+async fn has_moved_here(service: &ReplicationService, record: &Replication) -> Result<bool, ApiError> {
+    let instance = service.server.replica.store().get(&record.instance).map_err(store_failed)?;
+    if instance.is_none_or(|it| records::member_of(&it) != Some(&record.standby)) {
+        return Ok(false);
+    }
+    for part in &record.parts {
+        if service.server.host.volumes.observe(&part.volume).await.map_err(failed)?.is_some_and(|it| it.is_made) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 async fn fetch_set(

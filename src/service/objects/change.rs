@@ -211,6 +211,23 @@ pub async fn begin(
     commit(server, caller, path, extent, |request| decide(request).map_err(refused)).await
 }
 
+/// Whether [`begin`] would be refused now. Nothing is committed.
+///
+/// # Errors
+/// The refusal.
+pub fn check(
+    server: &ServerCore,
+    key: &Key,
+    extent: &dyn Fn(&Key, &PartialState) -> ReadSet,
+    decide: &dyn Fn(&ApiRequest<'_>) -> Result<Command, Refusal>,
+) -> Result<(), ApiError> {
+    let (node, stamp) = (server.replica.node(), stamp(&server.replica, ""));
+    let state = node.store.part(&|known| extent(key, known)).map_err(store_failed)?;
+    decide(&ApiRequest { state: &state, liveness: &server.replica.liveness(), here: &node.name, key, stamp })
+        .map(drop)
+        .map_err(refused)
+}
+
 /// Adds to an error of a host that the change is stored nevertheless, and how to revert it.
 fn with_revert_hint(error: ApiError, before: &Object, spec: &Spec, target: Option<&MemberName>) -> ApiError {
     let placed = |member| before.placements.get(member).map(|placement| placement.config.clone()).unwrap_or_default();

@@ -13,7 +13,7 @@ use crate::error::store_failed;
 use crate::replica::Replica;
 use seedbed_api::{ApiError, internal};
 use seedbed_client::{self as client, BodyReader};
-use seedbed_host::transfer::{RemoteVolume, TransferRequest, VolumePeers};
+use seedbed_host::transfer::{RemoteVolume, VolumePeers};
 use seedbed_host::{ByteStream, HostError, HostFuture};
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_model::{Assignment, MemberName, Object, ReasonCode};
@@ -30,14 +30,13 @@ pub struct MemberVolumes {
 }
 
 impl VolumePeers for MemberVolumes {
-    fn open<'a>(&'a self, request: &'a TransferRequest) -> HostFuture<'a, ByteStream> {
+    fn open<'a>(&'a self, volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream> {
         Box::pin(async move {
-            let volume = &request.volume;
             let doing = format!("get the files of {}", volume.of);
             let missing = |cause: &str| HostError::transient(&doing, ReasonCode::SourceMissing, cause);
             let mut refusals = Vec::new();
             for member in holders(&self.replica, volume).map_err(|error| missing(&error.message))? {
-                match open(self, &member, request).await {
+                match open(self, &member, volume).await {
                     Ok(stream) => return Ok(stream),
                     Err(cause) => refusals.push(format!("{member}: {cause}")),
                 }
@@ -77,7 +76,7 @@ fn holders(replica: &Replica, volume: &RemoteVolume) -> Result<Vec<MemberName>, 
     Ok(placements.into_keys().collect())
 }
 
-async fn open(members: &MemberVolumes, member: &MemberName, volume: &TransferRequest) -> Result<ByteStream, String> {
+async fn open(members: &MemberVolumes, member: &MemberName, volume: &RemoteVolume) -> Result<ByteStream, String> {
     let record = members.replica.member(member).map_err(|error| error.message)?;
     let client = members.peers.client(record.spec.text("address"), Channel::Calls).map_err(|error| error.message)?;
     let request = Request::post(internal::VOLUMES).body(client::body(Bytes::from(json!(volume).to_string())));

@@ -197,7 +197,7 @@ pub(super) async fn plan_envelope(
     let records = server.replica.store().list(history::ApplyRecord::KIND).map_err(store_failed)?;
     let history = blocking::bulk(|| plan.remembered(&stamp, occasion, state, &records));
     let mut write = plan.envelope(stamp, history);
-    let confirm_until = confirm::add(plan, &mut write, options.confirm, (state, &records))?;
+    let confirm_until = confirm::add(&server.replica, plan, &mut write, options.confirm, (state, &records))?;
     manual_apply::add(&server.replica, plan, state, &mut write)?;
     Ok((write, confirm_until))
 }

@@ -67,15 +67,19 @@ pub async fn backups_left_behind(server: &ServerCore, plan: &Plan, state: &Clust
         if from == to {
             continue;
         }
-        let names = stored_backups(server, stored, from).await;
-        warnings.extend((!names.is_empty()).then(|| {
-            let (key, names) = (&stored.key, names.join(", "));
-            Code::LeftBehind.warning(format!(
-                "the backups of {key} ({names}) stay on {from}, and cannot be listed or downloaded while it is on {to}"
-            ))
-        }));
+        warnings.extend(
+            stranded_backups(server, stored, from, to.as_str()).await.map(|text| Code::LeftBehind.warning(text)),
+        );
     }
     warnings
+}
+
+/// The warning for an object that has backups on the member that it leaves.
+pub async fn stranded_backups(server: &ServerCore, object: &Object, from: &MemberName, to: &str) -> Option<String> {
+    let (key, names) = (&object.key, stored_backups(server, object, from).await.join(", "));
+    (!names.is_empty()).then(|| {
+        format!("the backups of {key} ({names}) stay on {from}, and cannot be listed or downloaded while it is on {to}")
+    })
 }
 
 /// The names of the backups of an object that its member stores; none if that does not answer.

@@ -9,10 +9,10 @@ use crate::objects::records;
 use crate::objects::retirements::retires;
 use crate::replica::Replica;
 use seedbed_api::ApiError;
-use seedbed_kinds::records::history::{ApplyRecord, PriorObject};
+use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::tables::level;
-use seedbed_model::{Change, Key, Object, Write};
+use seedbed_model::{Key, Object, Write};
 use seedbed_plan::{Plan, add_witnesses, of_witnesses};
 
 /// The trial that an apply asks for.
@@ -70,8 +70,7 @@ pub fn add(
     let keys: BTreeSet<Key> = plan.changes.iter().map(|change| change.key.clone()).chain(trial.keys).collect();
     let name = ApplyRecord::name(write.at, &write.request);
     if retires(replica) {
-        let objects = plan.changes.iter().map(|change| (change.key.clone(), PriorObject::WRITTEN.to_owned())).collect();
-        write.changes.push(Change::Remember { key: Trial::written_key(&name), objects });
+        plan.add_written(write);
     }
     trial.applies.push(name);
     let trial = Trial {

@@ -1,21 +1,26 @@
 //! A copy that takes the place of an instance: a move to another pool or project, and the refresh of an earlier copy.
 //!
 //! The instance is deleted only when the copy is whole, and the copy only while the instance stays. A copy that is to have the
-//! very name of the instance has a temporary one until then. The log has all that the steps need, so the member of the
-//! copy [takes them](advance) too, and finishes a replacement that a crash has interrupted.
+//! very name of the instance has a temporary one until then. A command only commits the copy, and the member of the
+//! copy [takes the steps](advance).
 
+use seedbed_kinds::follow_up::{FollowUp, ReplacementTerms};
+use seedbed_model::{Config, Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Spec};
+use seedbed_service::objects::retirements::retires;
 use serde_json::json;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
 
 use super::copy::NewCopy;
 use super::place::{self, member_of};
 use super::progress::follow_existing;
 use super::rename;
 use super::view::View;
+use crate::follow_ups::stand_in;
 use seedbed_api::{ApiError, InstancePost, InstancesPost};
 use seedbed_kinds::backups::FROM_BACKUP;
 use seedbed_kinds::data::{self, Predecessor};
 use seedbed_kinds::instance::{InstanceIdentity, InstanceSpec, ReplacedInstance, RootVolume};
-use seedbed_model::{CollectMap as _, Config, Key, MemberName, Object, PartialState, Phase, ProjectName, Spec};
 use seedbed_plan::lxd::{self, CopiedPart};
 use seedbed_plan::read_set;
 use seedbed_service::access::caller::Caller;
@@ -25,13 +30,16 @@ use seedbed_service::objects::records::{self, typed};
 use seedbed_service::operations::handle::OperationHandle;
 use seedbed_service::server::ServerCore;
 
+/// How often a command looks for the next step.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long the member of a whole copy may take for one step.
+const STEP_MAX: Duration = Duration::from_secs(60);
+
 /// A replacement whose copy is committed.
 pub struct Replacement {
     /// The instance that goes.
     pub old: Object,
     copy: Key,
-    /// The name that the copy has in the end.
-    name: String,
 }
 
 impl Replacement {
@@ -55,7 +63,7 @@ impl Replacement {
         let part = if post.instance_only { CopiedPart::Alone } else { CopiedPart::WithSnapshots };
         let or = |given: &str, usual: &str| if given.is_empty() { usual } else { given }.to_owned();
         let place = (ProjectName(or(&post.project, old.key.project.as_str())), or(&post.name, &old.key.name));
-        let carried = carried(InstanceIdentity::of(&old, &now), (&old, &now), &place.1);
+        let carried = carried(server, InstanceIdentity::of(&old, &now), (&old, &now), &place.1);
         let copy = NewCopy { of: old.clone(), part, spec: settings_of(&now)?, carried, target };
         Self::begin(server, caller, old, &copy, place).await
     }
@@ -85,7 +93,7 @@ impl Replacement {
             return Err(ApiError::bad_request(text));
         }
         let identity = InstanceIdentity { trigger: Some("copy".to_owned()), ..InstanceIdentity::of(&old, &now) };
-        let carried = carried(identity, (&old, &now), &key.name);
+        let carried = carried(server, identity, (&old, &now), &key.name);
         let (image, architecture) = (copy.spec.text("image").to_owned(), copy.spec.text("architecture").to_owned());
         let copy = NewCopy { spec: settings_of(&InstanceSpec { image, architecture, ..now })?, carried, ..copy };
         Self::begin(server, caller, old, &copy, (project, key.name)).await.map(Some)
@@ -98,56 +106,96 @@ impl Replacement {
         copy: &NewCopy,
         (project, name): (ProjectName, String),
     ) -> Result<Self, ApiError> {
-        if View::new(&server.replica)?.is_protected(&old)? {
-            return Err(ApiError::bad_request(format!(
-                "{} is protected: unset security.protection.delete first",
-                old.key
-            )));
-        }
+        refuse_protected(server, &old)?;
         refuse_second(server, &old)?;
         let is_in_place = (&project, &name) == (&old.key.project, &old.key.name);
-        let first =
-            if is_in_place { format!("{name:.48}-copy-{:.8}", uuid::Uuid::new_v4().to_string()) } else { name.clone() };
+        let first = if is_in_place { format!("{name:.48}-copy-{:.8}", uuid::Uuid::new_v4().to_string()) } else { name };
         let copy = copy.commit(server, caller, &place::path(project, &first), Some(&old)).await?;
-        Ok(Self { old, copy, name })
+        Ok(Self { old, copy })
     }
 
-    /// Waits for the copy, deletes the instance, and gives the copy its name and its addresses.
+    /// Waits until the copy has taken the place of the instance. After a failure it deletes the copy, if the instance stays.
     ///
     /// # Errors
-    /// Why one of these has failed, with what is left.
+    /// The failure, with what is left.
     pub async fn finish(&self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
-        let Self { old, copy, name } = self;
-        let noting =
-            |note: String| move |error: ApiError| ApiError { message: format!("{}; {note}", error.message), ..error };
-        let left = || noting(format!("the new files are in {copy}"));
-        let replaced = async {
-            follow_existing(server, copy, handle).await?;
-            delete_original(server, caller, old, copy).await
+        let Err(error) = self.wait(server, handle).await else { return Ok(()) };
+        let left = match self.both(server)? {
+            [Some(original), _] if original.phase != Phase::Deleting => {
+                match self.discard(server, caller, &original.key).await {
+                    Ok(()) => format!("{} stays as it was", original.key),
+                    Err(_) => format!("{} is still there: see seedbed status", self.copy),
+                }
+            }
+            [_, Some(copy)] => format!("the new files are in {}", copy.key),
+            _ => return Err(error),
         };
+        Err(ApiError { message: format!("{}; {left}", error.message), ..error })
+    }
+
+    /// The instance and its copy, under their present names.
+    fn both(&self, server: &ServerCore) -> Result<[Option<Object>; 2], ApiError> {
+        let all = server.replica.store().list(self.copy.kind.as_str()).map_err(store_failed)?;
         // A copy that has taken over has the instance in its lineage.
-        let is_copy = |it: &Object| data::through(it).iter().any(|it| it.key == *copy && it.uid > old.uid);
-        // The member of the copy may have deleted the instance first, and so may a person.
-        if let Err(error) = replaced.await
-            && let Some(original) =
-                original(server, &predecessor(old))?.filter(|it| it.phase != Phase::Deleting && !is_copy(it))
-        {
-            return Err(match self.discard(server, caller, &original.key).await {
-                Ok(()) => noting(format!("{} stays as it was", original.key))(error),
-                Err(_) => noting(format!("{copy} is still there: see seedbed status"))(error),
-            });
+        let is_copy = |it: &&Object| data::through(it).iter().any(|it| it.key == self.copy && it.uid > self.old.uid);
+        let original = all.iter().find(|it| data::includes(it, &self.old.key, self.old.uid) && !is_copy(it));
+        Ok([original.cloned(), all.iter().filter(is_copy).max_by_key(|it| it.uid).cloned()])
+    }
+
+    async fn wait(&self, server: &ServerCore, handle: &OperationHandle) -> Result<(), ApiError> {
+        loop {
+            let [original, copy] = self.both(server)?;
+            let copy = copy.ok_or_else(|| ApiError::not_found(format!("{} was deleted meanwhile", self.copy)))?;
+            let Some(replaced) = ReplacedInstance::of(&copy.spec) else {
+                return follow_existing(server, &copy.key, handle).await;
+            };
+            let is_same = |was: &Object| {
+                server
+                    .replica
+                    .store()
+                    .get(&was.key)
+                    .is_ok_and(|now| now.is_some_and(|it| it.version() == was.version()))
+            };
+            let has_advanced = || !original.iter().chain([&copy]).all(is_same);
+            let step = async {
+                follow_existing(server, &copy.key, handle).await?;
+                self.check_step(server, original.as_ref(), (&copy.key, &replaced.terms.name)).await?;
+                let begun = Instant::now();
+                while !has_advanced() && begun.elapsed() < STEP_MAX {
+                    stand_in(server, &copy.key).await;
+                    sleep(POLL_INTERVAL).await;
+                }
+                Err::<(), _>(ApiError::new(
+                    504,
+                    format!("the member of {} has not continued within {} s", copy.key, STEP_MAX.as_secs()),
+                ))
+            };
+            step.await.or_else(|error| if has_advanced() { Ok(()) } else { Err(error) })?;
         }
-        change::wait_until_gone(server, &(old.key.clone(), Some(old.uid))).await.map_err(left())?;
-        // The member of the copy takes the same steps, and may be first. One of an earlier release takes none.
-        let key = Key { name: name.clone(), ..copy.clone() };
-        if let Err(error) = resume(server, caller, copy).await
-            && !matches!(server.replica.store().get(copy), Ok(None))
-        {
-            return Err(left()(error));
+    }
+
+    /// Fails if the next step of the member would be refused.
+    async fn check_step(
+        &self,
+        server: &ServerCore,
+        original: Option<&Object>,
+        (copy, name): (&Key, &str),
+    ) -> Result<(), ApiError> {
+        match original {
+            Some(it) if it.phase == Phase::Deleting => {
+                change::wait_until_gone(server, &(it.key.clone(), Some(it.uid))).await
+            }
+            Some(it) => {
+                refuse_protected(server, it)?;
+                change::check(server, &it.key, &|key, known| of_deletion(key, copy, known), &|request| {
+                    lxd::delete_replaced(request, &self.old, copy)
+                })
+            }
+            None if copy.name == name => Ok(()),
+            None => change::check(server, copy, &|key, known| read_set::of_rename(key, name, known), &|request| {
+                lxd::rename_instance(request, name)
+            }),
         }
-        follow_existing(server, &key, handle).await?;
-        resume(server, caller, &key).await?;
-        follow_existing(server, &key, handle).await
     }
 
     /// Deletes the copy of a replacement that has failed, if it is still there.
@@ -168,10 +216,10 @@ impl Replacement {
 
 /// Refuses to replace an instance that a copy is about to replace, as when a client repeats a move after a crash.
 fn refuse_second(server: &ServerCore, old: &Object) -> Result<(), ApiError> {
-    let is_due = |it: ReplacedInstance| it.original == predecessor(old) && it.generation == old.generation;
+    let is_due = |it: ReplacedInstance| it.original == predecessor(old) && it.terms.generation == old.generation;
     let instances = server.replica.store().list(old.key.kind.as_str()).map_err(store_failed)?;
     let mut copies = instances.iter().filter(|it| it.phase != Phase::Deleting);
-    let Some(Object { key, .. }) = copies.find(|it| InstanceIdentity::replaced_by(&it.spec).is_some_and(is_due)) else {
+    let Some(Object { key, .. }) = copies.find(|it| ReplacedInstance::of(&it.spec).is_some_and(is_due)) else {
         return Ok(());
     };
     Err(ApiError::conflict(format!(
@@ -180,58 +228,62 @@ fn refuse_second(server: &ServerCore, old: &Object) -> Result<(), ApiError> {
     )))
 }
 
-/// Deletes an instance that is still as it was `read`, now that its copy is whole.
-async fn delete_original(server: &ServerCore, caller: &Caller, read: &Object, copy: &Key) -> Result<(), ApiError> {
-    let extent = |key: &Key, known: &PartialState| {
-        let mut reads = read_set::of_rename(key, &copy.name, known);
-        reads.keys.insert(copy.clone());
-        reads
-    };
-    let path = place::path(read.key.project.clone(), &read.key.name);
-    change::begin(server, caller, &path, &extent, |request| lxd::delete_replaced(request, read, copy)).await.map(drop)
+fn refuse_protected(server: &ServerCore, old: &Object) -> Result<(), ApiError> {
+    match View::new(&server.replica)?.is_protected(old)? {
+        true => Err(ApiError::bad_request(format!("{} is protected: unset security.protection.delete first", old.key))),
+        false => Ok(()),
+    }
 }
 
-/// The replaced instance, under its present name.
-fn original(server: &ServerCore, replaced: &Predecessor) -> Result<Option<Object>, ApiError> {
-    let instances = server.replica.store().list(replaced.key.kind.as_str()).map_err(store_failed)?;
-    Ok(instances.into_iter().find(|it| data::includes(it, &replaced.key, replaced.uid)))
+/// The read set for the deletion of an instance that `copy` replaces.
+fn of_deletion(key: &Key, copy: &Key, known: &PartialState) -> ReadSet {
+    let mut reads = read_set::of_rename(key, &copy.name, known);
+    reads.keys.insert(copy.clone());
+    reads
 }
 
 fn predecessor(instance: &Object) -> Predecessor {
     Predecessor { key: instance.key.clone(), uid: instance.uid }
 }
 
-/// Takes the next step for a whole copy. An original that was changed, started or protected since stays, and so does the copy.
+/// Takes the next step for a whole copy: deletes the original, then gives the copy its name, then its addresses. If a person
+/// has used either since the copy, both stay until one is deleted.
 ///
 /// # Errors
 /// When the step has to be tried again.
-pub async fn advance(server: &ServerCore, caller: &Caller, copy: &Object) -> Result<(), ApiError> {
-    let Some(replaced) = InstanceIdentity::replaced_by(&copy.spec) else { return Ok(()) };
-    let Some(original) = original(server, &replaced.original)? else { return resume(server, caller, &copy.key).await };
-    let is_unchanged = (original.uid, original.generation) == (replaced.original.uid, replaced.generation);
-    if !is_unchanged || View::new(&server.replica)?.is_protected(&original)? {
+pub async fn advance(server: &ServerCore, copy: &Object) -> Result<(), ApiError> {
+    let Some(ReplacedInstance { original: read, terms }) =
+        ReplacedInstance::of(&copy.spec).filter(|_| copy.is_converged())
+    else {
+        return Ok(());
+    };
+    let (caller, path) =
+        (Caller::Member(server.replica.node().name.clone()), |key: &Key| place::path(key.project.clone(), &key.name));
+    let has_name = terms.name == copy.key.name;
+    let is_unused = copy.spec.text("state").is_empty() && (has_name || data::predecessors(copy).is_empty());
+    let instances = server.replica.store().list(read.key.kind.as_str()).map_err(store_failed)?;
+    let Some(original) = instances.iter().find(|it| data::includes(it, &read.key, read.uid)) else {
+        return match is_unused && !has_name {
+            true => rename::begin(server, &caller, &copy.key, &terms.name).await.map(drop),
+            false => change::begin(server, &caller, &path(&copy.key), &read_set::of_snapshots, lxd::take_over)
+                .await
+                .map(drop),
+        };
+    };
+    let is_unchanged = (original.uid, original.generation) == (read.uid, terms.generation);
+    if !is_unused || !is_unchanged || View::new(&server.replica)?.is_protected(original)? {
         return Ok(());
     }
-    match delete_original(server, caller, &original, &copy.key).await {
+    let extent = |key: &Key, known: &PartialState| of_deletion(key, &copy.key, known);
+    match change::begin(server, &caller, &path(&original.key), &extent, |request| {
+        lxd::delete_replaced(request, original, &copy.key)
+    })
+    .await
+    {
         // A refusal ends only with a change of one of both, which wakes the loop.
         Err(error) if error.status < 500 => Ok(()),
-        outcome => outcome,
+        outcome => outcome.map(drop),
     }
-}
-
-/// Takes the next step for a copy whose original is gone: gives it its name, or else its addresses.
-async fn resume(server: &ServerCore, caller: &Caller, copy: &Key) -> Result<(), ApiError> {
-    let stored = server.replica.store().get(copy).map_err(store_failed)?;
-    let replaced = stored.and_then(|it| InstanceIdentity::replaced_by(&it.spec));
-    let Some(ReplacedInstance { original: old, name, .. }) = replaced else { return Ok(()) };
-    if original(server, &old)?.is_some() {
-        return Ok(());
-    }
-    if copy.name != name {
-        return rename::begin(server, caller, copy, &name).await.map(drop);
-    }
-    let path = place::path(copy.project.clone(), &name);
-    change::begin(server, caller, &path, &read_set::of_snapshots, lxd::take_over).await.map(drop)
 }
 
 /// What a request could say of an instance.
@@ -243,15 +295,21 @@ fn settings_of(instance: &InstanceSpec) -> Result<Spec, ApiError> {
 }
 
 /// The other fields that a copy takes over.
-fn carried(identity: InstanceIdentity, (old, instance): (&Object, &InstanceSpec), name: &str) -> Spec {
-    let replaces = Some(ReplacedInstance {
-        original: predecessor(old),
-        generation: old.generation,
-        name: name.to_owned(),
-        lineage: data::through(old),
-    });
-    let identity = InstanceIdentity { is_waiting: true, replaces, ..identity };
-    let mut fields = Spec([(InstanceIdentity::FIELD.to_owned(), json!(identity))].into_iter().collect_map());
+fn carried(
+    server: &ServerCore,
+    mut identity: InstanceIdentity,
+    (old, instance): (&Object, &InstanceSpec),
+    name: &str,
+) -> Spec {
+    let (mut fields, terms) = (
+        Spec::default(),
+        ReplacementTerms { generation: old.generation, name: name.to_owned(), lineage: data::through(old) },
+    );
+    match retires(&server.replica) {
+        true => FollowUp::Replaces { key: old.key.clone(), uid: old.uid, terms: Some(terms) }.write(&mut fields),
+        false => identity.replaces = Some(ReplacedInstance { original: predecessor(old), terms }),
+    }
+    fields.0.insert(InstanceIdentity::FIELD.to_owned(), json!(InstanceIdentity { is_waiting: true, ..identity }));
     instance.root_volume.write(&mut fields);
     fields.0.extend(instance.from_backup.iter().map(|from| (FROM_BACKUP.to_owned(), json!(from))));
     fields

@@ -67,8 +67,7 @@ impl Tried {
     fn roll_back(&self, site: &mut Site) -> Vec<String> {
         let open = OpenApply::of(site.world.object("trial/apply").clone()).expect("it is open");
         for attempts_left in (0..50).rev() {
-            let recorded =
-                self.applies.iter().cloned().map(|[before, written]| RecordedApply::on_trial(before, written));
+            let recorded = self.applies.iter().cloned().map(|[before, written]| RecordedApply::open(before, written));
             let undo = open.undo(recorded.collect(), BTreeSet::new());
             let state = site.world.state().part(&|known| undo.0.read_set(known));
             let input = RollbackInput {

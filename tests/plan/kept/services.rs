@@ -21,7 +21,12 @@ pub fn repository() -> BackupRepository {
 
 /// One round of replication.
 pub async fn replicate(volume: &DesiredVolume, from: &Host, to: &Host) -> Result<ReplicaContent, HostError> {
-    let wanted = [WantedVolume { volume: volume.clone(), pieces: [].into(), format: None }];
+    let wanted = [WantedVolume {
+        volume: volume.clone(),
+        pieces: [].into(),
+        format: None,
+        receiver: seedbed_host::replication::PieceReceiver::Standby,
+    }];
     let stream = from.replicas.send(&wanted, None).await?;
     Ok(to.replicas.receive(std::slice::from_ref(&volume.id), stream, &StepContext::detached()).await?.remove(0))
 }

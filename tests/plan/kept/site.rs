@@ -175,7 +175,7 @@ impl Site {
         let mut complete =
             self.world.state().of_kind("storage-volume").filter(|it| it.has_arrived() && it.phase != Phase::Deleting);
         let found = complete.find_map(|copy| match FollowUp::of(&copy.spec)? {
-            FollowUp::Replaces { key, uid } => Some((copy.clone(), key, uid)),
+            FollowUp::Replaces { key, uid, .. } => Some((copy.clone(), key, uid)),
             _ => None,
         });
         drop(complete);

@@ -5,7 +5,6 @@ mod lineage;
 mod pool;
 mod replica;
 mod session;
-mod stream;
 
 pub use pool::ZfsPool;
 pub use replica::ZfsReplica;

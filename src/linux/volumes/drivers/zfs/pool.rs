@@ -20,8 +20,8 @@ const NAME_MAX: usize = 200;
 /// The snapshot of an image that its clones have as their origin, as in LXD.
 const OF_IMAGE: &str = "readonly";
 
-/// The snapshot of a volume while it is sent to another member.
-pub const IN_TRANSFER: &str = "transfer";
+/// A snapshot that release 0.3.0 may have left of an interrupted transfer.
+const IN_TRANSFER: &str = "transfer";
 
 /// A `zfs` pool.
 pub struct ZfsPool {
