@@ -61,11 +61,10 @@ expect 4 'check of offsite has been failing' seedbed backup status
 cp -r whole/. repository/data
 
 section "a scheduled check finds that the repository is whole again"
-echo "backup_targets: [{name: offsite, repository: $LAB/repository, check_schedule: '* * * * *'}]" >schedule.yaml
-expect 0 '' seedbed apply --merge schedule.yaml
-is_checked() { ! { seedbed backup status 2>&1 || true; } | grep 'check of offsite has been failing'; }
+offsite "check_schedule: '* * * * *'" && apply
+is_checked() { ! { seedbed backup status 2>&1 || true; } | grep 'check of offsite has been failing' >/dev/null; }
 within 180 is_checked
-sed "s/'.*'/'@never'/" schedule.yaml | expect 0 '' seedbed apply --merge -
+offsite && apply
 
 section "a second cluster refuses a damaged repository, and only reads when it is told so"
 export SEEDBED_DIR=$LAB/node2
