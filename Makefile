@@ -150,15 +150,19 @@ debian: packages toolchain
 
 # The tutorial with real nginx and PostgreSQL, and the tests that need the program `sops`. Some minutes.
 .PHONY: service service-image service-quick
-service: service-image
+service: service-image test-program
+	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts services/commits
 	PATH="$(CURDIR)/target/sops/bin:$$PATH" tests/cargo test --test cluster service:: -- --skip drill:: --ignored --nocapture --test-threads 1
 
 service-quick: test-program
-	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts services/files
+	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts services/files services/network
 
 service backups bench-backups service-image: PACKAGES += mmdebstrap age
-service-image: packages toolchain
+.PHONY: sops
+sops: packages
 	test -x target/sops/bin/sops || command -v sops || micromamba create -y -p target/sops -c conda-forge go-sops
+
+service-image: sops toolchain
 	test -f target/service.squashfs || tests/cluster/images/debian-root target/service.squashfs nginx-light,postgresql,fcgiwrap,systemd-resolved
 
 # The play of examples/ansible forms a cluster.

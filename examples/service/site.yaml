@@ -57,10 +57,10 @@ instances:
     /etc/shop/password:
       secret: {sops: secrets.env, key: db}
       uid: 33                      # www-data
-  health: {http: {path: /}, interval: 2s, grace: 30s}
+  health: {http: {path: /}, interval: 2s, timeout: 3s, grace: 30s, min_healthy: 10s, announce: true}
 
 - name: proxy
-  after: [web]
+  after: ["web:1"]
   image: shop
   profiles: [shop]
   state: running
@@ -71,6 +71,4 @@ instances:
     /etc/nginx/nginx.conf:
       from: proxy/nginx.conf
       on_change: [systemctl, reload, nginx]
-    /etc/systemd/system/nginx.service.d/retry.conf:     # nginx resolves the names once, and DHCP may be slower
-      content: "[Service]\nRestart=on-failure\nRestartSec=3\n"
-  health: {http: {path: /}}
+  health: {http: {path: /}, interval: 2s, timeout: 3s, grace: 30s}

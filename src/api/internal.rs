@@ -73,6 +73,8 @@ pub const AUDIT: &str = "/internal/audit";
 pub const INSTANCES: &str = "/internal/instances";
 /// Which instances of a member others may not start after yet.
 pub const UNREADY: &str = "/internal/unready";
+/// The instances of a member that the names of their counts announce.
+pub const ANNOUNCED: &str = "/internal/announced";
 /// How much the instances and volumes of a member hold.
 pub const SIZES: &str = "/internal/sizes";
 /// The files of images on a member. A fingerprint follows, and one of its files.

@@ -82,11 +82,11 @@ pub enum Verb {
     #[command(subcommand, hide = true)]
     Pull(file::PullVerb),
     /// Start instances
-    Start(power::InstancesArgs),
+    Start(power::StartArgs<power::InstancesArgs>),
     /// Stop instances
     Stop(power::StopArgs),
     /// Restart instances
-    Restart(power::StopArgs),
+    Restart(power::StartArgs<power::StopArgs>),
     /// Freeze instances
     Pause(power::InstancesArgs),
     /// Delete instances with everything in them

@@ -115,6 +115,7 @@ fn cluster_services(
             peers: Arc::clone(peers),
             containers,
             probes: Arc::clone(&probes),
+            waived: seedbed_host::NameMarks::default(),
         }),
         probes,
         backup_catalog: Arc::new(StoredTargets(Arc::clone(replica))),

@@ -92,6 +92,9 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
         why = store_stopped(daemon.server()) => Err(DaemonError::Stopped(why)),
     };
     tracing::info!("stopping");
+    let probes = Arc::clone(&daemon.server().cluster.probes);
+    let leaving: Vec<String> = probes.announced().into_iter().filter(|_| is_halting).map(|(name, ..)| name).collect();
+    let _until_it_has_stopped = probes.drain(&leaving).await;
     if is_halting {
         seedbed_replication::hand_over(&daemon.replication).await;
     }

@@ -26,6 +26,8 @@ pub enum BridgePart {
     Relay(bool),
     /// What it asks them: the server for each domain name. Without a relay there is nothing to do.
     Names(BTreeMap<String, Ipv4Addr>),
+    /// The domain names that it resolves to several instances.
+    Counts(BTreeMap<String, Vec<IpAddr>>),
 }
 
 impl BridgePart {
@@ -43,6 +45,7 @@ impl BridgePart {
             Self::Tunnels(_) => Self::Tunnels(Vec::new()),
             Self::Relay(_) => Self::Relay(false),
             Self::Names(_) => Self::Names(BTreeMap::new()),
+            Self::Counts(_) => Self::Counts(BTreeMap::new()),
         }
     }
 }
@@ -56,6 +59,7 @@ impl fmt::Display for BridgePart {
             Self::Forward(listen, _) => write!(f, "the forward of {listen}"),
             Self::Tunnels(_) => f.write_str("the tunnels"),
             Self::Relay(_) => f.write_str("DNS between members"),
+            Self::Counts(_) => f.write_str("the names of counts"),
             Self::Names(_) => f.write_str("the names of instances on other members"),
         }
     }

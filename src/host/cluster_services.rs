@@ -61,6 +61,11 @@ impl Retirements for NoSource {
 pub trait Prerequisites: Send + Sync {
     /// Why an instance that starts `after` these names may not start now; `None` when it may.
     fn unmet<'a>(&'a self, instance: &'a Key, after: &'a [String]) -> HostFuture<'a, Option<String>>;
+
+    /// Lets an instance of this member start without them, until the token is dropped.
+    fn waive(&self, _instance: &Key) -> Arc<()> {
+        Arc::default()
+    }
 }
 
 impl Prerequisites for NoSource {

@@ -65,7 +65,7 @@ pub use images::{
     ImageTemplate, ImageUpload, Images, NoSource,
 };
 pub use link::{Counters, Lease, Link, LinkAddress, Mac, MacError, Reach, Reservation};
-pub use locks::{Held, Locks};
+pub use locks::{Held, Locks, NameMarks};
 pub use metadata::{MetadataFile, MetadataFiles, metadata_of};
 pub use network::{
     BridgeFacts, BridgeMedium, BridgeStep, DesiredBridge, Dhcp4, Dns, FamilyRules, Filter, HostNetwork, Mode6, Nat,

@@ -36,6 +36,26 @@ impl Locks {
     }
 }
 
+/// Marks on names. Each lasts as long as one of its tokens.
+#[derive(Default)]
+pub struct NameMarks(parking_lot::Mutex<BTreeMap<String, std::sync::Weak<()>>>);
+
+impl NameMarks {
+    /// Marks a name.
+    pub fn mark(&self, name: &str) -> Arc<()> {
+        let mut all = self.0.lock();
+        all.retain(|_, token| token.strong_count() > 0);
+        let token = all.get(name).and_then(std::sync::Weak::upgrade).unwrap_or_default();
+        all.insert(name.to_owned(), Arc::downgrade(&token));
+        token
+    }
+
+    /// Whether a name is marked.
+    pub fn has(&self, name: &str) -> bool {
+        self.0.lock().get(name).is_some_and(|token| token.strong_count() > 0)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;

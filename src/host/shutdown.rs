@@ -3,6 +3,7 @@
 use futures_util::future::try_join_all;
 
 use super::{ContainerStep, DesiredContainer, Host, HostError, Power, VolumeId};
+use crate::MemberServices;
 
 /// Asks a container to end, and kills it when its shutdown timeout is over.
 pub async fn shut_down(host: &Host, container: &DesiredContainer) -> Result<(), HostError> {
@@ -16,8 +17,13 @@ pub async fn shut_down(host: &Host, container: &DesiredContainer) -> Result<(), 
 }
 
 /// Shuts down every container that runs with a volume.
-pub async fn shut_down_users(host: &Host, volume: &VolumeId) -> Result<(), HostError> {
+pub async fn shut_down_users(
+    MemberServices { host, cluster }: &MemberServices,
+    volume: &VolumeId,
+) -> Result<(), HostError> {
     let names = host.containers.users_of(volume);
+    let _until_they_have_stopped = cluster.probes.drain(&names).await;
+    names.iter().for_each(|name| cluster.probes.forget(name));
     let entries = host.containers.list().await?.into_iter().filter(|entry| names.contains(&entry.name));
     let users: Vec<_> =
         entries.map(|entry| DesiredContainer::bare(entry.name, entry.uid.unwrap_or_default())).collect();

@@ -7,7 +7,8 @@ use crate::data::Predecessor;
 use crate::instance::{InstanceIdentity, ReplacedInstance};
 use seedbed_model::{Generation, Key, Revision, Spec};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
+use std::borrow::Cow;
 
 /// The field of the spec.
 pub const FOLLOW_UP: &str = "follow_up";
@@ -77,12 +78,25 @@ pub struct InstanceTurn {
     /// The digest of the keys that it has read at its start, if they are known. A change back to them cancels the restart.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub started_with: Option<String>,
-    /// The health check that it keeps until it is due, if that is not the declared one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub earlier_health: Option<serde_json::Value>,
+    /// The values that it keeps until it is due. They may be secret.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<EarlierValue>,
     /// The rollouts and waves of the unfinished turns that this one has replaced. Their later waves wait for it too.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub replaced: Vec<(Revision, usize)>,
+}
+
+/// A value of an instance that an apply has changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EarlierValue {
+    /// The field of the spec.
+    pub field: String,
+    /// The key or the device in it, unless the field changes as a whole.
+    pub name: Option<String>,
+    /// The value before the apply.
+    pub was: Option<Value>,
+    /// The value of the apply. Any other one is a change by hand, which waits for no turn.
+    pub wrote: Option<Value>,
 }
 
 impl FollowUp {
@@ -121,6 +135,32 @@ impl InstanceTurn {
     /// Its own rollout and wave, and those that it has [replaced](Self::replaced).
     pub fn places(&self) -> impl Iterator<Item = (Revision, usize)> {
         self.replaced.iter().copied().chain([(self.rollout, self.wave)])
+    }
+
+    /// The spec that a member acts on: until its turn, an instance has its [earlier values](Self::earlier).
+    pub fn in_force(stored: &Spec) -> Cow<'_, Spec> {
+        let mut spec = Cow::Borrowed(stored);
+        for EarlierValue { field, name, was, wrote } in
+            Self::of(stored).filter(|it| !it.is_due).map(|it| it.earlier).unwrap_or_default()
+        {
+            let fields = &mut spec.to_mut().0;
+            let (map, name) = match name {
+                Some(name) => (fields.entry(field).or_insert_with(|| json!({})).as_object_mut(), name),
+                None => (Some(fields), field),
+            };
+            if let Some(map) = map.filter(|map| map.get(&name) == wrote.as_ref()) {
+                map.remove(&name);
+                map.extend(was.map(|value| (name, value)));
+            }
+        }
+        spec
+    }
+
+    /// Removes from the turn in a spec what repeats the values of its instance.
+    pub fn hide_values(spec: &mut Spec) {
+        Self::of(spec)
+            .into_iter()
+            .for_each(|turn| Self { started_with: None, earlier: Vec::new(), ..turn }.write(spec));
     }
 
     /// The image of the rebuild that waits in a stored spec.

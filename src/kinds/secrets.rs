@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use seedbed_model::{Code, Finding, Object, SecretReference, Severity, Spec};
+use seedbed_model::{Code, Finding, Object, Revision, SecretReference, Severity, Spec};
 use serde_json::{Map, Value};
 
 use super::declared_object::DeclaredObject;
@@ -193,6 +193,13 @@ pub fn only_marks(declaration: Option<&Spec>) -> Option<Spec> {
     let mut marks = Spec::default();
     mark(&mut marks, declaration.into_iter().flat_map(marked).map(str::to_owned));
     (!marks.0.is_empty()).then_some(marks)
+}
+
+/// The marks that the snapshot of this request has kept with the values of its instance.
+pub fn of_snapshot(instance: &Spec, request: Revision) -> impl Iterator<Item = String> {
+    let all = instance.0.get("snapshots").and_then(Value::as_object).into_iter().flat_map(Map::values);
+    let marks = all.filter(move |it| it["request"] == request.0).filter_map(|it| it["instance"][SECRETS].as_array());
+    marks.flatten().filter_map(Value::as_str).map(str::to_owned)
 }
 
 /// The last declaration of an object, unless that has [only marks](only_marks).

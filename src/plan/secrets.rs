@@ -39,7 +39,8 @@ pub fn unresolved(spec: &Spec) -> Vec<Problem> {
             .helping("apply the manifest with `seedbed apply`, or from a source")
     };
     let keys = spec.config_entries().filter(|(_, value)| is_encrypted(value)).map(|(key, _)| refusal(&["config", key]));
-    let is_unread = |file: &DeclaredFile| file.from.is_some() || file.secret.as_deref().is_some_and(is_encrypted);
+    let is_unread =
+        |file: &DeclaredFile| file.from.is_some() || file.secret.as_ref().is_some_and(|it| is_encrypted(it.reveal()));
     keys.chain(files::of(spec).iter().filter(|(_, file)| is_unread(file)).map(|(path, _)| refusal(&[FILES, path])))
         .collect()
 }

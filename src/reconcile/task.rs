@@ -112,7 +112,7 @@ impl Decider<'_> {
         let kind = (self.registry)(object.key.kind.as_str());
         let actor = kind.map_or(Actor::Unknown, |kind| kind.actuator().map_or(Actor::Nothing, Actor::Node));
         let inputs = match actor {
-            Actor::Node(node) => kinds::inputs_of(node, (&object.key, &object.spec), self.me, get)?,
+            Actor::Node(node) => kinds::inputs_of(node, (&object.key, &local.spec), self.me, get)?,
             Actor::Nothing | Actor::Unknown => Inputs::default(),
         };
         let inputs = inputs.moving(object.is_moving() && kind.is_some_and(|kind| !kind.handling().moves));

@@ -7,14 +7,13 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use crate::info::Info;
-use crate::mapping;
 use crate::records::digests::{self, digest, leaves, restored};
 use crate::records::inventory::{Inventory, declarations};
 use crate::snapshot::ServerSnapshot;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
-use crate::state;
 use crate::state::server_keys::default_of;
 use crate::state::service::{CHANGED, known_text};
+use crate::{mapping, state};
 use seedbed_api::{DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, PendingItem, UnknownMember};
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{FILES, files::CONTENT};
@@ -175,7 +174,7 @@ impl DriftComparison<'_> {
             let now = match found.get(key, path)? {
                 GuestFile::Missing => None,
                 GuestFile::Regular { text, .. } if is_compared && known_text(text, written).is_none() => Some(CHANGED),
-                GuestFile::Other if is_compared => Some(CHANGED),
+                GuestFile::Symlink(_) | GuestFile::Directory if is_compared => Some(CHANGED),
                 _ => return None,
             };
             Some(item(key, format!("{FILES}.{path}"), [Some("as applied"), now].map(|it| it.map(str::to_owned)), false))

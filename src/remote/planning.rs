@@ -9,18 +9,23 @@ use crate::info::Info;
 use crate::link::ServerLink;
 use crate::records::inventory::{Inventory, add_source};
 use crate::records::undo::HistoryKey;
-use crate::snapshot::guest_files::GuestFiles;
+use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::snapshot::{ServerSnapshot, users};
+use crate::state::past::{self, ServerPast};
+use crate::state::service::stored_key;
 use crate::{mapping, product, refusals, restarts, state};
 use seedbed_api::PlanRequest;
+use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
+use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
 use seedbed_model::{
     Change, ClusterState, Code, CollectMap as _, Command, Desired, Finding, Key, Severity, SyncPolicy, Timestamp,
 };
 use seedbed_plan::{
-    Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd, select,
+    Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd,
+    roll_back_for_lxd, select,
 };
 use seedbed_sync::TargetError;
 
@@ -30,14 +35,82 @@ const AUTO: &str = "auto";
 /// What a plan needs besides the lists of a server.
 #[derive(Default)]
 pub struct FurtherInput {
-    files: GuestFiles,
-    history_key: Option<HistoryKey>,
+    pub files: GuestFiles,
+    /// Only for a rollback.
+    past: Option<ServerPast>,
+    /// Whether that leaves out what it cannot undo.
+    is_partial: bool,
 }
 
 impl FurtherInput {
-    pub async fn read(link: &ServerLink, request: &PlanRequest, snapshot: &ServerSnapshot) -> Self {
-        let history_key = request.back_to.and_then(|_| HistoryKey::read(link.history_key.as_deref()?));
-        Self { files: link.declared_files(&request.desired, snapshot).await, history_key }
+    /// `undone` is the record of an apply that has failed its trial.
+    pub async fn read(
+        link: &ServerLink,
+        (request, undone): (&PlanRequest, Option<&PriorObjects>),
+        snapshot: &ServerSnapshot,
+    ) -> Result<Self, TargetError> {
+        if request.back_to.is_none() && undone.is_none() {
+            return Ok(Self { files: link.declared_files(&request.desired, snapshot).await, ..Self::default() });
+        }
+        let (inventory, key) = (Inventory::of(snapshot)?, link.history_key.as_deref().and_then(HistoryKey::read));
+        let mut state = inventory.state(snapshot, &request.desired);
+        inventory.add_ids(&mut state);
+        let recorded =
+            request.back_to.map(|revision| past::since(revision, (&inventory, key.as_ref()), &state)).transpose()?;
+        let mut past = past::before(recorded.into_iter().flatten().chain(undone.cloned()).collect(), &state);
+        for (key, paths) in &mut past.absent {
+            for (path, command) in std::mem::take(paths) {
+                let is_there = !matches!(
+                    GuestFile::read(&link.client, key, &path).await,
+                    GuestFile::Missing | GuestFile::Directory
+                );
+                paths.extend(is_there.then_some((path, command)));
+            }
+        }
+        let files = link.declared_files(&past.objects.desired(&state), snapshot).await;
+        Ok(Self { files, past: Some(past), is_partial: undone.is_some() })
+    }
+
+    /// The inventory, in which the paths that a rollback deletes have `delete: allow`.
+    pub fn inventory(&self, snapshot: &ServerSnapshot) -> Result<Inventory, TargetError> {
+        let mut inventory = Inventory::of(snapshot)?;
+        for (key, paths) in self.past.iter().flat_map(|it| &it.absent) {
+            let mut record = inventory.service(key);
+            record.files.deletable.extend(paths.clone());
+            inventory.set_service(key, record);
+        }
+        Ok(inventory)
+    }
+
+    fn revert(
+        &self,
+        past: &ServerPast,
+        (snapshot, inventory): (&ServerSnapshot, &Inventory),
+        state: &mut ClusterState,
+        context: &Context<'_>,
+    ) -> Result<(Plan, Vec<Finding>), TargetError> {
+        let (mut earlier, mut findings, rng) =
+            (past.objects.desired(state), past.warnings.clone(), &mut SeededRng::new(0));
+        refusals::unknown_members(&earlier, state, snapshot)?;
+        state::server_keys::add_defaults(state, &earlier, &snapshot.info);
+        earlier.objects.retain(|key, it| {
+            [FILES, HEALTH, AFTER].iter().any(|field| it.spec.0.contains_key(*field))
+                || past.absent.contains_key(&stored_key(key, &it.spec, |key| state.get(key).is_some()))
+        });
+        state::service::add(state, &earlier, (inventory, &self.files));
+        let plan = if self.is_partial {
+            let rollback = roll_back_for_lxd(past.objects.clone(), state, context, rng).map_err(TargetError::barred)?;
+            findings.extend(rollback.left.iter().map(past::not_rolled_back));
+            rollback.plan
+        } else {
+            revert_for_lxd(&past.objects, state, context, rng)
+        };
+        findings.extend(
+            refusals::used_deletions(&plan, snapshot)
+                .into_iter()
+                .map(|(_, it)| Code::RevertCannotDelete.error(it.message)),
+        );
+        Ok((plan, findings))
     }
 }
 
@@ -45,12 +118,13 @@ impl FurtherInput {
 pub fn plan(
     request: &PlanRequest,
     snapshot: &ServerSnapshot,
-    FurtherInput { files, history_key }: &FurtherInput,
+    further @ FurtherInput { files, .. }: &FurtherInput,
 ) -> Result<(Plan, ClusterState), TargetError> {
     let server = snapshot.info.display_name();
     refuse_options(request, &server)?;
     let mode = if request.merge { Mode::Merge } else { Mode::Declarative };
-    let (desired, inventory) = (state::declared::fitted(request.desired.clone(), snapshot), Inventory::of(snapshot)?);
+    let (desired, inventory) =
+        (state::declared::fitted(request.desired.clone(), snapshot), further.inventory(snapshot)?);
     let mut state = inventory.state(snapshot, &desired);
     state::service::add(&mut state, &desired, (&inventory, files));
     add_virtual_features(&mut state, &snapshot.info);
@@ -72,6 +146,7 @@ pub fn plan(
     let extensions = ServerExtensions { name: server, extensions: snapshot.info.extensions.clone(), is_seedbed: false };
     findings.extend(lacking(desired, &[extensions], Severity::Error));
     findings.extend(refusals::impossible(desired, snapshot));
+    findings.extend(state::service::recorded_commands(desired, &inventory));
 
     // What is left out is declared nevertheless, so nothing is pruned.
     let prune =
@@ -79,16 +154,12 @@ pub fn plan(
     let sync_policy = SyncPolicy { prune, ..request.sync_policy.clone() };
     let (here, liveness) = (snapshot.here(), state::liveness(snapshot));
     let context = Context { here: &here, liveness: &liveness, mode, sync_policy: Some(&sync_policy) };
-    let plan = match request.back_to {
+    let plan = match &further.past {
         None => without_used_deletions(desired, &state, &context, snapshot),
-        Some(revision) => {
-            let (past, warnings) = state::past::at(revision, (&inventory, history_key.as_ref()), &state)?;
-            let earlier = past.desired(&state);
-            refusals::unknown_members(&earlier, &state, snapshot)?;
-            state::server_keys::add_defaults(&mut state, &earlier, &snapshot.info);
-            let plan = revert_for_lxd(&past, &state, &Context { sync_policy: None, ..context }, &mut SeededRng::new(0));
-            let used = refusals::used_deletions(&plan, snapshot).into_iter();
-            findings.extend(used.map(|(_, it)| Code::RevertCannotDelete.error(it.message)).chain(warnings));
+        Some(past) => {
+            let (plan, more) =
+                further.revert(past, (snapshot, &inventory), &mut state, &Context { sync_policy: None, ..context })?;
+            findings.extend(more);
             plan
         }
     };

@@ -51,6 +51,14 @@ pub fn with_failures(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[K
             snapshot.at,
         )
     });
+    let unfinished = inventory
+        .open
+        .by
+        .iter()
+        .filter(|_| keys.is_empty() && inventory.open.unwritten.is_empty() && inventory.open.is_unfinished);
+    let unwritten = unwritten.chain(
+        unfinished.map(|by| (Key::server(), format!("an apply ({by}) is still running, or was killed"), snapshot.at)),
+    );
     let unchecked = inventory.entries().map(|(key, _)| key).filter(|key| inventory.service(key).awaits_health);
     let unchecked = unchecked.filter(|key| started_at(snapshot, key).is_some()).map(|key| {
         (key, "its health check has not passed since an apply changed it: apply its manifest".to_owned(), snapshot.at)

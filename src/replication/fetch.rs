@@ -124,7 +124,7 @@ pub async fn answer(service: &Arc<ReplicationService>, mut request: IncrementReq
         let IncrementRequest { volumes, container, leaving } = &request;
         let leaving = || volumes.iter().filter(|_| leaving.is_some()).map(|it| &it.volume.id);
         for volume in leaving() {
-            shut_down_users(&host, volume).await.map_err(failed)?;
+            shut_down_users(&service.server.services(), volume).await.map_err(failed)?;
         }
         // The standby and the next member then have the same piece, as the base of their first round.
         if let Some(record) =

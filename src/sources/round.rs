@@ -132,6 +132,7 @@ impl Round<'_> {
         // The cluster has found every object that the files name without declaring it.
         findings.retain(|finding| finding.code != Code::UndeclaredReference);
         findings.splice(0..0, accepted.notes.iter().cloned());
+        findings.splice(0..0, trial.iter().filter(|it| it.reason == name).flat_map(Trial::warnings));
         if let Some(status) = trial.and_then(|it| outcome::on_trial(&it, &name, status.clone(), now)) {
             return (Verdict::Good, with_findings(status, findings), false);
         }
@@ -147,8 +148,16 @@ impl Round<'_> {
             0 => String::new(),
             count => format!("; {count} {words}"),
         };
-        let message =
-            format!("{name} is in force{}{}", count(Code::NotPruned, "not pruned"), count(Code::Held, "held"));
+        let untried = self
+            .trial()
+            .filter(|it| it.reason == name && !it.untried.is_empty())
+            .map(|it| format!("; {} not tried", it.untried.len()));
+        let message = format!(
+            "{name} is in force{}{}{}",
+            count(Code::NotPruned, "not pruned"),
+            count(Code::Held, "held"),
+            untried.unwrap_or_default()
+        );
         let message = with_unhealed(&message, withheld.iter().filter_map(|(key, why)| Some((key, why.stops()?))));
         // A repeated round that has changed nothing is not a new success.
         let is_again = (is_repair || is_open(&status.findings)) && revision.is_none() && status.message == message;

@@ -1,7 +1,9 @@
 //! The status of one object on one member.
 
 use seedbed_kinds::follow_up::InstanceTurn;
-use seedbed_model::{ConditionState, MemberName, Object, Phase, PlacementPhase, ReasonCode, Timestamp};
+use seedbed_model::{
+    ConditionState, MemberName, Object, Phase, PlacementPhase, PlacementPolicy, ReasonCode, Timestamp,
+};
 use seedbed_plan::membership::has_only_copy;
 
 /// The state of what a stopped rollout has not reached.
@@ -51,12 +53,17 @@ impl Cell {
     pub fn of(object: &Object, member: &MemberName, silent_since: Option<Timestamp>, is_stopped: bool) -> Option<Self> {
         let has_not_begun = object.management.waves.as_ref().is_some_and(|waves| waves.kept.contains_key(member));
         let placement = object.placements.get(member)?;
-        let is_settled = placement.observed == object.generation
+        // Nothing shows that an instance on a silent member still runs.
+        let is_unseen = silent_since.is_some() && object.placement_policy == PlacementPolicy::One;
+        let is_settled = !is_unseen
+            && !object.is_lost()
+            && placement.observed == object.generation
             && placement.phase == PlacementPhase::Created
             && !placement.lacks_health();
         let condition = &placement.condition;
         let state = match silent_since {
             Some(_) => State::Offline,
+            None if object.is_lost() => State::Stalled,
             None if object.phase == Phase::Pending => State::Defined,
             None if has_not_begun && is_stopped => State::Stopped,
             None if placement.observed < object.generation => State::Waiting,

@@ -6,6 +6,7 @@ mod notice;
 pub mod problems;
 pub mod source_health;
 pub mod upgrade;
+mod verdict;
 mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,13 +16,14 @@ use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::{self as kinds, Export};
 use seedbed_model::{
     CollectMap as _, Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase,
-    Placement, PlacementPolicy, ReasonCode, Revision, Timestamp, natural_order,
+    PlacementPolicy, ReasonCode, Revision, Timestamp, natural_order,
 };
 use seedbed_plan::RolloutProgress;
 
 pub use cell::{Cell, HELD_BACK, State};
 pub use notice::StatusNotice;
 pub use time::{DisplayTime, Skew, rfc3339, spoken};
+pub use verdict::ObjectVerdict;
 
 /// The objects of one answer of a daemon.
 #[derive(Clone, Debug)]
@@ -42,7 +44,7 @@ pub struct StatusView {
     pub conditions: MemberConditions,
     /// One row for each object.
     pub rows: Vec<Row>,
-    /// Further notices; only in a view of all objects.
+    /// Further notices. A view of some objects has only those of stalled sources among them.
     pub notices: Vec<StatusNotice>,
     /// The long steps of the members at these objects: see [`Self::with_steps`].
     pub steps: Vec<RunningStep>,
@@ -116,8 +118,10 @@ impl StatusView {
         let here = outdated.as_ref().map(|outdated| &outdated.member);
         let stopped = stopped_turns(&reply.objects, &silent);
         let replicated = replicas::complete(&reply.objects);
+        let mut notices = StatusNotice::of(&reply.objects, &reply.liveness);
         let row = |object| {
-            let row = Row::of(object, &silent, &waves).with_follow_up(object, &stopped);
+            let mut row = Row::of(object, &silent, &waves).with_follow_up(object, &stopped);
+            row.is_converged &= !notices.iter().any(|it| it.stalls(&row.key));
             replicas::note_replica(row, &replicated).known_on(here)
         };
         let rows = reply.objects.iter().filter(is_wanted).map(row).collect::<Vec<_>>();
@@ -126,7 +130,7 @@ impl StatusView {
         members.sort();
         members.dedup();
         members.sort_by_cached_key(|member| natural_order(member.as_str()));
-        let notices = if keys.is_empty() { StatusNotice::of(&reply.objects, &reply.liveness) } else { Vec::new() };
+        notices.retain(|it| keys.is_empty() || keys.iter().any(|key| it.stalls(key)));
         let log_faults = reply.log_faults.clone();
         let conditions = if keys.is_empty() { reply.conditions.clone() } else { MemberConditions::new() };
         let (revision, offline, steps) = (reply.revision, reply.offline.clone(), Vec::new());
@@ -199,28 +203,25 @@ impl Row {
         let waves = WaveProgress::of(object, progress);
         let is_stopped = waves.as_ref().is_some_and(|waves| waves.is_stopped);
         let cell = |member: &MemberName| Cell::of(object, member, silent.get(member).copied(), is_stopped);
+        let cells: BTreeMap<_, _> =
+            object.placements.keys().filter_map(|member| Some((member.clone(), cell(member)?))).collect_map();
         Self {
             key: object.key.clone(),
             phase: object.phase,
             generation: object.generation,
             is_record: object.placement_policy == PlacementPolicy::Record,
             is_known: true,
-            is_converged: object.is_converged() && !object.placements.values().any(Placement::lacks_health),
-            cells: object.placements.keys().filter_map(|member| Some((member.clone(), cell(member)?))).collect_map(),
+            is_converged: object.is_converged() && cells.values().all(|cell| cell.is_settled),
+            cells,
             waves,
         }
     }
 
     /// The status in one word.
     pub fn status(&self) -> &'static str {
-        let fails = |cell: &Cell| {
-            !cell.is_settled
-                && matches!(cell.state, State::Stalled | State::Reconciling)
-                && cell.reason != ReasonCode::Starting
-        };
         match self.phase {
             _ if !self.is_known => UNKNOWN,
-            Phase::Created if self.cells.values().any(fails) => DEGRADED,
+            Phase::Created if ObjectVerdict::of(self) == ObjectVerdict::Degraded => DEGRADED,
             phase => phase.status(),
         }
     }

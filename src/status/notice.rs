@@ -53,11 +53,18 @@ impl StatusNotice {
         matches!(self, Self::Source { status, .. } if status.state == SourceState::Stalled)
     }
 
+    /// Whether it says that of the source with this key.
+    pub(crate) fn stalls(&self, key: &Key) -> bool {
+        self.is_stalled_source() && matches!(self, Self::Source { name, .. } if *key == SourceKind::key(name))
+    }
+
     /// The notices for these objects. Some may be over: only a reader has a clock.
     pub fn of(objects: &[Object], heard: &BTreeMap<MemberName, LastSeen>) -> Vec<Self> {
         let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.key.kind.as_str() == kind);
         let members = of_kind(Key::MEMBER).filter(|member| member.phase == Phase::Created);
-        let members: Vec<MemberName> = members.map(|member| MemberName(member.key.name.clone())).collect();
+        // A reply with some of the objects lacks the members.
+        let members: Vec<MemberName> =
+            members.map(|member| MemberName(member.key.name.clone())).chain(heard.keys().cloned()).collect();
         let stuck = of_kind(SourceKind::KIND).filter_map(|object| {
             let record = objects.iter().find(|it| it.key == SourceStatus::key(&object.key.name));
             let status: SourceStatus = record.map(|record| record.spec.read()).transpose().ok()?.unwrap_or_default();

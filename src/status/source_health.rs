@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use super::{DEGRADED, HELD_BACK, Row, State, StatusView};
+use super::{DEGRADED, HELD_BACK, Row, StatusView};
+use crate::ObjectVerdict;
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::hold;
-use seedbed_model::{CollectMap as _, Key, Object, Phase, Timestamp, plural};
+use seedbed_model::{CollectMap as _, Key, Object, Timestamp, plural};
 
 /// The objects that sources own, with their status.
 pub struct SourceObjects {
@@ -58,12 +59,12 @@ impl SourceHealth {
     fn of(objects: &[(&Object, &Row)], held: &BTreeSet<Key>) -> Self {
         let mut health = Self { total: objects.len(), ..Self::default() };
         for (object, row) in objects {
-            *match row.is_converged {
-                _ if fails(object, row) => &mut health.failing,
-                _ if row.cells.values().any(|cell| cell.state == State::Stopped) => &mut health.held_back,
-                false => &mut health.progressing,
-                true if held.contains(&object.key) => &mut health.on_hold,
-                true => &mut health.healthy,
+            *match ObjectVerdict::of(row) {
+                ObjectVerdict::Degraded => &mut health.failing,
+                ObjectVerdict::HeldBack => &mut health.held_back,
+                ObjectVerdict::Progressing | ObjectVerdict::Unknown => &mut health.progressing,
+                ObjectVerdict::Converged if held.contains(&object.key) => &mut health.on_hold,
+                ObjectVerdict::Converged => &mut health.healthy,
             } += 1;
         }
         health.state = match (health.failing + health.held_back, health.progressing) {
@@ -101,11 +102,4 @@ impl SourceHealth {
             _ => format!("It owns {owned}."),
         }
     }
-}
-
-/// Whether an object counts as failing. One on a silent member does: nothing shows that it still works.
-pub fn fails(object: &Object, row: &Row) -> bool {
-    object.is_lost()
-        || [DEGRADED, Phase::Errored.status()].contains(&row.status())
-        || row.cells.values().any(|cell| matches!(cell.state, State::Stalled | State::Offline | State::Drifted))
 }

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::time::rfc3339;
-use super::{Cell, DisplayTime, Row, StatusNotice, StatusView, WaveProgress};
+use super::{Cell, DisplayTime, ObjectVerdict, Row, StatusNotice, StatusView, WaveProgress};
 use seedbed_api::RunningStep;
 use seedbed_model::{CollectMap as _, Outdated};
 
@@ -58,6 +58,7 @@ impl Row {
             "status": self.status(),
             "generation": self.generation,
             "converged": self.is_converged,
+            "verdict": ObjectVerdict::of(self).word(),
             "members": members,
         });
         if let Some(WaveProgress { order, id: _, wave, max_failures, failed, is_stopped }) = &self.waves {

@@ -1,5 +1,6 @@
 //! Starts the program of a terminal. The browser then speaks the API's protocol for `exec` on its two websockets.
 
+use seedbed_model::Key;
 use serde::Serialize;
 use serde_json::json;
 
@@ -16,6 +17,9 @@ const TERM: &str = "xterm";
 pub struct StartedTerminal {
     /// The ID of its operation.
     pub operation: String,
+    /// Its instance.
+    #[serde(skip)]
+    pub instance: Key,
     /// The secret of the websocket for its input and output.
     data: String,
     /// The secret of the websocket for changes of the size.
@@ -40,7 +44,13 @@ pub async fn start(visit: &Visit) -> Result<StartedTerminal, ApiError> {
         height: fields.parsed("height")?,
         ..InstanceExecPost::default()
     };
-    let operation = visit.post(&instance_path(&instance_key(fields.text("key"))?, "exec"), json!(request)).await?;
+    let instance = instance_key(fields.text("key"))?;
+    let operation = visit.post(&instance_path(&instance, "exec"), json!(request)).await?;
     let secret = |name: &str| text(&operation["metadata"]["fds"], name).to_owned();
-    Ok(StartedTerminal { operation: text(&operation, "id").to_owned(), data: secret("0"), control: secret("control") })
+    Ok(StartedTerminal {
+        instance,
+        operation: text(&operation, "id").to_owned(),
+        data: secret("0"),
+        control: secret("control"),
+    })
 }

@@ -10,7 +10,6 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::{Instance, addressed_interfaces, machine_name};
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_kinds::tables::level;
 use seedbed_model::{Expect, Key, Object, PartialState, Phase, Revision};
 use seedbed_plan::lxd::{self, ApiRequest};
 use seedbed_plan::{read_set, turns};
@@ -75,7 +74,10 @@ impl OpenFollowUps {
         let (me, mut outcome) = (server.replica.node().name.clone(), Ok(()));
         for object in self.objects.values().filter(|object| object.assigned().any(|(member, _)| *member == me)) {
             let done = match FollowUp::of(&object.spec) {
-                Some(FollowUp::Replaces { .. }) => end_replacement(server, object).await,
+                Some(FollowUp::Replaces { key, uid, terms: None }) => {
+                    delete_replaced(server, object, (&key, uid)).await
+                }
+                Some(FollowUp::Replaces { .. }) => replace::advance(server, object).await,
                 _ => self.take_turn(server, object).await,
             };
             let note = |error: &ApiError| tracing::debug!(object = %object.key, error = %error.message, "tried again");
@@ -92,26 +94,12 @@ impl OpenFollowUps {
     }
 }
 
-/// Takes the next step for a copy that replaces a volume or an instance.
-async fn end_replacement(server: &ServerCore, copy: &Object) -> Result<(), ApiError> {
-    match FollowUp::of(&copy.spec) {
-        Some(FollowUp::Replaces { key, uid, terms: None }) => delete_replaced(server, copy, (&key, uid)).await,
-        _ => replace::advance(server, copy).await,
-    }
-}
-
-/// Takes that step for the member of the copy while the cluster is below level 2, because its release may take none.
-pub(crate) async fn stand_in(server: &ServerCore, copy: &Key) {
-    let store = server.replica.store();
-    if store.level() < level::NEEDED
-        && let Ok(Some(copy)) = store.get(copy)
-    {
-        let _its_member_may_be_first = end_replacement(server, &copy).await;
-    }
-}
-
 /// Deletes the volume that `copy` replaces, once the copy is whole and nothing uses the earlier one.
-async fn delete_replaced(server: &ServerCore, copy: &Object, (key, uid): (&Key, Revision)) -> Result<(), ApiError> {
+pub(crate) async fn delete_replaced(
+    server: &ServerCore,
+    copy: &Object,
+    (key, uid): (&Key, Revision),
+) -> Result<(), ApiError> {
     if !copy.has_arrived() || copy.phase == Phase::Deleting {
         return Ok(());
     }

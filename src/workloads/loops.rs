@@ -6,6 +6,7 @@ use crate::follow_ups::FollowUpLoop;
 use crate::images::requests::ImageRequestLoop;
 use crate::images::unused::UnusedImages;
 use crate::images::upkeep::{ImageUpdates, ImageUpkeep};
+use crate::instances::count_names::CountNames;
 use crate::instances::ephemeral::EphemeralCleanup;
 use crate::instances::fan_names::FanNames;
 use crate::snapshots::expiry::SnapshotExpiry;
@@ -19,6 +20,7 @@ use seedbed_service::loop_context::LoopContext;
 pub fn start_loops(workloads: &Arc<Workloads>, context: &LoopContext, driver: &mut LoopDriver) {
     driver.start(BackupCleanup(Arc::clone(workloads)));
     driver.start(EphemeralCleanup::new(context.clone()));
+    driver.start(CountNames::new(context.clone()));
     driver.start(FanNames::new(context.clone()));
     driver.start(FollowUpLoop::new(context.clone()));
     driver.start(ScheduledSnapshots::new(context.clone()));

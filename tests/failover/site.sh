@@ -15,8 +15,8 @@ expect 0 '' seedbed image import shop.tar "$repository/target/service.squashfs" 
 
 # The laboratory finds the control groups of its containers by their names, and has the pools already.
 cp -r "$repository/examples/service" shop
-sed -i -E 's/\b(db|web-[12])\.lxd/law914-&/' shop/web/shop shop/proxy/nginx.conf
-sed -i -E 's/^(- name: |  after: \[)(db|web|proxy)\b/\1law914-\2/; /^storage_pools:/,/^$/d; s/pool: data/pool: one/' shop/site.yaml
+sed -i -E 's/\b(db|web)\.lxd/law914-&/' shop/web/shop shop/proxy/nginx.conf
+sed -i -E 's/^(- name: |  after: \["?)(db|web|proxy)\b/\1law914-\2/; /^storage_pools:/,/^$/d; s/pool: data/pool: one/' shop/site.yaml
 sed -i 's/secret: {sops: .*}/secret: env:LAB_SECRET/' shop/site.yaml
 sed -i 's/^  protect: true/&\n  config: {replication.members: "node3,node2", replication.interval: 10s, failover.mode: auto}/' shop/site.yaml
 apply shop/site.yaml

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use hyper::Method;
 
-use super::list::addresses;
+use super::list::{add_verdicts, addresses};
 use crate::instance::InProject;
 use crate::session::{Session, failure};
 use seedbed_api::{Instance, InstanceState};
@@ -30,13 +30,17 @@ pub struct InfoArgs {
 /// # Errors
 /// When there is no such instance.
 pub async fn run(args: &InfoArgs, session: &Session) -> Result<Exit, Failure> {
-    let (shown, _) = session.fetch(&args.place.one(&args.name, "", &["recursion=1".to_owned()])).await?;
+    let (mut shown, _) = session.fetch(&args.place.one(&args.name, "", &["recursion=1".to_owned()])).await?;
+    let open = add_verdicts(std::slice::from_mut(&mut shown), session).await.pop();
     if session.screen.format.is_for_programs() {
         session.screen.write_value(&shown)?;
     } else {
         let instance: Instance =
             decode::value(&shown).map_err(|cause| Failure::because("read the instance", &cause))?;
-        session.screen.write(&text_of(&instance))?;
+        let verdict = open.as_ref().map(|(_, text)| text.as_str()).or(shown["verdict"].as_str());
+        session
+            .screen
+            .write(&(text_of(&instance) + &verdict.map(|it| format!("Verdict:      {it}\n")).unwrap_or_default()))?;
     }
     if args.show_log {
         let path = args.place.one(&args.name, "/logs/lxc.log", &[]);

@@ -1,11 +1,15 @@
 //! `seedbed list`: the instances of the cluster.
 
 use clap::Args;
+use seedbed_api::{Instance, InstanceInterface, InstanceState, ProblemsReply, paths};
+use seedbed_kinds::Resource as _;
+use seedbed_model::{CollectMap as _, Key, decode, printable};
+use seedbed_status::{ObjectVerdict, Row, State, StatusView};
+use serde_json::Value;
+use std::collections::BTreeMap;
 
 use crate::instance::InProject;
 use crate::session::Session;
-use seedbed_api::{Instance, InstanceInterface, InstanceState};
-use seedbed_model::decode;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -36,8 +40,33 @@ pub async fn run(args: &ListArgs, session: &Session) -> Result<Exit, Failure> {
     }
     let instances: Vec<Instance> =
         decode::value(&all).map_err(|cause| Failure::because("read the list of instances", &cause))?;
+    let open = add_verdicts(all.as_array_mut().map(Vec::as_mut_slice).unwrap_or_default(), session).await;
     session.screen.write_table(&table(&instances, args.all_projects), &all)?;
+    open.iter()
+        .filter(|_| !session.screen.format.is_for_programs())
+        .for_each(|(key, verdict)| session.screen.say(&format!("{key} is {verdict}")));
     Ok(Exit::Done)
+}
+
+/// Gives each instance the field `verdict`, if the server tells this client. Returns those that have not converged, with the cause.
+pub async fn add_verdicts(instances: &mut [Value], session: &Session) -> Vec<(Key, String)> {
+    let Ok(problems) = session.client.get::<ProblemsReply>(paths::PROBLEMS).await else { return Vec::new() };
+    let (view, mut open) = (StatusView::of(&problems.excerpt, &[]), Vec::new());
+    let rows: BTreeMap<&Key, &Row> =
+        view.rows.iter().filter(|row| !row.is_converged).map(|row| (&row.key, row)).collect_map();
+    for instance in instances {
+        let [project, name] = ["project", "name"].map(|field| instance[field].as_str().unwrap_or_default());
+        let row = rows.get(&Key::in_project(seedbed_kinds::instance::Instance::KIND, &project.into(), name));
+        let verdict = row.map_or(ObjectVerdict::Converged, |row| ObjectVerdict::of(row)).word();
+        let cause = row.and_then(|row| row.open().next()).map(|(member, cell)| match cell.state {
+            State::Offline => format!(": {member} does not answer"),
+            _ if cell.message.is_empty() => String::new(),
+            _ => format!(": {}", printable(&cell.message)),
+        });
+        open.extend(row.map(|row| (row.key.clone(), format!("{verdict}{}", cause.unwrap_or_default()))));
+        instance["verdict"] = verdict.into();
+    }
+    open
 }
 
 fn table(instances: &[Instance], has_projects: bool) -> Table {

@@ -35,6 +35,16 @@ pub struct StopArgs {
     timeout: Option<u32>,
 }
 
+/// The arguments of a command that starts instances.
+#[derive(Args, Debug)]
+pub struct StartArgs<T: Args> {
+    #[command(flatten)]
+    others: T,
+    /// Do not wait for the instances that `after` names
+    #[arg(long)]
+    ignore_after: bool,
+}
+
 /// The arguments of `seedbed delete`.
 #[derive(Args, Debug)]
 pub struct DeleteArgs {
@@ -49,11 +59,14 @@ pub struct DeleteArgs {
 ///
 /// # Errors
 /// When one cannot be started.
-pub async fn start(args: &InstancesArgs, session: &Session) -> Result<Exit, Failure> {
+pub async fn start(
+    StartArgs { others: args, ignore_after }: &StartArgs<InstancesArgs>,
+    session: &Session,
+) -> Result<Exit, Failure> {
     each(args, session, async |name: &str| {
         let (shown, _) = session.fetch(&args.place.one(name, "", &[])).await?;
         let action = if shown["status"] == "Frozen" { "unfreeze" } else { "start" };
-        switch(args, session, name, &json!({ "action": action }), "Starting").await?;
+        switch(args, session, name, &json!({ "action": action, "ignore_after": ignore_after }), "Starting").await?;
         session.screen.say(&format!("{name} is running"));
         Ok(())
     })
@@ -90,9 +103,14 @@ pub async fn stop(args: &StopArgs, session: &Session) -> Result<Exit, Failure> {
 ///
 /// # Errors
 /// When one does not stop, or does not start again.
-pub async fn restart(args: &StopArgs, session: &Session) -> Result<Exit, Failure> {
+pub async fn restart(
+    StartArgs { others: args, ignore_after }: &StartArgs<StopArgs>,
+    session: &Session,
+) -> Result<Exit, Failure> {
+    let mut body = args.body("restart");
+    body["ignore_after"] = json!(ignore_after);
     each(&args.instances, session, async |name: &str| {
-        switch(&args.instances, session, name, &args.body("restart"), "Restarting").await?;
+        switch(&args.instances, session, name, &body, "Restarting").await?;
         session.screen.say(&format!("{name} is running"));
         Ok(())
     })

@@ -12,6 +12,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::Containers;
+use crate::locks::NameMarks;
 use seedbed_model::Key;
 
 pub use probe::{CheckFailure, HealthProbe, run_command};
@@ -27,7 +28,22 @@ pub struct Probes {
     changed: Mutex<BTreeSet<Key>>,
     has_changed: Notify,
     /// The containers that are frozen on purpose, each for as long as its token lives.
-    suspended: Mutex<BTreeMap<String, Weak<()>>>,
+    suspended: NameMarks,
+    /// Those that are about to be stopped or changed.
+    withdrawn: NameMarks,
+}
+
+/// How fit an instance is for requests, the best first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+pub enum Fitness {
+    /// It is healthy.
+    Healthy,
+    /// Its probes pass, but not for long enough.
+    Unproven,
+    /// It is about to be stopped or changed.
+    Withdrawn,
+    /// Its probes do not pass.
+    Failing,
 }
 
 /// A check ends when this is dropped.
@@ -69,15 +85,33 @@ impl Probes {
 
     /// Ignores the failures of a container's check until the token is dropped.
     pub fn suspend(&self, name: &str) -> Arc<()> {
-        let mut suspended = self.suspended.lock();
-        suspended.retain(|_, token| token.strong_count() > 0);
-        let token = suspended.get(name).and_then(Weak::upgrade).unwrap_or_default();
-        suspended.insert(name.to_owned(), Arc::downgrade(&token));
-        token
+        self.suspended.mark(name)
     }
 
-    fn is_suspended(&self, name: &str) -> bool {
-        self.suspended.lock().get(name).is_some_and(|token| token.strong_count() > 0)
+    /// Withdraws containers from the names of their counts until the tokens are dropped, and gives clients the time to notice.
+    pub async fn drain(&self, names: &[String]) -> Vec<Arc<()>> {
+        let serving = names.iter().filter(|name| self.is_healthy(name));
+        let time = serving.filter_map(|name| self.get(name)?.tracker.lock().policy().drain).max();
+        let tokens = names.iter().map(|name| self.withdrawn.mark(name)).collect();
+        if let Some(time) = time {
+            sleep(time).await;
+        }
+        tokens
+    }
+
+    /// The containers that the names of counts announce.
+    pub fn announced(&self) -> Vec<(String, Key, Fitness)> {
+        let of_check = |(name, check): (&String, &Arc<RunningCheck>)| {
+            let tracker = check.tracker.lock();
+            let fitness = match tracker.report().state {
+                _ if !tracker.is_serving() => Fitness::Failing,
+                _ if self.withdrawn.has(name) => Fitness::Withdrawn,
+                HealthState::Healthy => Fitness::Healthy,
+                HealthState::Starting | HealthState::Unhealthy(_) => Fitness::Unproven,
+            };
+            tracker.policy().drain.map(|_| (name.clone(), check.instance.clone(), fitness))
+        };
+        self.running.lock().iter().filter_map(of_check).collect()
     }
 
     /// Records that a container is restarted because its check fails.
@@ -106,7 +140,7 @@ async fn repeat(
     while let Some(policy) = check.upgrade().map(|check| check.tracker.lock().policy().clone()) {
         let result = policy.probe.run(containers.as_ref(), &name, policy.timeout).await;
         let Some((probes, check)) = probes.upgrade().zip(check.upgrade()) else { return };
-        let counts = result.is_ok() || !probes.is_suspended(&name);
+        let counts = result.is_ok() || !probes.suspended.has(&name);
         let has_changed = counts && check.tracker.lock().record(result, Instant::now());
         let is_awaited = first.take().is_some_and(|first| first.send(()).is_ok());
         if has_changed && !is_awaited {

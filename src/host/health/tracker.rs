@@ -32,6 +32,8 @@ pub struct ProbePolicy {
     pub min_healthy: Duration,
     /// Whether an unhealthy instance is restarted.
     pub restarts: bool,
+    /// Only if the name of its count announces it: how long it is withdrawn before it is stopped or changed.
+    pub drain: Option<Duration>,
 }
 
 impl ProbePolicy {
@@ -167,6 +169,7 @@ mod tests {
     fn tracker(grace_s: u64, restarts: bool, now: Instant) -> HealthTracker {
         let (second, grace) = (Duration::from_secs(1), Duration::from_secs(grace_s));
         let policy = ProbePolicy {
+            drain: None,
             min_healthy: Duration::ZERO,
             probe: HealthProbe::Tcp(80),
             interval: second,

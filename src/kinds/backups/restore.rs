@@ -64,14 +64,14 @@ impl BackupRestore {
     /// When the backup cannot be read completely. The volume is then as it was.
     pub async fn run(
         &self,
-        MemberServices { host, cluster }: &MemberServices,
+        member @ MemberServices { host, cluster }: &MemberServices,
         key: &Key,
         volume: &DesiredVolume,
         context: &StepContext,
     ) -> Result<(), HostError> {
         let mut parts = cluster.backup_catalog.restored_with(key)?;
         for part in &parts {
-            shut_down_users(host, &part.volume.id).await?;
+            shut_down_users(member, &part.volume.id).await?;
         }
         let keep_as = cluster.retirements.place(key, volume.uid, Some(self.request))?;
         parts.push(RestoredVolume { from: self.tree(&*cluster.backup_catalog)?, volume: volume.clone(), keep_as });

@@ -1,6 +1,5 @@
 //! The actuator of instances: it observes one, and executes its steps.
 
-use super::InstanceSpec;
 use super::autostart::Autostart;
 use super::desired::{bare, bare_other, desired, doing, reservations, root};
 use super::expand::expand;
@@ -9,10 +8,10 @@ use super::names::machine_name;
 use super::networking::{addresses, filters, interfaces};
 use super::origin::RootOrigin;
 use super::power::{LAST_POWER, PowerState};
-use super::service::file_sync::FileSync;
+use super::service::member_files::MemberFiles;
 use super::service::probing;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
-use super::{grants, host_paths, readiness, templates, volumes};
+use super::{InstanceSpec, grants, host_paths, readiness, templates, volumes};
 use crate::backups::BackupRestore;
 use crate::custom_volume::VolumeName;
 use crate::data::{KeptRestore, disposal};
@@ -101,7 +100,7 @@ impl Actuator<MemberServices> for InstanceActuator {
             stability: host.containers.stability(&name),
             shared_hwaddr: if may_share { addresses::shared_hwaddr(host, &name).await } else { None },
             pending_files: if power == Power::Running {
-                FileSync::new(host, local, &volume.id).pending().await
+                MemberFiles::new(host, local, &volume.id).pending().await
             } else {
                 None
             },
@@ -136,10 +135,7 @@ impl Actuator<MemberServices> for InstanceActuator {
         step: &Step,
         context: &StepContext,
     ) -> Result<(), HostError> {
-        // Earlier results say nothing of a container that changes.
-        if matches!(step, Step::Container(_) | Step::Files(_)) {
-            cluster.probes.forget(&machine_name(&local.key));
-        }
+        let _until_the_step_is_done = probing::before_step(member, local, step).await;
         if !local.known && matches!(step, Step::Resolve | Step::Fetch(_)) {
             cluster.backup_catalog.allow_empty(&local.key, local.uid)?;
         }
@@ -170,7 +166,7 @@ impl Actuator<MemberServices> for InstanceActuator {
             }
             Step::Reserve(wanted) => addresses::reserve(host, &machine_name(&local.key), wanted).await,
             Step::Container(ContainerStep::Start) => start(member, local).await,
-            Step::Files(_) => FileSync::new(host, local, &findable(local).root).while_running().await,
+            Step::Files(_) => MemberFiles::new(host, local, &findable(local).root).while_running().await,
             Step::AwaitOthers => match cluster.prerequisites.unmet(&local.key, &local.spec.after).await? {
                 Some(cause) => Err(HostError::transient("start it", ReasonCode::AwaitsOthers, cause)),
                 None => Ok(()),
@@ -255,7 +251,7 @@ async fn start(
     check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
     await_restored_volumes(host, local).await?;
     let container = findable(local);
-    let files = FileSync::new(host, local, &container.root);
+    let files = MemberFiles::new(host, local, &container.root);
     templates::apply(host, local, &container).await?;
     files.before_start().await?;
     host.containers.act(&container, &ContainerStep::Start).await?;

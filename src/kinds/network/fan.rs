@@ -8,7 +8,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use super::NetworkSpec;
 use super::settings::{Settings, Wrong};
 use crate::registry::Local;
-use seedbed_host::{Cidr, HostError, Link, Reach, Tunnel, TunnelEnds};
+use seedbed_host::{Cidr, Family, HostError, Link, Reach, Tunnel, TunnelEnds};
 use seedbed_model::{Code, CollectMap as _, Config, MemberName, Object, ReasonCode};
 
 /// The subnet that carries the overlay.
@@ -189,6 +189,12 @@ pub fn foreign_names<'a>(
     let instances = instances.filter(|(name, _)| super::settings::is_domain(name));
     let names = instances.filter_map(|(name, member)| Some((format!("{name}.{domain}"), *servers.get(member)?)));
     Some(zones.chain(names).collect_map())
+}
+
+/// The DNS domain of a bridge, and the subnet of the IPv4 addresses of its instances on all members.
+pub fn name_space(config: &Config) -> Option<(&str, Cidr)> {
+    let subnet = if is_fan(config) { subnets(config).ok()?.0 } else { Settings(config).address(Family::V4).ok()?? };
+    Some((Settings(config).domain().ok()?, subnet))
 }
 
 #[cfg(test)]

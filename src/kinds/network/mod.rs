@@ -32,9 +32,10 @@ use super::registry::{
     Problem, Rename, Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
 };
 use super::tables::restricted;
-pub use fan::{UNDERLAY as FAN_UNDERLAY, foreign_names, is_fan};
+pub use fan::{UNDERLAY as FAN_UNDERLAY, foreign_names, is_fan, name_space};
 pub use seedbed_host::{Cidr, Family};
 use seedbed_model::{Code, Config, Finding, Key, MemberName, PlacementPolicy, Spec};
+pub use settings::is_domain;
 
 /// The kind.
 pub struct Network;

@@ -138,3 +138,14 @@ fn captures(listen: IpAddr, rules: &ForwardRules, member: &Object) -> bool {
     let of_members = [(IpProtocol::Tcp, port), (IpProtocol::Udp, Tunnel::USUAL_PORT)];
     host.parse() == Ok(listen) && (rules.default_target.is_some() || of_members.into_iter().any(takes))
 }
+
+/// Whether the value of a field, as a plan shows it, forwards the port of SSH.
+pub fn takes_ssh(field: &str, value: Option<&str>) -> bool {
+    let words = value
+        .into_iter()
+        .flat_map(str::lines)
+        .filter(|line| line.contains("protocol=tcp"))
+        .flat_map(|line| line.split(' '));
+    let mut ranges = words.filter_map(|word| ports(word.strip_prefix("listen_port=")?).ok()).flatten();
+    field == DEFAULT_TARGET[1] && value.is_some() || ranges.any(|(first, last)| (first..=last).contains(&22))
+}

@@ -16,6 +16,7 @@ use super::registry::{
     AnyActuator, Handling, KindNames, Need, OtherObjects, Parent, Problem, Resource, Routes, Scope, UnknownFields,
     lenient,
 };
+use crate::{MemberAddress, ObjectChange, ValueChange};
 use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
 const PARENT: Parent = Parent { field: "network", separator: "/forwards/" };
@@ -104,6 +105,16 @@ impl Resource for NetworkForward {
 
     fn check_with_others(&self, key: &Key, spec: &Spec, others: &mut dyn OtherObjects) -> Vec<Problem> {
         spec.read().map(|spec| check::with_others(key, &spec, others.state())).unwrap_or_default()
+    }
+
+    fn cuts_off(&self, change: &ObjectChange<'_>, _: &[MemberAddress<'_>]) -> Vec<String> {
+        let is_new =
+            |it: &&ValueChange<'_>| check::takes_ssh(it.name, it.after) && !check::takes_ssh(it.name, it.before);
+        let listen = change.shared.iter().find(is_new).and(Self::split(change.key));
+        listen
+            .map(|(_, listen)| format!("it takes port 22 of {listen}, and so SSH if that is an address of a member"))
+            .into_iter()
+            .collect()
     }
 
     fn shown(&self) -> Vec<(&'static str, Value)> {

@@ -51,6 +51,7 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: Replication::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: KeptData::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: KeptRecord::OBJECTS_KIND, is_secret: true, is_auxiliary: true },
+    SystemRecord { kind: TERMINAL, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: RECOVERY, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: WarningMarks::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: vacancy::Vacancy::KIND, is_secret: false, is_auxiliary: false },
@@ -62,6 +63,9 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: ApplyRecord::KIND, is_secret: false, is_auxiliary: true },
     SystemRecord { kind: PriorObjects::KIND, is_secret: true, is_auxiliary: true },
 ];
+
+/// The kind of a record that exists only for its entry in the audit log: the page opens a terminal in the instance of its name.
+pub const TERMINAL: &str = "terminal";
 
 /// The kind of system record with this name.
 pub fn find(kind: &str) -> Option<&'static SystemRecord> {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use seedbed_model::{Key, MemberName, Timestamp, read_duration};
+use seedbed_model::{Code, Finding, Key, MemberName, Timestamp, read_duration};
 use serde::{Deserialize, Serialize};
 
 use super::confirmation::RemainingChange;
@@ -34,6 +34,9 @@ pub struct Trial {
     /// The members that were silent before. Nothing waits for them.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub silent: BTreeSet<MemberName>,
+    /// The changes of which the verdict says nothing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub untried: Vec<RemainingChange>,
     /// When the first was committed.
     pub begun: Timestamp,
     /// The deadline.
@@ -74,6 +77,13 @@ impl Trial {
     /// The key of the record with the objects as an open apply has left them.
     pub fn written_key(apply: &str) -> Key {
         Key::new(Self::WRITTEN_KIND, apply)
+    }
+
+    /// A warning for each change that is [untried](Self::untried).
+    pub fn warnings(&self) -> impl Iterator<Item = Finding> {
+        self.untried
+            .iter()
+            .map(|it| Code::NoRollback.warning(format!("the change of {} was not tried: {}", it.key, it.why)))
     }
 
     /// Whether a trial may take so long.

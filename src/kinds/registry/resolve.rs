@@ -17,7 +17,7 @@ pub fn local_of<E>(
 ) -> Result<Option<Local<Spec>>, E> {
     let Some(local) = Local::of(object, member) else { return Ok(None) };
     let inputs = match crate::of(&object.key).and_then(crate::Kind::actuator) {
-        Some(actuator) => inputs_of(actuator, (&object.key, &object.spec), member, get)?,
+        Some(actuator) => inputs_of(actuator, (&object.key, &local.spec), member, get)?,
         None => Inputs::default(),
     };
     let has_data = crate::of(&object.key).is_some_and(|kind| !kind.handling().moves);

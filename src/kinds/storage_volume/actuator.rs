@@ -102,7 +102,7 @@ impl Actuator<MemberServices> for VolumeActuator {
 
     async fn act(
         &self,
-        member @ MemberServices { host, .. }: &MemberServices,
+        member: &MemberServices,
         local: &Local<StorageVolumeSpec>,
         step: &StepOn,
         context: &StepContext,
@@ -111,7 +111,7 @@ impl Actuator<MemberServices> for VolumeActuator {
             StepOn::Local(volume, step) => disposal::act(member, &local.key, volume, step, context).await,
             StepOn::Fill(volume, source) => source.fill(member, &local.key, volume, context).await,
             StepOn::Release(volume) => disposal::release(member, &local.key, local.uid, volume).await,
-            StepOn::ShutDownUsers(volume) => shut_down_users(host, volume).await,
+            StepOn::ShutDownUsers(volume) => shut_down_users(member, volume).await,
         }
     }
 

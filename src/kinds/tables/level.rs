@@ -4,7 +4,7 @@ use super::grant;
 use crate::data::KEEP_DELETED;
 use crate::device::unsupported::filter_key;
 use crate::directives::SPREAD;
-use crate::instance::service::health::MIN_HEALTHY;
+use crate::instance::service::health::{ANNOUNCE, MIN_HEALTHY};
 use crate::instance::service::{AFTER, FILES, HEALTH, order};
 use crate::replication::{self, TARGET_INSTANCE};
 use crate::server::{MASK_ENVIRONMENT, STRICT_API};
@@ -49,7 +49,7 @@ fn of_level_3(key: &Key, spec: &Spec) -> Vec<Vec<String>> {
     let is_new_field = |name: &str, value: &Value| match (key.kind.as_str(), name) {
         (backups::TARGET_KIND, "check_schedule" | "read_only" | "protected_backups") => true,
         (backups::TARGET_KIND, "database_keep") => value.as_str().is_some_and(is_new_rule),
-        ("instance", HEALTH) => value.get(MIN_HEALTHY).is_some(),
+        ("instance", HEALTH) => value.get(MIN_HEALTHY).is_some() || value.get(ANNOUNCE).is_some(),
         ("instance", AFTER) => order::names(spec).any(|it| order::split(it).1.is_some()),
         ("webhook", "events") => {
             value.as_array().is_some_and(|all| OptInEvent::ALL.iter().any(|it| all.contains(&it.word().into())))

@@ -14,6 +14,8 @@ pub mod file {
     pub const HOSTS: &str = "dnsmasq.hosts";
     /// The servers of other members, by the names that they know. Only a fan bridge has it.
     pub const SERVERS: &str = "dnsmasq.servers";
+    /// The addresses for the names of counts.
+    pub const COUNTS: &str = "dnsmasq.counts";
     /// Settings of the operator.
     pub const RAW: &str = "dnsmasq.raw";
     /// Its standard error, with the reason when it does not start.

@@ -6,6 +6,7 @@ pub(crate) mod hairpin;
 mod kernel;
 mod leases;
 mod links;
+mod lost_tables;
 pub(crate) mod nic_rules;
 mod part_rules;
 mod parts;
@@ -342,7 +343,10 @@ impl HostNetwork for LinuxNetwork {
 
     fn disturbed(&self) -> Disturbance<'_> {
         Box::pin(async {
-            self.listening.call_once(|| links::listen(&self.watch));
+            self.listening.call_once(|| {
+                links::listen(&self.watch);
+                lost_tables::listen(&self.watch);
+            });
             self.watch.disturbed().await;
         })
     }

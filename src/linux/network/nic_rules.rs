@@ -1,7 +1,8 @@
 //! The filters of a container's bridged interfaces as `nft` reads them. Pure.
 //!
 //! Many kernels have neither connection tracking nor `reject` for bridges, so the rules use neither. A TCP segment other than the
-//! first one passes if the rules of the other direction allow its connection. UDP flows are remembered in sets.
+//! first one passes if the rules of the other direction allow its connection, unless its sender is known to have opened that.
+//! UDP flows are remembered in sets.
 
 use std::fmt::Write as _;
 use std::net::IpAddr;
@@ -22,6 +23,20 @@ const ALWAYS: [&str; 5] = [
 /// The set of each family, with its type of addresses.
 const FLOWS: [(&str, &str); 2] = [("ip", "ipv4_addr"), ("ip6", "ipv6_addr")];
 
+/// The size of each set. One that is full remembers nothing more.
+const ELEMENTS_MAX: u32 = 1 << 18;
+
+/// The text that replaces the rules of a table. The connections that it knows stay known, and the UDP flows end.
+pub fn replacement(table: &str, content: &str, digest: &str) -> String {
+    let mut text = format!(
+        "table bridge {table}\nflush table bridge {table}\ntable bridge {table} {{\n{content}chain digest {{ return comment \"{digest}\"; }}\n}}\n"
+    );
+    for (family, _) in FLOWS {
+        let _ = writeln!(text, "flush set bridge {table} replies_{family}\nflush set bridge {table} busy_{family}");
+    }
+    text
+}
+
 /// The text that removes a table. It is valid when there is none, too.
 pub fn removal(table: &str) -> String {
     format!("table bridge {table}\ndelete table bridge {table}\n")
@@ -32,10 +47,23 @@ pub fn content(filters: &[(&NicFilter, Vec<IpAddr>)]) -> String {
     let mut text = String::new();
     let mut remember = Vec::new();
     for (family, address) in FLOWS {
-        let key = format!("{address} . inet_service . {address} . inet_service");
-        let _ =
-            writeln!(text, "set flows_{family} {{ type {key}; flags dynamic, timeout; timeout 180s; size 65535; }}");
-        remember.push(format!("update @flows_{family} {{ {family} daddr . udp dport . {family} saddr . udp sport }}"));
+        let end = format!("{address} . inet_service");
+        for (name, key, time) in [
+            ("replies", format!("{end} . {end}"), "180s"),
+            ("busy", end.clone(), "180s"),
+            ("opened", format!("{address} . {end}"), "5d"),
+        ] {
+            let _ = writeln!(
+                text,
+                "set {name}_{family} {{ type {key}; flags dynamic, timeout; timeout {time}; size {ELEMENTS_MAX}; }}"
+            );
+        }
+        remember.extend([
+            format!("tcp flags & (syn | ack) == syn update @opened_{family} {{ {} }}", connection(family)),
+            format!("update @replies_{family} {{ {family} daddr . udp dport . {family} saddr . udp sport }} accept"),
+            // Only a flow that did not fit gets here. Its server may then reply to anyone.
+            format!("update @busy_{family} {{ {family} daddr . udp dport }}"),
+        ]);
     }
     let mut chain = |name: &str, rules: Vec<String>| {
         let _ = writeln!(text, "chain {name} {{\n{}\n}}", rules.join("\n"));
@@ -101,9 +129,13 @@ fn acl(chain: &str, filter: &NicFilter, gateways: &[IpAddr], is_ingress: bool) -
         rules.push(format!("{family} {side} {gateway} meta l4proto {{ tcp, udp }} th {server} 53 accept"));
     }
     rules.push(format!("tcp flags & (syn | ack) != syn jump {chain}_replies"));
-    rules.extend(
-        FLOWS.map(|(it, _)| format!("{it} saddr . udp sport . {it} daddr . udp dport @flows_{it} goto allowed")),
-    );
+    for (it, _) in FLOWS {
+        let flow = format!("{it} saddr . udp sport . {it} daddr . udp dport");
+        rules.extend([
+            format!("{flow} @replies_{it} update @replies_{it} {{ {flow} }} accept"),
+            format!("{it} saddr . udp sport @busy_{it} accept"),
+        ]);
+    }
     let own = filter.rules.iter().filter(|rule| rule.is_ingress == is_ingress);
     rules.extend(
         own.flat_map(|rule| entry(rule, if rule.verdict == AclVerdict::Allow { "goto allowed" } else { "drop" })),
@@ -126,5 +158,14 @@ fn replies(rules: &[AclEntry], is_ingress: bool) -> Vec<String> {
         };
         entry(&reply, if verdict == AclVerdict::Allow { "accept" } else { "return" })
     };
-    rules.iter().filter(|rule| rule.is_ingress != is_ingress).filter(is_for_tcp).flat_map(swapped).collect()
+    let opened = FLOWS.map(|(it, _)| format!("{0} @opened_{it} update @opened_{it} {{ {0} }} return", connection(it)));
+    opened
+        .into_iter()
+        .chain(rules.iter().filter(|rule| rule.is_ingress != is_ingress).filter(is_for_tcp).flat_map(swapped))
+        .collect()
+}
+
+/// The key of all connections from one client to one port.
+fn connection(family: &str) -> String {
+    format!("{family} saddr . {family} daddr . tcp dport")
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::os::unix::fs::PermissionsExt as _;
 
 use super::arguments::file;
@@ -23,6 +23,9 @@ impl LinuxNetwork {
             }
             BridgePart::Tunnels(tunnels) => self.has_tunnels(bridge, tunnels).await,
             BridgePart::Relay(is_on) => Ok(servers().is_some() == *is_on),
+            BridgePart::Counts(names) => {
+                Ok(fs::read_to_string(self.files(bridge).path(file::COUNTS)).unwrap_or_default() == host_lines(names))
+            }
             BridgePart::Names(names) => Ok(servers().is_none_or(|text| text == server_lines(names))),
         }
     }
@@ -39,13 +42,22 @@ impl LinuxNetwork {
                 (table, None) => table.remove().await,
             },
             BridgePart::Tunnels(tunnels) => self.set_tunnels(bridge, tunnels).await,
-            BridgePart::Relay(true) => files.make_dir(file::HOSTS).and_then(|()| write_servers(&files, "")),
+            BridgePart::Relay(true) => {
+                files.make_dir(file::HOSTS).and_then(|()| write_readable(&files, file::SERVERS, ""))
+            }
             BridgePart::Relay(false) => files.remove(file::SERVERS),
             BridgePart::Names(names) if files.path(file::SERVERS).exists() => {
-                write_servers(&files, &server_lines(names))?;
+                write_readable(&files, file::SERVERS, &server_lines(names))?;
                 service::reload(&files, bridge)
             }
-            BridgePart::Names(_) => Ok(()),
+            BridgePart::Counts(names) if files.path(file::HOSTS).exists() => {
+                write_readable(&files, file::COUNTS, &host_lines(names))?;
+                if service::lacks_counts(&files) {
+                    self.watch.disturb();
+                }
+                service::reload(&files, bridge)
+            }
+            BridgePart::Names(_) | BridgePart::Counts(_) => Ok(()),
         }
     }
 
@@ -67,13 +79,17 @@ impl LinuxNetwork {
     }
 }
 
+fn host_lines(names: &BTreeMap<String, Vec<IpAddr>>) -> String {
+    names.iter().flat_map(|(name, all)| all.iter().map(move |address| format!("{address} {name}\n"))).collect()
+}
+
 fn server_lines(names: &BTreeMap<String, Ipv4Addr>) -> String {
     names.iter().flat_map(|(name, server)| ["server=/".to_owned(), format!("{name}/{server}\n")]).collect()
 }
 
 /// The server reads the file again when it is no longer root.
-fn write_servers(files: &Files, text: &str) -> Result<(), HostError> {
-    let (new, path) = (files.path("servers.new"), files.path(file::SERVERS));
+fn write_readable(files: &Files, name: &str, text: &str) -> Result<(), HostError> {
+    let (new, path) = (files.path(&format!("{name}.new")), files.path(name));
     let written = fs::write(&new, text).and_then(|()| fs::set_permissions(&new, Permissions::from_mode(0o644)));
     written.and_then(|()| fs::rename(&new, &path)).doing("write", &path)
 }

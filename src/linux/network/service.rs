@@ -45,7 +45,22 @@ struct Launch {
 pub fn state(files: &Files, desired: &DesiredBridge, index: Option<u32>) -> ServiceState {
     let Some((_, desired_digest)) = running(files) else { return ServiceState::Absent };
     let wanted = desired.service.as_ref().map(|service| fingerprint(files, &desired.name, service, index));
-    if wanted.is_some() && wanted == desired_digest { ServiceState::AsDesired } else { ServiceState::Otherwise }
+    if wanted.is_some() && wanted == desired_digest && !lacks_counts(files) {
+        ServiceState::AsDesired
+    } else {
+        ServiceState::Otherwise
+    }
+}
+
+/// It is no part of the fingerprint, so that an upgrade restarts only the servers that need it.
+fn counts_argument(files: &Files) -> String {
+    format!("--addn-hosts={}", files.path(file::COUNTS).display())
+}
+
+/// Whether there are names of counts, and a server of an earlier release that does not read them.
+pub fn lacks_counts(files: &Files) -> bool {
+    files.path(file::COUNTS).exists()
+        && files.read::<Record>(RECORD).is_some_and(|it| !it.launch.arguments.contains(&counts_argument(files)))
 }
 
 /// Watches the server of a bridge while it runs.
@@ -74,7 +89,8 @@ pub async fn start(files: &Files, bridge: &str, service: &Service, index: Option
     stop(files, bridge).await?;
     files.make_dir(file::HOSTS)?;
     let desired_digest = fingerprint(files, bridge, service, index);
-    let launch = Launch { desired_digest, arguments: line(files, bridge, service), raw: service.raw.clone() };
+    let arguments = [line(files, bridge, service), vec![counts_argument(files)]].concat();
+    let launch = Launch { desired_digest, arguments, raw: service.raw.clone() };
     let Err(error) = launched(files, &launch, &doing).await else { return Ok(()) };
     if let Some(earlier) = earlier {
         match launched(files, &earlier, &doing).await {

@@ -6,15 +6,13 @@ use serde_json::json;
 
 use super::interruption::interruptible;
 use super::invocation::Invocation;
-use super::not_in_force;
 use super::plan::{plan, text};
 use super::refusal::refused;
-use super::trial;
+use super::{not_in_force, trial};
 use crate::duration;
 use crate::follow::{Ended, Followed, Goal, follow};
 use crate::session::Session;
-use crate::status_view::RenderStatus as _;
-use crate::status_view::{DisplayTime, StatusView, rfc3339};
+use crate::status_view::{DisplayTime, RenderStatus as _, StatusView, rfc3339};
 use seedbed_api::{ApplyReply, ApplyRequest, paths};
 use seedbed_kinds::instance::service::AFTER;
 use seedbed_model::{Key, Revision, Timestamp, millis};
@@ -60,7 +58,9 @@ pub async fn commit(plan: Plan, invocation: &Invocation, limit: Duration, sessio
     }
     let revision = sent.as_ref().and_then(|reply| reply.revision);
     let confirm_until = sent.and_then(|reply| reply.confirm_until);
-    if let Some(revision) = revision.filter(|_| invocation.rollback.is_some() && !plan.only_retries()) {
+    if let Some(revision) =
+        revision.filter(|_| invocation.rollback.is_some() && !plan.only_retries() && session.lxd().is_none())
+    {
         trial::passed(revision, session).await?;
     }
     // Without a new entry, the wait is for earlier applies of the same objects.
@@ -98,7 +98,10 @@ async fn send(plan: &Plan, invocation: &Invocation, session: &Session) -> Result
     };
     let committed = session.target().commit(&request);
     let reply = match session.lxd() {
-        Some(lxd) => interruptible(committed, lxd, session.screen).await?,
+        Some(lxd) => {
+            invocation.rollback.into_iter().for_each(|time| lxd.begin_trial(time));
+            interruptible(committed, lxd, session.screen).await?
+        }
         None if invocation.rollback.is_some() => {
             session.client.post(&paths::apply(invocation.rollback.map(millis)), &request).await.map_err(Into::into)
         }
@@ -147,7 +150,7 @@ pub fn report(done: &Done, session: &Session) -> Result<Exit, Failure> {
         }
         _ => screen.say(&unfinished(view, *ended, exit)),
     }
-    Ok(exit)
+    Ok(if exit == Exit::Done && not_in_force::skips_objects(plan, session) { Exit::NotConverged } else { exit })
 }
 
 /// Waits for objects that somebody else has applied, and reports those that have not converged.

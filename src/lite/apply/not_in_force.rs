@@ -95,3 +95,8 @@ pub fn add_to(result: &mut Value, plan: &Plan, session: &Session) {
         result["status"]["converged"] = false.into();
     }
 }
+
+/// Whether a declared object is left out, because the server refuses to list its kind.
+pub fn skips_objects(plan: &Plan, session: &Session) -> bool {
+    notes(plan, session).iter().any(|it| it.code == Code::OtherVersion)
+}

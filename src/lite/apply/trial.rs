@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use seedbed_sync::TargetError;
 
 use crate::session::{Session, failure};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
@@ -26,12 +27,8 @@ fn time(text: &str) -> Result<Duration, String> {
 
 impl RollbackArgs {
     /// The time of the trial, if one is requested.
-    ///
-    /// # Errors
-    /// On an LXD or Incus.
-    pub fn time(&self, session: &Session) -> Result<Option<Duration>, Failure> {
-        let instead = "leave it out: there an unhealthy instance holds back later restarts and files, and `apply --revision` rolls back";
-        self.rollback.map(|time| session.needs_seedbed("--rollback", instead).map(|()| time)).transpose()
+    pub fn time(&self) -> Option<Duration> {
+        self.rollback
     }
 }
 
@@ -56,11 +53,14 @@ pub async fn passed(revision: Revision, session: &Session) -> Result<(), Failure
         };
         match trial.verdict {
             None => seen = reply.revision,
-            Some(TrialVerdict::Passed) => return Ok(()),
+            Some(TrialVerdict::Passed) => {
+                trial.warnings().for_each(|it| session.screen.say(&format!("warning: {}", it.message)));
+                return Ok(());
+            }
             Some(TrialVerdict::RolledBack { cause, left }) => {
                 let outcome =
                     if left.is_empty() { "was rolled back" } else { "has failed, and was rolled back where possible" };
-                let failure = Failure::new(Exit::Failed, format!("the apply {outcome}: {cause}"));
+                let failure = failure(TargetError::invalid(format!("the apply {outcome}: {cause}")));
                 let failure = left
                     .iter()
                     .fold(failure, |all, it| all.detail(format!("{} was not rolled back: {}", it.key, it.why)));

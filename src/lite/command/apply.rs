@@ -87,7 +87,7 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     }
     let for_lxd = remote_plan::find(&args.paths);
     let subject = match saved::find(&args.paths, args.plan.as_deref(), session).await? {
-        Some(_) if args.rollback.time(session)?.is_some() => {
+        Some(_) if args.rollback.time().is_some() => {
             return Err(Failure::usage("--rollback does not work with a saved plan").hint("apply the manifests"));
         }
         Some(_) if args.from_backups => {
@@ -152,7 +152,7 @@ impl ApplyArgs {
         };
         Ok(Invocation {
             confirm: self.confirm,
-            rollback: self.rollback.time(session)?,
+            rollback: self.rollback.time(),
             reason: self.reason().to_owned(),
             shows_secrets: self.how.show_secrets,
             member_timeout: self.commit.timeout,

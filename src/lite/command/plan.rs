@@ -7,10 +7,9 @@ use clap::Args;
 
 use crate::apply::{self, markdown, remote_plan, saved};
 use crate::base::BaseArgs;
-use crate::duration;
 use crate::output::append;
-use crate::overwrite;
 use crate::session::Session;
+use crate::{duration, overwrite};
 use seedbed_model::{Finding, Severity};
 use seedbed_plan::{Action, Plan};
 use seedbed_terminal::exit::Exit;
@@ -105,7 +104,7 @@ async fn show(args: &PlanArgs, session: &Session, summary: &mut Option<String>) 
         None => apply::not_in_force::findings(&input.loaded, session).await,
     };
     let invocation = apply::Invocation::new(input.loaded.desired, input.sources, &args.paths, &args.how);
-    let rollback = args.rollback.time(session)?;
+    let rollback = args.rollback.time();
     let mut invocation = apply::Invocation { rollback, not_in_force, ..invocation }.of(&args.part);
     if let Some(plan) = args.base.plan(&mut invocation, (&args.paths, &args.layers), session).await? {
         print((&plan, &invocation), args, session, summary)?;

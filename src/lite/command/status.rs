@@ -5,12 +5,13 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Args;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::source::{SourceKind, SourceStatus};
 use serde_json::{Value, json};
 
 use crate::session::{Session, failure};
-use crate::status_view::RenderStatus as _;
 use crate::status_view::copies::DataCopies;
-use crate::status_view::{DisplayTime, Row, StatusView, drift_lines};
+use crate::status_view::{DisplayTime, RenderStatus as _, Row, StatusView, drift_lines};
 use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::{DriftItem, DriftRequest, ObjectsReply, ProblemsReply, paths};
 use seedbed_model::Key;
@@ -64,7 +65,10 @@ pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> 
 /// # Errors
 /// An error of the daemon, or an object that does not exist.
 pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
-    let reply = session.target().read(keys).await.map_err(failure)?;
+    let of_sources =
+        keys.iter().filter(|key| **key == SourceKind::key(&key.name)).map(|key| SourceStatus::key(&key.name));
+    let read: Vec<Key> = keys.iter().cloned().chain(of_sources).collect();
+    let reply = session.target().read(&read).await.map_err(failure)?;
     let view = with_steps(&reply, keys, session).await;
     let unread = session.lxd().and_then(|lxd| lxd.with_last_read(|server| server.unread.clone())).unwrap_or_default();
     unread.iter().for_each(|list| session.screen.say(&format!("note: {list}: they are unknown")));
@@ -190,10 +194,7 @@ fn conclude(view: &StatusView, total: usize, drift: &[DriftItem], session: &Sess
     unknown.clone().for_each(|member| {
         session.screen.say(&format!("{member} does not answer: its keys and instances are unknown"))
     });
-    let is_well = view.is_converged()
-        && unknown.count() == 0
-        && view.log_faults.is_empty()
-        && !view.notices.iter().any(|notice| notice.is_stalled_source());
+    let is_well = view.is_converged() && unknown.count() == 0 && view.log_faults.is_empty();
     if is_well { Exit::Done } else { Exit::NotConverged }
 }
 

@@ -1,6 +1,6 @@
 //! Renders findings for people in the style of rustc, with annotate-snippets.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
@@ -31,10 +31,12 @@ pub fn render(findings: &[Finding], sources: &[Source], colour: Colour) -> Strin
         Colour::Always => Renderer::styled(),
         Colour::Never => Renderer::plain(),
     };
-    let (mut text, mut secrets) = (String::new(), SecretKeys::new());
+    let mut text = String::new();
     let quotable = if findings.is_empty() { Vec::new() } else { quotable(sources) };
+    // One file may mark a key whose value is in another.
+    let secrets = quotable.iter().flat_map(|source| listed(&source.text)).collect();
     for finding in findings {
-        let report = [group(finding, &quotable, &mut secrets)];
+        let report = [group(finding, &quotable, &secrets)];
         text.push_str(&renderer.render(&report));
         text.push_str("\n\n");
     }
@@ -47,10 +49,7 @@ fn quotable(sources: &[Source]) -> Vec<&Source> {
     sources.iter().filter(|source| source.path.rsplit('/').next().is_none_or(|name| !secret.contains(name))).collect()
 }
 
-/// The keys that each quoted file lists as secrets, by its path.
-type SecretKeys<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
-
-fn group<'a>(finding: &'a Finding, sources: &[&'a Source], secrets: &mut SecretKeys<'a>) -> Group<'a> {
+fn group<'a>(finding: &'a Finding, sources: &[&'a Source], secrets: &BTreeSet<&'a str>) -> Group<'a> {
     let level = match finding.severity {
         Severity::Error => Level::ERROR,
         Severity::Warning => Level::WARNING,
@@ -61,7 +60,6 @@ fn group<'a>(finding: &'a Finding, sources: &[&'a Source], secrets: &mut SecretK
     for marks in by_file(finding) {
         group = match sources.iter().copied().find(|source| source.path == marks[0].place.file) {
             Some(source) if !source.text.is_empty() && fits(source, &marks) => {
-                let secrets = secrets.entry(&source.path).or_insert_with(|| listed(&source.text));
                 group.element(snippet(source, &marks, secrets))
             }
             Some(_) | None => group.elements(marks.iter().map(|mark| origin(mark.place))),

@@ -25,6 +25,16 @@ pub fn applied(
     let fields = declared.spec.0.iter().filter(|(field, value)| !is_unset(value) && is_kept(field));
     let mut applied = Spec(fields.map(|(field, value)| (field.clone(), value.clone())).collect_map());
     owned.write(&mut applied);
+    // A value that came from a copy or a snapshot stays, and so does its mark.
+    if let Some((stored, last)) = stored.and_then(|it| Some((&it.spec, it.applied.as_ref()?))) {
+        let has = |spec: &Spec, name: &str| secrets::take(&mut spec.clone(), name).is_some();
+        secrets::mark(
+            &mut applied,
+            secrets::marked(last)
+                .filter(|it| !has(last, it) && !has(&declared.spec, it) && has(stored, it))
+                .map(str::to_owned),
+        );
+    }
     Some(applied)
 }
 

@@ -139,6 +139,7 @@ impl OpenApply {
             RollbackTrigger::Unconfirmed(_) => ApplyVerdict::Open,
             RollbackTrigger::Unhealthy(trial) => match trial::progress(trial, (superseded, state), lacks_inherited) {
                 TrialProgress::Done => {
+                    let trial = &Trial { untried: trial::untried(trial, (superseded, state)), ..trial.clone() };
                     ApplyVerdict::Passed(vec![Expect::unchanged(&self.record)], ended(trial, TrialVerdict::Passed))
                 }
                 TrialProgress::Failed(cause) => ApplyVerdict::Failed(cause),
@@ -174,7 +175,10 @@ impl OpenApply {
         rng: &mut dyn Rng,
     ) -> Result<RollbackEntry, String> {
         let text = |findings: Vec<Finding>| Vec::from_iter(findings.into_iter().map(|it| it.message)).join("; ");
-        let (rollback, is_early) = undo.as_far_as_possible(&terms, input.state, context, rng).map_err(text)?;
+        let (mut rollback, is_early) = undo.as_far_as_possible(&terms, input.state, context, rng).map_err(text)?;
+        if let RollbackTrigger::Unhealthy(trial) = &self.trigger {
+            rollback.left.extend(trial::taken_over(trial, &terms.superseded));
+        }
         let write = self.entry(&rollback, input).or_else(|why| {
             // The apply ends all the same: its verdict names the refusal, and its retired data stays.
             let refused =

@@ -30,19 +30,19 @@ pub fn revert(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, Vec<Finding>> {
-    revert_with_subjects(past, state, context, rng).map_err(|findings| findings.all)
+    revert_with_subjects((past, HostedBy::Seedbed), state, context, rng).map_err(|findings| findings.all)
 }
 
 /// [`revert`], with the object that each error is about.
 pub(super) fn revert_with_subjects(
-    past: &PriorState,
+    (past, hosts): (&PriorState, HostedBy),
     state: &ClusterState,
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, PlanFindings> {
     let created = past.created_since(state);
     let (plan, mut findings) = compute(
-        PlanGoal { removed: &created, past: Some(past), ..PlanGoal::of(&past.desired(state), HostedBy::Seedbed) },
+        PlanGoal { removed: &created, past: Some(past), ..PlanGoal::of(&past.desired(state), hosts) },
         state,
         context,
         rng,

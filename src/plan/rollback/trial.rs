@@ -8,10 +8,12 @@ use crate::read_set::of_users;
 use crate::report::Plan;
 use crate::rules::references::users;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::instance::power;
 use seedbed_kinds::instance::service::file_history::SAVED_BYTES_MAX;
 use seedbed_kinds::instance::service::files;
 use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::profile::is_heritable;
+use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::{self as kinds, Prune};
 use seedbed_model::{
@@ -67,6 +69,40 @@ pub fn progress(
         true => broken.filter_map(|it| of_witness(it, trial)).min().unwrap_or(own),
         false => own,
     }
+}
+
+/// The changes of a trial that later applies answer for.
+pub fn taken_over(trial: &Trial, superseded: &BTreeSet<Key>) -> Vec<RemainingChange> {
+    let keys = trial.keys.iter().filter(|key| superseded.contains(key)).cloned();
+    keys.map(|key| RemainingChange { key, why: "a later apply has changed it, and ended its trial".to_owned() })
+        .collect()
+}
+
+/// The changes that a trial passes without having seen them in force.
+pub fn untried(trial: &Trial, (superseded, state): (&BTreeSet<Key>, &ClusterState)) -> Vec<RemainingChange> {
+    let (mut keys, inherited) = subjects(trial, superseded);
+    keys.extend(users(&inherited, state).into_values().flatten());
+    let of_object = |object: &Object| {
+        let why = object.assigned().find_map(|(member, it)| match () {
+            () if it.condition.reason == ReasonCode::RestartNeeded => {
+                Some("it is in force only after a restart; to try such changes, declare `restart: allow`".to_owned())
+            }
+            () if trial.silent.contains(member) && it.condition.since < trial.begun => {
+                Some(format!("{member} does not answer"))
+            }
+            () if it.lacks_health() || it.condition.state == ConditionState::Stalled => {
+                Some(format!("it has failed on {member} before"))
+            }
+            () => (!HealthCheck::of(&object.spec).is_empty()
+                && !power::is_up(object)
+                && object.spec.text("state") != "stopped")
+                .then(|| "it does not run".to_owned()),
+        })?;
+        Some(RemainingChange { key: object.key.clone(), why })
+    };
+    let own =
+        keys.iter().filter_map(|key| state.get(key)).filter(|it| it.phase != Phase::Deleting).filter_map(of_object);
+    taken_over(trial, superseded).into_iter().chain(own).collect()
 }
 
 fn of_witness(instance: &Object, trial: &Trial) -> Option<TrialProgress> {

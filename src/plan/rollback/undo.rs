@@ -11,7 +11,7 @@ use super::remainder::Rollback;
 use super::revert::revert_with_subjects;
 use super::three_way::merged;
 use super::{follow_data, refusals, remainder};
-use crate::context::Context;
+use crate::context::{Context, HostedBy};
 use crate::kept::restore::reattached;
 use seedbed_kinds::data::{DataId, KeptRecord, LossCause};
 use seedbed_kinds::follow_up::FollowUp;
@@ -161,25 +161,7 @@ impl Undo {
         context: &Context<'_>,
         rng: &mut dyn Rng,
     ) -> Result<(Rollback, bool), Vec<Finding>> {
-        let (mut past, mut left) = self.target(terms, state);
-        let mut is_early = false;
-        loop {
-            let findings = match revert_with_subjects(&past, state, context, rng) {
-                Ok(plan) => {
-                    left.extend(remainder::of(&plan, &past, state));
-                    return Ok((Rollback { plan, left }, is_early));
-                }
-                Err(findings) if past.count() == 0 => return Err(findings.all),
-                Err(findings) => findings,
-            };
-            let waiting =
-                findings.errors().filter(|(_, it)| it.code == Code::BeingRemoved).filter_map(|(subject, _)| subject);
-            is_early |= waiting
-                .flat_map(|key| [key, past.last_key(key)])
-                .filter_map(|key| state.get(key))
-                .any(|it| is_under_way(it, context));
-            left.extend(refusals::leave_out(&mut past, &findings, state));
-        }
+        reach(self.target(terms, state), HostedBy::Seedbed, state, context, rng)
     }
 
     fn subject(&self, key: &Key, was: Option<&Object>) -> UndoSubject {
@@ -232,4 +214,44 @@ fn is_under_way(object: &Object, context: &Context<'_>) -> bool {
         !has_failed && (member == context.here || context.liveness.is_reachable(member))
     };
     (!object.is_converged() || FollowUp::is_open(&object.spec)) && object.placements.iter().all(is_working)
+}
+
+/// As much of a rollback on LXD or Incus as can be reached.
+///
+/// # Errors
+/// When not even an empty plan can be made.
+pub fn roll_back_for_lxd(
+    past: PriorState,
+    state: &ClusterState,
+    context: &Context<'_>,
+    rng: &mut dyn Rng,
+) -> Result<Rollback, Vec<Finding>> {
+    reach((past, Vec::new()), HostedBy::Lxd, state, context, rng).map(|(rollback, _)| rollback)
+}
+
+fn reach(
+    (mut past, mut left): (PriorState, Vec<RemainingChange>),
+    hosts: HostedBy,
+    state: &ClusterState,
+    context: &Context<'_>,
+    rng: &mut dyn Rng,
+) -> Result<(Rollback, bool), Vec<Finding>> {
+    let mut is_early = false;
+    loop {
+        let findings = match revert_with_subjects((&past, hosts), state, context, rng) {
+            Ok(plan) => {
+                left.extend(remainder::of(&plan, &past, state));
+                return Ok((Rollback { plan, left }, is_early));
+            }
+            Err(findings) if past.count() == 0 => return Err(findings.all),
+            Err(findings) => findings,
+        };
+        let waiting =
+            findings.errors().filter(|(_, it)| it.code == Code::BeingRemoved).filter_map(|(subject, _)| subject);
+        is_early |= waiting
+            .flat_map(|key| [key, past.last_key(key)])
+            .filter_map(|key| state.get(key))
+            .any(|it| is_under_way(it, context));
+        left.extend(refusals::leave_out(&mut past, &findings, state));
+    }
 }

@@ -32,11 +32,13 @@ pub fn add_witnesses(trial: &mut Trial, plan: &Plan, state: &ClusterState) {
             .any(|it| matches!(it, Change::Put(put) if put.key == *key && InstanceTurn::waits(&put.spec)))
     };
     let dependents = dependents(&reached, state);
+    let sources: BTreeSet<&String> =
+        plan.changes.iter().filter_map(|it| state.get(&it.stored_key())?.management.source.as_ref()).collect();
     for instance in state.of_kind(Instance::KIND).filter(|it| power::is_up(it) && it.is_converged()) {
         let key = &instance.key;
         let is_concerned = reached.contains(key)
             || dependents.contains(key)
-            || instance.management.source.as_ref() == Some(&trial.source);
+            || instance.management.source.as_ref().is_some_and(|it| *it == trial.source || sources.contains(it));
         let is_healthy = instance.assigned().all(|(member, it)| !it.lacks_health() && !trial.silent.contains(member));
         let Some(check) =
             HealthCheck::of(&instance.spec).policy().ok().flatten().filter(|_| is_concerned && is_healthy)

@@ -6,11 +6,12 @@
 use data_encoding::HEXLOWER;
 use seedbed_kinds::instance::service::{FILES, HEALTH, file_history, files};
 use seedbed_kinds::instance::{
-    Expanded, InstanceSpec, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, power,
+    Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, power,
 };
 use sha2::{Digest as _, Sha256};
 
 use super::canary::instance_waves;
+use super::earlier;
 use crate::change::{FieldChange, Impact, PlannedChange, WAVE, unchanged};
 use crate::context::{HostedBy, PlanInput};
 use crate::diff::subject::PlanFindings;
@@ -131,9 +132,15 @@ fn add_file_turn(change: &mut Change, input: &PlanInput<'_>) {
     }
 }
 
-/// The instances that need a wave, with their members. One that waits keeps its check, and for its files also its place, unless
+/// The instances that need a wave, with their members. One that waits keeps its values, and for its files also its place, unless
 /// the instance at which its rollout stands changes too.
 fn queue<'a>(state: &'a ClusterState, changes: &mut [(PlannedChange, Change)]) -> Vec<(&'a Object, MemberName)> {
+    let deleted = changes
+        .iter()
+        .filter_map(
+            |(it, change)| if matches!(change, Change::Put(_)) { it.earlier_key() } else { Some(it.key.clone()) },
+        )
+        .collect();
     let due = changes.iter().filter_map(|(it, _)| InstanceTurn::of(&state.get(&it.key)?.spec)).filter(|it| it.is_due);
     let (restarted, mut queue) =
         (Vec::from_iter(due.flat_map(|it| it.places().map(|(rollout, _)| rollout).collect::<Vec<_>>())), Vec::new());
@@ -143,9 +150,7 @@ fn queue<'a>(state: &'a ClusterState, changes: &mut [(PlannedChange, Change)]) -
         let stays = |it: &InstanceTurn| it.keeps_running && turn.keeps_running && !restarted.contains(&it.rollout);
         let turn = InstanceTurn::of(&stored.spec).filter(stays).unwrap_or(turn);
         queue.extend(put.placements.keys().next().filter(|_| turn.rollout.is_zero()).map(|it| (stored, it.clone())));
-        let in_force = stored.spec.read().ok().map(|spec: InstanceSpec| spec.health_in_force());
-        let earlier_health = in_force.filter(|it| *it != HealthCheck::of(&put.spec)).map(|it| serde_json::json!(it));
-        InstanceTurn { earlier_health, ..turn }.write(&mut put.spec);
+        InstanceTurn { earlier: earlier::values(stored, &put.spec, &deleted, state), ..turn }.write(&mut put.spec);
     }
     queue
 }
@@ -237,7 +242,11 @@ fn awaits_restart(instance: &Object) -> bool {
 fn started_with(instance: &Object, before: &ClusterState, hosts: HostedBy) -> Option<String> {
     match InstanceTurn::of(&instance.spec).filter(|turn| !turn.keeps_running) {
         _ if hosts == HostedBy::Lxd || !instance.has_arrived() => None,
-        Some(turn) => turn.started_with.filter(|_| !turn.is_due && awaits_restart(instance)),
+        Some(turn) => {
+            let keeps_keys =
+                turn.earlier.iter().any(|it| it.name.as_deref().map_or(it.field == "profiles", is_read_at_start));
+            turn.started_with.filter(|_| !turn.is_due && (keeps_keys || awaits_restart(instance)))
+        }
         None => (!awaits_restart(instance)).then(|| read_at_start(&instance.key, before, hosts)),
     }
 }

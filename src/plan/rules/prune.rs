@@ -3,10 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use super::lookalike;
 use super::order::order;
-use super::ownership;
-use super::references;
+use super::{lookalike, ownership, references};
 use crate::change::{Action, PlannedChange};
 use crate::context::{HostedBy, PlanInput};
 use crate::diff::implied::features;
@@ -14,7 +12,7 @@ use crate::diff::{fields, locations};
 use crate::impact::liveness::offline;
 use crate::overlay::Overlay;
 use crate::succession::namesakes::namesakes;
-use seedbed_kinds::certificate::is_declared_only_for_lxd;
+use seedbed_kinds::certificate::{Certificate, is_declared_only_for_lxd};
 use seedbed_kinds::data::{KeptRecord, KeptRestore, KeptStage};
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
@@ -61,7 +59,7 @@ pub fn prune(
     if !lookalikes.is_empty() {
         return Err(lookalikes);
     }
-    let mut notes = Vec::new();
+    let mut notes = valid_certificates(source, input);
     let mut pruned: BTreeMap<Key, &Object> = BTreeMap::new();
     let earlier_of_ignored = earlier_of_ignored(desired, input);
     for (key, object) in undeclared {
@@ -93,6 +91,19 @@ pub fn prune(
     let mut all: Vec<(PlannedChange, Change)> = released(&keys, &pruned, input, changes);
     all.extend(keys.iter().flat_map(with_companion));
     Ok(Pruned { changes: all, notes })
+}
+
+/// A warning for each certificate that has left the manifests of a Seedbed cluster.
+fn valid_certificates(source: &str, input: &PlanInput<'_>) -> Vec<Finding> {
+    let owned = input.state.of_kind(Certificate::KIND).filter(|it| it.management.source.as_deref() == Some(source));
+    let left = owned.filter(|it| input.hosts == HostedBy::Seedbed && !input.wanted.contains_key(&it.key));
+    left.map(|it| {
+        Code::NotPruned.warning(format!(
+            "{} is no longer declared, but stays valid; to revoke it: seedbed config trust remove {:.12}",
+            it.key, it.key.name
+        ))
+    })
+    .collect()
 }
 
 // The objects of a deleted source stay without an owner, unless the source is only renamed. Objects that this plan changes

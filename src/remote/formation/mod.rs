@@ -43,7 +43,7 @@ pub(crate) async fn plan(
         None => Vec::new(),
     };
     let (steps, findings) = decision::decide(servers, &request.desired, snapshot)?;
-    let further = FurtherInput::read(link, request, snapshot).await;
+    let further = FurtherInput::read(link, (request, None), snapshot).await?;
     let (mut plan, state) = planning::plan(request, &projection::formed(snapshot, &steps), &further)?;
     plan.barred.extend(inquiry::of_plan(link, &snapshot.info, &plan, &state).await?);
     step::add_to(&mut plan, &steps);

@@ -31,7 +31,7 @@ pub struct PastApply {
     has_failed: bool,
     /// Whether a signal or a crash has ended it, or it is still running.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_unfinished: bool,
+    pub is_unfinished: bool,
     /// Whether it has changed no declaration, and only brought objects back to theirs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_repair: bool,
@@ -43,6 +43,9 @@ pub struct PastApply {
     /// The objects before it, see [`undo`](super::undo). A repair needs none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo: Option<String>,
+    /// While it runs, the keys of the changes that are listed, and not complete.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    begun: Vec<String>,
 }
 
 /// How an apply has ended.
@@ -75,6 +78,7 @@ impl PastChange {
 
 /// Adds an apply to a history, which has the newest first. Repairs have a limit of their own, so they displace no other apply.
 pub fn add(history: &mut Vec<PastApply>, mut apply: PastApply) {
+    apply.begun.clear();
     apply.undo = apply.undo.take().filter(|_| !apply.is_repair);
     let same = history.iter().take_while(|it| it.is_repair).position(|it| apply.repeats(it));
     if let Some(earlier) = same.map(|at| history.remove(at)) {
@@ -103,7 +107,15 @@ impl PastApply {
         Self { revision, at, by, reason, has_failed: true, is_unfinished: true, is_repair: true, ..Self::default() }
     }
 
+    pub fn add_begun(&mut self, change: &PastChange, is_repair: bool) {
+        self.add(change, is_repair);
+        self.begun.push(change.key.clone());
+    }
+
     pub fn add(&mut self, change: &PastChange, is_repair: bool) {
+        if self.begun.extract_if(.., |key| *key == change.key).count() > 0 {
+            return;
+        }
         self.is_repair &= is_repair;
         *self.counts.entry(change.action.clone()).or_default() += 1;
         self.changes.extend((self.changes.len() < CHANGES_MAX).then(|| change.clone()));

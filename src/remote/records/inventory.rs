@@ -176,6 +176,15 @@ impl Inventory {
         self.objects.iter().filter_map(|(key, entry)| Some((key.parse().ok()?, entry)))
     }
 
+    /// Puts the running apply into the history, whatever becomes of it: a rollback needs its record to restore the files.
+    pub fn note_files_changed(&mut self, instance: &Key) {
+        if let Some(ApplyJournal { apply, intents }) = &mut self.journal
+            && let Some(intent) = intents.get(&instance.to_string())
+        {
+            apply.add_begun(&intent.change, intent.is_repair);
+        }
+    }
+
     /// Records a change that is complete, and closes its intent.
     pub fn fulfil(&mut self, key: &Key, intent: &WriteIntent) {
         let origin = self.new_origin(intent.earlier_key().as_ref().unwrap_or(key));
@@ -217,7 +226,7 @@ impl Inventory {
             self.failures.retain(|key, failure| failure.generation == generation(key));
         }
         if let Some(ApplyJournal { apply, .. }) = self.journal.take() {
-            open.by = Some(apply.by.clone());
+            (open.by, open.is_unfinished) = (Some(apply.by.clone()), apply.is_unfinished);
             if !apply.is_empty() {
                 self.revision = apply.revision;
                 history::add(&mut self.history, apply);

@@ -62,6 +62,8 @@ pub struct OpenWork {
     pub keys: Vec<Key>,
     /// Those that the server has not changed.
     pub unwritten: Vec<Key>,
+    /// Whether it had further steps to make.
+    pub is_unfinished: bool,
 }
 
 impl OpenWork {

@@ -3,6 +3,7 @@
 
 mod data_ids;
 pub mod digests;
+pub mod earlier_files;
 pub mod history;
 pub mod inventory;
 pub mod journal;

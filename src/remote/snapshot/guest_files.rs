@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::StreamExt as _;
-use futures_util::stream;
+use futures_util::{StreamExt as _, stream};
+use seedbed_kinds::instance::service::file_sync::may_be_mounted;
+use seedbed_model::{Code, Finding, Key, Spec, decode, printable};
 use tokio::io::AsyncReadExt as _;
 
 use super::{PARALLEL_READS, ServerSnapshot};
@@ -13,7 +14,6 @@ use crate::paths;
 use seedbed_client::{BodyReader, Client, body};
 use seedbed_kinds::instance::service::FILES;
 use seedbed_kinds::instance::service::files::{DeclaredFile, FILE_BYTES_MAX};
-use seedbed_model::{Code, Finding, Key, Spec, printable};
 
 /// The time limit for one file. A guest may have replaced it by a pipe.
 const FILE_LIMIT: Duration = Duration::from_secs(10);
@@ -30,8 +30,9 @@ pub enum GuestFile {
         text: Vec<u8>,
         attributes: (u32, u32, u32),
     },
-    /// A link or a directory.
-    Other,
+    /// A link, with its target.
+    Symlink(String),
+    Directory,
     /// The server cannot tell. It counts as a difference, so that the write reports the cause.
     Unreadable,
 }
@@ -49,13 +50,17 @@ impl GuestFile {
             Err(error) => return (error.status() == Some(404)).then_some(Self::Missing),
         };
         let header = |name: &str| paths::file_headers(name).iter().find_map(|it| head.headers.get(it)?.to_str().ok());
-        if header("type")? != "file" {
-            return Some(Self::Other);
+        if header("type")? == "directory" {
+            return Some(Self::Directory);
         }
         let number = |name, radix| u32::from_str_radix(header(name)?, radix).ok();
         let (attributes, mut text) = ((number("uid", 10)?, number("gid", 10)?, number("mode", 8)?), Vec::new());
         BodyReader::new(content).take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut text).await.ok()?;
-        Some(Self::Regular { text, attributes })
+        Some(if header("type")? == "file" {
+            Self::Regular { text, attributes }
+        } else {
+            Self::Symlink(String::from_utf8_lossy(&text).into_owned())
+        })
     }
 
     /// Whether it has the declared owner, group and mode.
@@ -68,7 +73,7 @@ impl GuestFile {
     pub fn satisfies(&self, file: &DeclaredFile) -> bool {
         match (self, file.text()) {
             (_, None) => true,
-            (Self::Regular { .. } | Self::Other, _) if file.is_written_once() => true,
+            (Self::Regular { .. } | Self::Symlink(_) | Self::Directory, _) if file.is_written_once() => true,
             (Self::Regular { text, .. }, Some(declared)) => text == declared.as_bytes() && self.has_attributes_of(file),
             _ => false,
         }
@@ -85,13 +90,18 @@ impl GuestFiles {
         let mut wanted = Vec::new();
         for (key, spec) in declarations {
             let Some(files) = spec.0.get(FILES).and_then(|files| files.as_object()) else { continue };
-            if snapshot
+            let Some(answer) = snapshot
                 .objects
                 .get(&key)
-                .is_some_and(|it| !snapshot.unknown.contains_key(&snapshot.location(&it.shared)))
-            {
-                wanted.extend(files.keys().map(|path| (key.clone(), path.clone())));
-            }
+                .map(|it| &it.shared)
+                .filter(|it| !snapshot.unknown.contains_key(&snapshot.location(it)))
+            else {
+                continue;
+            };
+            let devices = decode::value(&answer["expanded_devices"]).unwrap_or_default();
+            let reachable =
+                files.keys().filter(|path| answer["status"] != "Stopped" || !may_be_mounted(path, &devices));
+            wanted.extend(reachable.map(|path| (key.clone(), path.clone())));
         }
         let reads = stream::iter(wanted).map(|(key, path): (Key, String)| async move {
             let file = GuestFile::read(client, &key, &path).await;

@@ -1,27 +1,39 @@
 //! The objects of a server as they were after an earlier apply.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use crate::records::earlier_files::{self, EarlierFiles, PathUndo};
 use crate::records::history;
 use crate::records::inventory::Inventory;
 use crate::records::undo::{HistoryKey, UNDO_BYTES_MAX};
 use seedbed_kinds::data;
 use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
+use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{ClusterState, Code, Finding, Generation, Key, Object, Revision};
+use seedbed_model::{ClusterState, Code, Finding, Generation, Key, Object, Revision, printable};
 use seedbed_plan::{PriorState, RENAMED, RecordedApply, Undo, UndoTerms};
 use seedbed_sync::TargetError;
 
-/// The objects that were changed after a revision, and the warnings about what does not return.
-pub fn at(
+/// What a rollback returns to.
+#[derive(Clone)]
+pub struct ServerPast {
+    pub objects: PriorState,
+    /// The paths that did not exist, each with its `on_change`, by the present keys of their instances.
+    pub absent: BTreeMap<Key, BTreeMap<String, Vec<String>>>,
+    /// What does not return.
+    pub warnings: Vec<Finding>,
+}
+
+/// The records of the applies after a revision.
+pub fn since(
     revision: Revision,
     (inventory, key): (&Inventory, Option<&HistoryKey>),
     state: &ClusterState,
-) -> Result<(PriorState, Vec<Finding>), TargetError> {
+) -> Result<Vec<PriorObjects>, TargetError> {
     let unknown =
         || TargetError::invalid(format!("the history has no revision {revision}: list them with `seedbed history`"));
-    let (mut applies, mut warnings) = (Vec::new(), Vec::new());
+    let mut applies = Vec::new();
     let (holders, mut without_id) = (data::holders(state), BTreeSet::new());
     for apply in history::since(&inventory.history, revision).ok_or_else(unknown)? {
         let failed = |why: &str| {
@@ -36,7 +48,7 @@ pub fn at(
         };
         let text = apply.undo.as_deref().ok_or_else(lost)?;
         let objects = key.and_then(|key| key.decrypt(apply.revision, text));
-        let mut objects: PriorObjects =
+        let objects: PriorObjects =
             objects.ok_or_else(|| failed("its record needs the file `history.key` of that client"))?;
         let has_no_id = |it: &&Object| DataId::of(it).is_some_and(|id| !holders.contains_key(&id));
         without_id.extend(
@@ -48,16 +60,62 @@ pub fn at(
                 "{text}, whose data is now in {heir}, and another object has its name; rename or delete that object first"
             )));
         }
-        for object in objects.objects.iter_mut().filter_map(|it| it.object.as_mut()) {
-            // The undo orders the versions of an object, and the generations of a server are hashes.
-            object.generation = Generation(apply.revision.0);
-            warnings.extend(keep_service(object, state.get(&object.key)).filter(|it| !warnings.contains(it)));
-        }
-        applies.push(RecordedApply { before: objects, after: Vec::new() });
+        applies.push(objects);
     }
-    let (past, left) = Undo::of(applies).target(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, state);
-    warnings.extend(left.iter().map(|it| Code::NoRollback.warning(format!("{}: {}", it.key, it.why))));
-    Ok((past, warnings))
+    Ok(applies)
+}
+
+/// The objects before these applies, with their files.
+pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPast {
+    let (holders, mut warnings, mut paths) = (data::holders(state), Vec::new(), BTreeMap::<Key, EarlierFiles>::new());
+    let present_key = |object: &Object| {
+        DataId::of(object).and_then(|id| Some(holders.get(&id)?.key.clone())).unwrap_or_else(|| object.key.clone())
+    };
+    for (apply, number) in applies.iter_mut().zip(1..) {
+        for object in apply.objects.iter_mut().filter_map(|it| it.object.as_mut()) {
+            // The undo orders the versions of an object, and the generations of a server are hashes.
+            object.generation = Generation(number);
+            let Some(files) = earlier_files::take(&mut object.spec) else {
+                warnings.extend(keep_service(object, state.get(&object.key)).filter(|it| !warnings.contains(it)));
+                continue;
+            };
+            let known = paths.entry(present_key(object)).or_default();
+            for (path, earlier) in files {
+                if known.get(&path).is_none_or(|(undo, _)| *undo == PathUndo::Nothing) {
+                    known.insert(path, earlier);
+                }
+            }
+            // The inventory has only the digests of a check that the apply has changed.
+            let is_known =
+                |field: &str| object.applied.as_ref().and_then(|it| it.0.get(field)) == object.spec.0.get(field);
+            let unknown: Vec<&str> = [HEALTH, AFTER].into_iter().filter(|field| !is_known(field)).collect();
+            object.spec.0.retain(|field, _| !unknown.contains(&field.as_str()));
+        }
+    }
+    let mut absent: BTreeMap<Key, BTreeMap<_, _>> = BTreeMap::new();
+    for object in applies.iter_mut().flat_map(|it| &mut it.objects).filter_map(|it| it.object.as_mut()) {
+        let (key, mut declared) = (present_key(object), serde_json::Map::new());
+        for (path, (undo, file)) in paths.remove(&key).unwrap_or_default() {
+            warnings.extend(
+                (undo == PathUndo::Impossible)
+                    .then(|| Code::NoRollback.warning(format!("{key}: {} is not rolled back", printable(&path)))),
+            );
+            if undo == PathUndo::Delete {
+                absent.entry(key.clone()).or_default().insert(path, file.on_change);
+            } else {
+                declared.insert(path, serde_json::json!(file));
+            }
+        }
+        object.spec.0.extend((!declared.is_empty()).then(|| (FILES.to_owned(), declared.into())));
+    }
+    let applies = applies.into_iter().map(|before| RecordedApply { before, after: Vec::new() }).collect();
+    let (objects, left) = Undo::of(applies).target(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, state);
+    warnings.extend(left.iter().map(not_rolled_back));
+    ServerPast { objects, absent, warnings }
+}
+
+pub fn not_rolled_back(change: &RemainingChange) -> Finding {
+    Code::NoRollback.warning(format!("{}: {}", change.key, change.why))
 }
 
 /// A key that an apply has renamed and that exists again, with the object that has its data. Only for the records of earlier
@@ -79,7 +137,7 @@ fn reused_name<'a>(
     })
 }
 
-/// The record has neither the texts of files nor health checks, so those stay as they are declared now.
+/// The record of a deleted instance, or of an earlier release, has neither the texts of files nor health checks, so those stay as they are declared now.
 fn keep_service(prior: &mut Object, now: Option<&Object>) -> Option<Finding> {
     let mut is_service = false;
     for field in [FILES, HEALTH, AFTER] {

@@ -2,6 +2,7 @@
 //!
 //! The state gets them from the declarations, except for what is still to be done. The planner then finds that as a difference.
 
+use seedbed_model::{ClusterState, Code, Desired, Finding, Key, Object, Secret, Severity, Spec, printable};
 use serde_json::{Map, Value, json};
 
 use crate::mapping::instance::STATE;
@@ -12,7 +13,6 @@ use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::instance::service::files::{self, CONTENT, DeclaredFile};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::instance::{PowerState, power};
-use seedbed_model::{ClusterState, Desired, Key, Object, Spec};
 use seedbed_plan::effective::is_instance;
 
 /// Stands for a text that no apply has written. It could hold a secret of the guest.
@@ -69,7 +69,8 @@ fn as_found(declared: &DeclaredFile, found: &GuestFile, written: Option<&Value>)
     };
     if declared.text().map(str::as_bytes) != Some(text) {
         let shown = Some(known_text(text, written).unwrap_or(CHANGED).to_owned());
-        (file.content, file.secret) = if declared.secret.is_some() { (None, shown) } else { (shown, None) };
+        (file.content, file.secret) =
+            if declared.secret.is_some() { (None, shown.map(Secret::new)) } else { (shown, None) };
     }
     if !found.has_attributes_of(declared) {
         let (usual_uid, usual_gid, usual_mode) = declared.attributes();
@@ -88,4 +89,27 @@ fn add_deletions(instance: &mut Object, record: &ServiceRecord, declared: &Spec,
         applied.as_object_mut().into_iter().for_each(|applied| drop(applied.insert(path.clone(), file.clone())));
         held.insert(path.clone(), file);
     }
+}
+
+/// A note for each command that the inventory is about to record as plain text.
+pub fn recorded_commands(desired: &Desired, inventory: &Inventory) -> Vec<Finding> {
+    let mut notes = Vec::new();
+    for (key, declared) in &desired.objects {
+        for (path, file) in files::of(&declared.spec) {
+            if file.may_be_deleted()
+                && file.on_change.len() > 1
+                && inventory.service(key).files.deletable.get(&path) != Some(&file.on_change)
+            {
+                let text = format!(
+                    "{key}: readers of the inventory will see the `on_change` of {}, which has `delete: allow`",
+                    printable(&path)
+                );
+                notes.push(Finding {
+                    severity: Severity::Note,
+                    ..Code::InvalidFile.warning(text).helping("if it has a secret, let it read that from a file")
+                });
+            }
+        }
+    }
+    notes
 }

@@ -7,12 +7,14 @@ use super::masking::without_values;
 use super::progress::ApplyProgress;
 use super::run::{self, ApplySetting};
 use super::steps::{self, WriteStep};
+use super::trial::ClientTrial;
 use crate::checks::inquiry;
 use crate::extensions::listed;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
 use crate::planning::FurtherInput;
+use crate::records::earlier_files;
 use crate::records::history::{ApplyEnding, PastApply};
-use crate::records::inventory::Inventory;
+use crate::records::inventory::{Inventory, ServiceRecord};
 use crate::records::journal::{ApplyFailure, ApplyJournal};
 use crate::records::lease::{LockName, ServerLock};
 use crate::records::undo::{self, HistoryKey};
@@ -20,8 +22,8 @@ use crate::snapshot::ServerSnapshot;
 use crate::{planning, state};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{ClusterState, Revision};
-use seedbed_plan::{Action, Plan, PlannedChange};
+use seedbed_model::{ClusterState, Code, Key, Revision};
+use seedbed_plan::{Action, Plan, PlannedChange, effective};
 use seedbed_sync::{TargetError, TargetErrorKind};
 
 /// How many failed objects of one apply the inventory keeps.
@@ -40,8 +42,60 @@ pub async fn commit(
         return Err(planning::needs_seedbed("--confirm", &link.server));
     }
     let (_running, mut progress) = (control.begin().await, ApplyProgress::default());
-    let outcome = lock(link, control).await?.during(locked((link, control), request, last, &mut progress)).await;
+    let work = async {
+        let mut prior = None;
+        let outcome = Box::pin(locked((link, control), (request, None), last, (&mut progress, &mut prior))).await;
+        control.end_trial();
+        match (outcome, prior.filter(|_| !progress.has_passed && control.check().is_ok())) {
+            (Err(cause), Some(prior)) => {
+                Err(Box::pin(roll_back((link, control), request, (&cause, &prior), std::mem::take(&mut progress)))
+                    .await)
+            }
+            (outcome, _) => outcome,
+        }
+    };
+    let outcome = lock(link, control).await?.during(work).await;
     outcome.map_err(|error| progress.explain(error))
+}
+
+/// Rolls back an apply that has failed its trial, and returns the error that reports both.
+async fn roll_back(
+    (link, control): (&ServerLink, &ApplyControl),
+    failed: &ApplyRequest,
+    (cause, prior): (&TargetError, &PriorObjects),
+    tried: ApplyProgress,
+) -> TargetError {
+    let (request, mut progress) = (
+        ApplyRequest {
+            reason: format!("rollback of {}", if failed.reason.is_empty() { "the last apply" } else { &failed.reason }),
+            ..ApplyRequest::default()
+        },
+        ApplyProgress::default(),
+    );
+    let rolled_back = async {
+        let (mut reply, after) =
+            locked((link, control), (&request, Some(prior)), None, (&mut progress, &mut None)).await?;
+        let mut inventory = Inventory::of(&after)?;
+        // A new object that has failed stays, and so does its failure.
+        let is_undone = |key: &&Key| {
+            !after.objects.contains_key(key) || prior.objects.iter().any(|it| it.key == **key && it.object.is_some())
+        };
+        for key in tried.all.iter().filter(is_undone) {
+            inventory.failures.remove(&key.to_string());
+            inventory.set_service(key, ServiceRecord { awaits_health: false, ..inventory.service(key) });
+        }
+        reply.notes.retain(|it| it.code == Code::NoRollback);
+        link.store(&inventory.text()).await.map(|()| reply.notes)
+    };
+    match rolled_back.await {
+        Ok(left) if left.is_empty() => TargetError::invalid(format!("the apply was rolled back: {cause}")),
+        Ok(left) => TargetError::invalid(format!("the apply has failed, and was rolled back where possible: {cause}"))
+            .with_findings(left),
+        Err(error) => {
+            TargetError::invalid(format!("{cause}; its rollback has failed too: {error}; apply the earlier manifests"))
+                .with_findings(progress.explain(error).findings)
+        }
+    }
 }
 
 /// Whether the inventory has something that an apply of this request would close, even without a change.
@@ -119,11 +173,12 @@ pub fn check(plan: &Plan, apply: &ApplyRequest) -> Result<(), TargetError> {
     Ok(())
 }
 
+/// `undone` makes it the rollback of that record. In a trial, `tried` gets its own record before anything is written.
 async fn locked(
     (link, control): (&ServerLink, &ApplyControl),
-    request: &ApplyRequest,
+    (request, undone): (&ApplyRequest, Option<&PriorObjects>),
     last: Option<LastRead>,
-    progress: &mut ApplyProgress,
+    (progress, tried): (&mut ApplyProgress, &mut Option<PriorObjects>),
 ) -> Result<(ApplyReply, ServerSnapshot), TargetError> {
     let (apply, request) = (request, plan_request(request));
     link.expect_pools(&request.desired).await?;
@@ -132,7 +187,7 @@ async fn locked(
         None => link.snapshot().await?,
     };
     let snapshot = at_rest(snapshot, link, control).await?;
-    let further = FurtherInput::read(link, &request, &snapshot).await;
+    let further = FurtherInput::read(link, (&request, undone), &snapshot).await?;
     let (mut plan, state) = planning::plan(&request, &snapshot, &further)?;
     plan.barred.extend(inquiry::of_plan(link, &snapshot.info, &plan, &state).await?);
     check(&plan, apply)?;
@@ -141,11 +196,17 @@ async fn locked(
         return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
     }
     let steps = steps::of(&plan, &state, &snapshot.info);
-    let prior = undo::prior_objects(&plan, &state);
+    let (mut prior, inventory) = (undo::prior_objects(&plan, &state), further.inventory(&snapshot)?);
     drop(state);
+    if plan.changes.iter().any(|it| effective::is_instance(&it.key)) {
+        earlier_files::add(&mut prior, &plan, (&link.client, &further.files), &inventory, &planning::writes(&plan))
+            .await;
+    }
+    *tried = control.is_on_trial().then(|| prior.clone());
     let (revision, after) =
-        write_steps((link, control), (&request, &apply.reason), (&plan, prior, steps), snapshot, progress).await?;
-    let further = FurtherInput::read(link, &request, &after).await;
+        write_steps((link, control), (&request, &apply.reason), (&plan, prior, steps), (snapshot, inventory), progress)
+            .await?;
+    let further = FurtherInput::read(link, (&request, undone), &after).await?;
     verify(&planning::plan(&request, &after, &further)?.0, &plan, &link.server)?;
     Ok((ApplyReply { revision: Some(revision), notes: plan.notes, confirm_until: None }, after))
 }
@@ -155,10 +216,10 @@ async fn write_steps(
     (link, control): (&ServerLink, &ApplyControl),
     (request, reason): (&PlanRequest, &str),
     (plan, prior, steps): (&Plan, PriorObjects, Vec<WriteStep<'_>>),
-    before: ServerSnapshot,
+    (before, mut inventory): (ServerSnapshot, Inventory),
     progress: &mut ApplyProgress,
 ) -> Result<(Revision, ServerSnapshot), TargetError> {
-    let (at, mut inventory) = (before.at, Inventory::of(&before)?);
+    let at = before.at;
     let revision = Revision(inventory.revision.0 + 1);
     inventory.bind(&before);
     let mut apply = PastApply::begin(revision, at, (&link.holder, reason));
@@ -167,10 +228,16 @@ async fn write_steps(
     drop(prior);
     inventory.journal = Some(ApplyJournal { apply, ..ApplyJournal::default() });
     progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
-    let setting = ApplySetting { link, control, desired: &request.desired, before: &before };
+    let trial = if control.is_on_trial() {
+        Some(ClientTrial::begin((link, control), (&request.desired, plan), &before).await)
+    } else {
+        None
+    };
+    let setting = ApplySetting { link, control, desired: &request.desired, before: &before, trial: trial.as_ref() };
     let (stored, ended) = run::all(&steps, setting, &mut inventory, progress).await;
-    if ended.is_ok() {
-        let ending = if progress.failed.is_empty() { ApplyEnding::Complete } else { ApplyEnding::Failed };
+    if ended.is_ok() || trial.is_some() && control.check().is_ok() {
+        let ending =
+            if progress.failed.is_empty() && ended.is_ok() { ApplyEnding::Complete } else { ApplyEnding::Failed };
         inventory.journal.iter_mut().for_each(|journal| journal.apply.end(ending));
         inventory.failures.retain(|key, failure| !is_superseded(key, failure, request));
     }
@@ -179,8 +246,18 @@ async fn write_steps(
     if let Ok(after) = &after {
         inventory.settle(after);
         inventory.bind(after);
-        let state = if progress.failed.is_empty() { ClusterState::default() } else { state::of(after) };
-        for (key, error) in progress.failed.iter().take(FAILURES_MAX) {
+        // The next object stands for all that an interrupted apply has not reached.
+        let next = steps
+            .iter()
+            .map(|it| &it.planned.key)
+            .filter(|_| ended.is_err() && progress.failed.is_empty())
+            .find(|key| !progress.done.contains(key));
+        let next = next.map(|key| {
+            (key.clone(), TargetError::not_ready("it was interrupted before this object: apply the manifests again"))
+        });
+        let state =
+            if progress.failed.is_empty() && next.is_none() { ClusterState::default() } else { state::of(after) };
+        for (key, error) in progress.failed.iter().chain(&next).take(FAILURES_MAX) {
             let Some(step) = steps.iter().find(|step| step.planned.key == *key) else { continue };
             let object = state.get(key).or_else(|| state.get(&step.planned.stored_key()));
             let (message, source) =

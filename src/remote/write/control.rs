@@ -15,6 +15,8 @@ type WaitListener = Box<dyn Fn(&str) + Send>;
 
 #[derive(Default)]
 pub struct ApplyControl {
+    /// The deadline of the trial, if the apply has one.
+    deadline: parking_lot::Mutex<Option<std::time::Instant>>,
     is_interrupted: AtomicBool,
     /// Each running apply holds it for reading.
     running: RwLock<()>,
@@ -22,6 +24,28 @@ pub struct ApplyControl {
 }
 
 impl ApplyControl {
+    pub fn begin_trial(&self, time: Duration) {
+        *self.deadline.lock() = Some(std::time::Instant::now() + time);
+    }
+
+    pub fn end_trial(&self) {
+        self.deadline.lock().take();
+    }
+
+    pub fn is_on_trial(&self) -> bool {
+        self.deadline.lock().is_some()
+    }
+
+    /// Like [`Self::check`], and fails once a trial has waited too long for an instance.
+    pub fn check_deadline(&self, instance: &seedbed_model::Key) -> Result<(), TargetError> {
+        match *self.deadline.lock() {
+            Some(deadline) if deadline < std::time::Instant::now() => {
+                Err(TargetError::not_ready(format!("{instance} was not healthy in time")))
+            }
+            _ => self.check(),
+        }
+    }
+
     /// An apply runs for as long as it keeps this.
     pub async fn begin(&self) -> RwLockReadGuard<'_, ()> {
         self.running.read().await

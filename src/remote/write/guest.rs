@@ -4,29 +4,31 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::Method;
+use seedbed_kinds::instance::service::COMMAND_LIMIT;
+use seedbed_kinds::instance::service::files::FILE_BYTES_MAX;
 use serde_json::json;
 
 use super::executor::{delete, send};
+use super::turn;
 use crate::paths;
 use crate::snapshot::guest_files::{GuestFile, PERMISSIONS};
 use seedbed_client::{Client, ClientError, body};
 use seedbed_host::health::{CheckFailure, HealthProbe};
-use seedbed_kinds::instance::service::files::DeclaredFile;
 use seedbed_model::Key;
 
-/// The API cannot connect to a port of an instance, so programs of the guest do. The arguments are the port and the seconds.
+/// The API cannot connect to a port of an instance, so programs of the guest do. The arguments are the address, the port and the seconds.
 const TCP_PROBE: &str = r#"
-if command -v bash >/dev/null; then exec bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$0"' "$1"; fi
-if command -v nc >/dev/null; then exec nc -w "$2" 127.0.0.1 "$1" </dev/null >/dev/null; fi
+if command -v bash >/dev/null; then exec bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2"; fi
+if command -v nc >/dev/null; then exec nc -w "$3" "$1" "$2" </dev/null >/dev/null; fi
 echo "a tcp check needs bash or nc in the instance"; exit 1"#;
 
-/// The arguments are the URL and the seconds. The first status decides. The wget of busybox cannot be kept from following a
+/// The path is the fourth argument. The first status decides. The wget of busybox cannot be kept from following a
 /// redirect, so it is ended after that line.
 const HTTP_PROBE: &str = r#"
 unset http_proxy all_proxy ALL_PROXY
-if command -v curl >/dev/null; then exec curl -gfsS -o /dev/null -m "$2" "$1"; fi
+if command -v curl >/dev/null; then exec curl -gfsS -o /dev/null -m "$3" -H 'Host: localhost' -A seedbed "http://$1:$2$4"; fi
 if command -v wget >/dev/null; then
-    sh -c 'echo $$; exec wget -S -O /dev/null "$0"' "$1" 2>&1 | {
+    sh -c 'echo $$; exec wget -S -O /dev/null --header "Host: localhost" -U seedbed "$0"' "http://$1:$2$4" 2>&1 | {
         read -r pid
         while read -r line; do
             last=${line:-$last}
@@ -60,32 +62,43 @@ impl GuestAccess<'_> {
         delete(self.client, &paths::of_file(self.instance, path)).await
     }
 
-    /// A server follows a link, and keeps the owner and the mode of an existing file. Those are deleted first.
-    pub async fn write(self, path: &str, file: &DeclaredFile, found: &GuestFile) -> Result<(), ClientError> {
-        match found {
-            GuestFile::Missing => self.make_parents(path).await?,
-            GuestFile::Unreadable => {}
-            _ if found.has_attributes_of(file) => {}
-            _ => self.delete(path).await?,
+    /// A server writes into an existing file, follows a link, and keeps the owner and the mode. Where that will not do, the new file is
+    /// first written beside the old one. In a running instance, `mv` then replaces it atomically.
+    pub async fn write(self, path: &str, (uid, gid, mode): (u32, u32, u32), text: &[u8]) -> Result<(), ClientError> {
+        let (found, attributes) = (self.read(path).await, (uid, gid, mode & PERMISSIONS));
+        if !matches!(found, GuestFile::Regular { .. } | GuestFile::Symlink(_)) {
+            return self.post(path, "file", attributes, text).await;
         }
-        self.post(path, "file", file.attributes(), file.text().unwrap_or_default()).await
-    }
-
-    async fn make_parents(self, path: &str) -> Result<(), ClientError> {
-        for (end, _) in path.match_indices('/').skip(1) {
-            if self.read(&path[..end]).await == GuestFile::Missing {
-                self.post(&path[..end], "directory", (0, 0, 0o755), "").await?;
+        // That keeps its hard links and extended attributes, and works on a mount point.
+        if let GuestFile::Regular { text: old, attributes: own } = &found
+            && *own == attributes
+        {
+            let written = self.post(path, "file", attributes, text).await;
+            if written.is_err() && old.len() <= FILE_BYTES_MAX {
+                let _the_first_error_counts = self.post(path, "file", attributes, old).await;
             }
+            return written;
         }
-        Ok(())
+        let new = format!("{}/.seedbed-new", path.rsplit_once('/').unwrap_or_default().0);
+        let replaced = async {
+            self.delete(&new).await?;
+            self.post(&new, "file", attributes, text).await?;
+            if self.run(&["mv", "-fT", &new, path].map(str::to_owned), COMMAND_LIMIT).await.is_err() {
+                self.delete(&new).await?;
+                self.delete(path).await?;
+                self.post(path, "file", attributes, text).await?;
+            }
+            Ok(())
+        };
+        replaced.await.and(self.delete(&new).await)
     }
 
-    async fn post(
+    pub async fn post(
         self,
         path: &str,
         kind: &str,
         (uid, gid, mode): (u32, u32, u32),
-        text: &str,
+        text: &[u8],
     ) -> Result<(), ClientError> {
         let mut request = hyper::Request::post(paths::of_file(self.instance, path));
         let mode = format!("{:04o}", mode & PERMISSIONS);
@@ -126,19 +139,29 @@ impl GuestAccess<'_> {
         }
     }
 
+    /// As on a member, a port is tried on the loopback address, and then on the other addresses of the instance.
     pub async fn probe(self, probe: &HealthProbe, limit: Duration) -> Result<(), CheckFailure> {
-        let (script, argument, cause) = match probe {
+        let (script, port, path, cause) = match probe {
             HealthProbe::Exec(command) => return self.run(command, limit).await,
-            HealthProbe::Tcp(port) => (TCP_PROBE, port.to_string(), format!("port {port} accepts no connection")),
+            HealthProbe::Tcp(port) => (TCP_PROBE, port, "", format!("port {port} accepts no connection")),
             HealthProbe::Http(port, path) => {
-                (HTTP_PROBE, format!("http://127.0.0.1:{port}{path}"), format!("GET {path} on port {port} failed"))
+                (HTTP_PROBE, port, path.as_str(), format!("GET {path} on port {port} failed"))
             }
         };
-        let command = ["sh", "-c", script, "probe", &argument, &limit.as_secs().to_string()].map(str::to_owned);
-        let reworded = |failure: CheckFailure| CheckFailure {
-            cause,
-            output: if failure.output.is_empty() { failure.cause } else { failure.output },
+        let command = |address: &str| {
+            let host =
+                if address.contains(':') && !path.is_empty() { format!("[{address}]") } else { address.to_owned() };
+            ["sh", "-c", script, "probe", &host, &port.to_string(), &limit.as_secs().to_string(), path]
+                .map(str::to_owned)
         };
-        self.run(&command, limit).await.map_err(reworded)
+        let Err(failure) = self.run(&command("127.0.0.1"), limit).await else { return Ok(()) };
+        if !["HTTP/", "returned error"].iter().any(|answer| failure.output.contains(answer)) {
+            for address in turn::addresses(self.client, self.instance).await.unwrap_or_default() {
+                if self.run(&command(&address), limit).await.is_ok() {
+                    return Ok(());
+                }
+            }
+        }
+        Err(CheckFailure { cause, output: if failure.output.is_empty() { failure.cause } else { failure.output } })
     }
 }

@@ -22,6 +22,8 @@ pub struct ApplyProgress {
     pub held_back: BTreeSet<Key>,
     /// What else the user has to know, such as the instances that were started again.
     pub remarks: Vec<String>,
+    /// Whether its trial has passed.
+    pub has_passed: bool,
 }
 
 impl ApplyProgress {

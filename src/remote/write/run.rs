@@ -1,6 +1,8 @@
 //! Goes through the steps of an apply. The journal is stored before the calls that it announces. A failed step is taken back as far
 //! as that is possible, and the apply goes on with what does not depend on it.
 
+mod restore;
+
 use std::collections::BTreeSet;
 
 use serde_json::Value;
@@ -9,10 +11,11 @@ use tokio::time::Instant;
 use super::calls::{ApiCall, CallSubject};
 use super::control::ApplyControl;
 use super::dependents::FailedChanges;
-use super::executor::{execute, execute_past_profiles, undo};
+use super::executor::execute_past_profiles;
 use super::progress::ApplyProgress;
 use super::service::{InstanceService, failed};
 use super::steps::{DeviceEdit, HTTPS_ADDRESS, InstancePause, WriteStage, WriteStep};
+use super::trial::ClientTrial;
 use super::{intent, masking, turn};
 use crate::link::ServerLink;
 use crate::mapping::instance;
@@ -40,6 +43,8 @@ pub struct ApplySetting<'a> {
     pub desired: &'a Desired,
     /// The server when the plan was made.
     pub before: &'a ServerSnapshot,
+    /// With `--rollback`, the instances that must stay healthy.
+    pub trial: Option<&'a ClientTrial<'a>>,
 }
 
 struct ApplyRun<'a> {
@@ -80,7 +85,14 @@ pub async fn all(
     let (stored, failed, tried) = (setting.before.inventory.clone(), FailedChanges::default(), BTreeSet::new());
     let (begun, paused, prepared) = (Instant::now(), Vec::new(), Vec::new());
     let mut run = ApplyRun { setting, inventory, progress, begun, stored, failed, tried, paused, prepared };
-    let ended = run.go(steps).await;
+    let (changes, deletions) =
+        steps.split_at(steps.partition_point(|it| it.stage < WriteStage::Deletions || setting.trial.is_none()));
+    let ended = async {
+        run.go(changes).await?;
+        run.judge(deletions).await?;
+        run.go(deletions).await
+    }
+    .await;
     run.take_back(None).await;
     run.inventory.journal.iter_mut().for_each(|journal| journal.intents.retain(|key, _| run.tried.contains(key)));
     (run.stored, ended)
@@ -116,13 +128,29 @@ impl<'a> ApplyRun<'a> {
         Ok(())
     }
 
+    /// Gives the verdict of a trial. No deletion could be rolled back, so until then their instances are only stopped.
+    async fn judge(&mut self, deletions: &[WriteStep<'_>]) -> Result<(), TargetError> {
+        let Some(trial) = self.setting.trial.filter(|_| self.progress.failed.is_empty()) else { return Ok(()) };
+        for step in deletions.iter().filter(|it| trial.stops_first(&it.planned.key)) {
+            let (key, cause) = (&step.planned.key, |(StepError::Refused(error) | StepError::Fatal(error))| error);
+            self.pause(step).await.map_err(cause)?;
+            self.setting.link.store(self.stored.insert(self.inventory.text())).await?;
+            for call in step.calls.iter().filter(|call| call.verb == "stop") {
+                self.call(key, call, step).await.map_err(cause)?;
+            }
+        }
+        trial.judge().await?;
+        self.progress.has_passed = true;
+        Ok(())
+    }
+
     async fn make(&mut self, step: &WriteStep<'_>, later: &[WriteStep<'_>]) -> Result<(), StepError> {
         let (ApplySetting { link, control, .. }, key) = (self.setting, &step.planned.key);
         let is_turn = matches!(step.stage, WriteStage::Turn(_));
         let needs_address = is_turn && turn::has_address(&link.client, key).await.map_err(StepError::Refused)?;
         self.wait_for_earlier(step).await.map_err(|error| self.failure(error))?;
         let stops = self.pause(step).await?;
-        if !step.calls.is_empty() {
+        if !step.calls.is_empty() || step.changes_files() {
             self.announce(step, later).await.map_err(StepError::Fatal)?;
         }
         for (user, call) in &stops {
@@ -175,8 +203,12 @@ impl<'a> ApplyRun<'a> {
             self.inventory.set_service(key, record);
         }
         let (spec, declared) = match &step.change {
-            // A rollback has no declarations, and leaves the files alone.
-            _ if desired.objects.is_empty() => return None,
+            // The records of earlier releases have no files to roll back to.
+            Some(Change::Put(put))
+                if desired.objects.is_empty() && !put.spec.0.contains_key(FILES) && !step.changes_files() =>
+            {
+                return None;
+            }
             Some(Change::Put(put)) => (&put.spec, put.applied.as_ref()),
             Some(_) => return None,
             None => desired.objects.get(key).map(|it| (&it.spec, Some(&it.spec)))?,
@@ -193,7 +225,7 @@ impl<'a> ApplyRun<'a> {
             .write_files((self.inventory, &mut self.stored), !has_started && step.has_call(&["create", "rebuild"]))
             .await?;
         self.progress.begun.insert(step.planned.key.clone());
-        service.activate(self.inventory, has_started).await
+        service.activate((self.inventory, &mut self.stored), has_started).await
     }
 
     /// Waits for the instances that the one of the step starts after.
@@ -305,56 +337,6 @@ impl<'a> ApplyRun<'a> {
         self.paused.retain(|(pause, _)| pause.later != *key);
         self.prepared.retain(|(it, _)| it != key);
         self.progress.done.push(key.clone());
-    }
-
-    /// Undoes the preparations and ends the pauses of a step that is not made, or all that are left.
-    async fn take_back(&mut self, step: Option<&WriteStep<'_>>) {
-        let is_own = |key: &Key| step.is_none_or(|step| step.planned.key == *key);
-        let prepared: Vec<_> = self.prepared.extract_if(.., |(key, _)| is_own(key)).collect();
-        for (_, DeviceEdit { key, call }) in prepared.iter().rev() {
-            let remark = match undo(&self.setting.link.client, call).await {
-                Ok(false) => continue,
-                Ok(true) => format!("{key} has its earlier devices again"),
-                Err(_) => format!("{key} could not be given its earlier devices again: check them"),
-            };
-            self.progress.remarks.push(remark);
-        }
-        let is_for_step = |key: &Key| step.is_some_and(|step| step.pauses.iter().any(|it| it.later == *key));
-        let paused: Vec<_> =
-            self.paused.extract_if(.., |(it, _)| is_own(&it.later) || is_for_step(&it.later)).collect();
-        for (pause, power) in paused {
-            let remark = match self.resume(&pause, power).await {
-                Ok(None) => continue,
-                Ok(Some(key)) => format!("{key} was stopped for a step, and has been started again"),
-                Err(_) => format!(
-                    "{} was stopped for a step, and could not be started again; the next apply tries that",
-                    pause.key
-                ),
-            };
-            self.progress.remarks.push(remark);
-        }
-    }
-
-    /// Gives an instance its power back. Returns its key if it was stopped.
-    async fn resume(&mut self, pause: &InstancePause, power: PowerState) -> Result<Option<Key>, ClientError> {
-        let (key, answer) = match self.read(&pause.key).await {
-            Err(error) if error.status() == Some(404) => (&pause.later, self.read(&pause.later).await),
-            answer => (&pause.key, answer),
-        };
-        let now = match answer {
-            Err(error) if error.status() == Some(404) => return Ok(None),
-            answer => instance::power(&answer?).unwrap_or(PowerState::Stopped),
-        };
-        for call in self.subject(key).power(now.word(), power.word()) {
-            execute(&self.setting.link.client, &call).await?;
-        }
-        // One that is still up may be late with its shutdown, so its note stays.
-        if now != PowerState::Stopped {
-            return Ok(None);
-        }
-        self.inventory.paused.retain(|name| *name != pause.key.to_string() && *name != pause.later.to_string());
-        self.change_entry(key, |entry| entry.awaits_restart = false);
-        Ok(Some(key.clone()))
     }
 
     async fn read(&self, instance: &Key) -> Result<Value, ClientError> {

@@ -2,27 +2,30 @@
 //!
 //! What is still to be done is stored in the inventory first, so the next apply takes it up after a failure or a kill.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use parking_lot::Mutex;
+use seedbed_host::HostError;
+use seedbed_host::health::{CheckFailure, HealthState, HealthTracker, ProbePolicy};
+use seedbed_kinds::instance::service::file_record::SyncRecord;
+use seedbed_kinds::instance::service::file_sync::FileSync;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::control::ApplyControl;
+use super::files::{ServerGuest, StoredInventory};
 use super::guest::GuestAccess;
 use crate::link::ServerLink;
 use crate::mapping::instance;
 use crate::paths;
-use crate::records::inventory::{Inventory, ServiceRecord};
-use seedbed_host::health::{CheckFailure, HealthState, HealthTracker};
+use crate::records::inventory::ServiceRecord;
 use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::instance::service::health::HealthCheck;
-use seedbed_kinds::instance::service::{COMMAND_LIMIT, RELOAD_TIME, files, output};
+use seedbed_kinds::instance::service::{files, output};
 use seedbed_model::{Key, Spec, decode};
 use seedbed_sync::{Outage, TargetError, TargetErrorKind};
 
-/// The pause between two attempts to run a command in an instance that has just started.
-const BOOT_PAUSE: Duration = Duration::from_secs(1);
-const BOOT_ATTEMPTS: usize = 10;
 /// The process with which a server reads the files of an instance ends up to 20 s after its last use.
 const FILE_SERVER_IDLE: Duration = Duration::from_secs(22);
 /// The socket of that process, as the errors of a server name it.
@@ -38,9 +41,6 @@ pub struct InstanceService<'a> {
     spec: &'a Spec,
     declared: Option<&'a Spec>,
 }
-
-/// The inventory, and its text on the server.
-pub type StoredInventory<'a> = (&'a mut Inventory, &'a mut Option<String>);
 
 impl<'a> InstanceService<'a> {
     pub fn new(
@@ -98,32 +98,50 @@ impl<'a> InstanceService<'a> {
         (inventory, stored): StoredInventory<'_>,
         is_new_root: bool,
     ) -> Result<(), TargetError> {
-        let (key, files, mut stale) = (self.guest.instance, files::of(self.spec), Vec::new());
-        for (path, file) in &files {
-            let found = self.guest.read(path).await;
-            stale.extend((!found.satisfies(file)).then_some((path, file, found)));
-        }
-        let (held, written): (ServiceRecord, Vec<String>) = match is_new_root {
-            true => Default::default(),
-            false => (inventory.service(key), stale.iter().map(|(path, _, _)| (*path).clone()).collect()),
+        let (key, files) = (self.guest.instance, files::of(self.spec));
+        let answer: Value = self.guest.client.get(&paths::of_object(key, None)).await?;
+        let held = (!is_new_root).then(|| SyncRecord::from(inventory.service(key).files));
+        inventory.set_service(
+            key,
+            ServiceRecord { awaits_health: !HealthCheck::of(self.spec).is_empty(), ..inventory.service(key) },
+        );
+        let (guest, devices) = (
+            self.server_guest((inventory, stored), false),
+            decode::value(&answer["expanded_devices"]).unwrap_or_default(),
+        );
+        let sync = FileSync { guest: &guest, files: &files, devices, undone: None, is_held: false };
+        let written = async {
+            guest.store(|_| {}).await?;
+            match instance::power(&answer) {
+                Some(PowerState::Running | PowerState::Frozen) => {
+                    sync.while_running(&held.unwrap_or_default()).await?.1
+                }
+                _ => sync.before_start(held.as_ref()).await,
+            }
         };
-        let awaits_health = !HealthCheck::of(self.spec).is_empty();
-        let record = ServiceRecord { files: held.files.before_writing(&files, &written), awaits_health };
-        if inventory.set_service(key, record.clone()) != record {
-            self.link.store(stored.insert(inventory.text())).await?;
+        written.await.map_err(|error| self.failure(&error))
+    }
+
+    fn server_guest<'g>(&'g self, inventory: StoredInventory<'g>, has_started: bool) -> ServerGuest<'g> {
+        ServerGuest {
+            link: self.link,
+            control: self.control,
+            access: self.guest,
+            inventory: Mutex::new(inventory),
+            has_started,
         }
-        for path in record.files.undeclared(&files) {
-            self.guest.delete(path).await.map_err(|error| failed(format!("cannot delete {path} in {key}: {error}")))?;
-        }
-        for (path, file, found) in stale {
-            let written = self.guest.write(path, file, &found).await;
-            written.map_err(|error| failed(format!("cannot write {path} in {key}: {error}")))?;
-        }
-        Ok(())
+    }
+
+    fn failure(&self, error: &HostError) -> TargetError {
+        failed(format!("cannot {} in {}: {}", error.doing, self.guest.instance, error.cause))
     }
 
     /// Runs the commands that are due, and waits for the health check. In a stopped instance they stay due.
-    pub async fn activate(&self, inventory: &mut Inventory, has_started: bool) -> Result<(), TargetError> {
+    pub async fn activate(
+        &self,
+        (inventory, stored): StoredInventory<'_>,
+        has_started: bool,
+    ) -> Result<(), TargetError> {
         let (key, files, held) = (self.guest.instance, files::of(self.spec), inventory.service(self.guest.instance));
         let Some(secrets) = self.secrets_if_running().await? else {
             let mut record = ServiceRecord { awaits_health: false, ..held };
@@ -131,29 +149,28 @@ impl<'a> InstanceService<'a> {
             inventory.set_service(key, record);
             return Ok(());
         };
-        let (mut outcome, mut failures, commands) = (Ok(()), Vec::new(), held.files.commands(&files));
-        for (path, command) in &commands {
-            let (line, attempts) =
-                (format!("Waiting for `on_change` of {path} in {key}."), if has_started { BOOT_ATTEMPTS } else { 1 });
-            if let Err(failure) = self.control.reporting(line, self.run(command, attempts)).await {
-                failures.push(*command);
-                let cause = quoted(&failure, &secrets);
-                outcome = outcome.and(Err(failed(format!("cannot run `on_change` of {path} in {key}: {cause}"))));
-            }
+        let guest = self.server_guest((inventory, stored), has_started);
+        let sync = FileSync { guest: &guest, files: &files, devices: BTreeMap::new(), undone: None, is_held: false };
+        if let Some((path, failure)) =
+            sync.run_commands(&held.files.into(), held.awaits_health).await.map_err(|error| self.failure(&error))?
+        {
+            return Err(failed(format!("cannot run `on_change` of {path} in {key}: {}", quoted(&failure, &secrets))));
         }
-        if outcome.is_ok() && held.awaits_health {
-            sleep(if commands.is_empty() { Duration::ZERO } else { RELOAD_TIME }).await;
-            outcome = self.wait_for_health().await;
+        if held.awaits_health {
+            self.wait_for_health().await?;
         }
-        let awaits_health = held.awaits_health && outcome.is_err();
-        inventory
-            .set_service(key, ServiceRecord { files: held.files.after_commands(&files, &failures), awaits_health });
-        outcome
+        inventory.set_service(key, ServiceRecord { awaits_health: false, ..inventory.service(key) });
+        Ok(())
     }
 
     /// Waits until the check passes or has failed. An instance without a check, or one that does not run, is not waited for.
     pub async fn wait_for_health(&self) -> Result<(), TargetError> {
         let Some(policy) = HealthCheck::of(self.spec).policy().ok().flatten() else { return Ok(()) };
+        self.wait_for(policy).await
+    }
+
+    /// The same for any check.
+    pub async fn wait_for(&self, policy: ProbePolicy) -> Result<(), TargetError> {
         let Some(secrets) = self.secrets_if_running().await? else { return Ok(()) };
         let (key, mut tracker) = (self.guest.instance, HealthTracker::new(policy.clone(), Instant::now()));
         let probing = async {
@@ -164,23 +181,12 @@ impl<'a> InstanceService<'a> {
                     HealthState::Unhealthy(failure) => {
                         return Err(failed(format!("the health check of {key} fails: {}", quoted(&failure, &secrets))));
                     }
-                    HealthState::Starting => self.control.check()?,
+                    HealthState::Starting => self.control.check_deadline(key)?,
                 }
                 sleep(tracker.pause()).await;
             }
         };
         self.control.reporting(format!("Waiting for the health check of {key}."), probing).await
-    }
-
-    /// An init that has just started may not take commands yet.
-    async fn run(&self, command: &[String], attempts: usize) -> Result<(), CheckFailure> {
-        for _ in 1..attempts {
-            if self.guest.run(command, COMMAND_LIMIT).await.is_ok() {
-                return Ok(());
-            }
-            sleep(BOOT_PAUSE).await;
-        }
-        self.guest.run(command, COMMAND_LIMIT).await
     }
 
     /// The values that no output may show; `None` unless the instance runs.

@@ -17,9 +17,19 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Whether an instance has an address at which others can reach it.
 pub async fn has_address(client: &Client, instance: &Key) -> Result<bool, TargetError> {
+    Ok(!addresses(client, instance).await?.is_empty())
+}
+
+/// Those addresses.
+pub async fn addresses(client: &Client, instance: &Key) -> Result<Vec<String>, TargetError> {
     let state: Value = client.get(&paths::below_object(instance, "/state", None)).await?;
     let interfaces = state["network"].as_object().into_iter().flat_map(|interfaces| interfaces.values());
-    Ok(interfaces.filter_map(|it| it["addresses"].as_array()).flatten().any(|address| address["scope"] == "global"))
+    Ok(interfaces
+        .filter_map(|it| it["addresses"].as_array())
+        .flatten()
+        .filter(|it| it["scope"] == "global")
+        .filter_map(|it| Some(it["address"].as_str()?.to_owned()))
+        .collect())
 }
 
 pub async fn wait_for_address(client: &Client, instance: &Key, control: &ApplyControl) -> Result<(), TargetError> {

@@ -211,23 +211,6 @@ pub async fn begin(
     commit(server, caller, path, extent, |request| decide(request).map_err(refused)).await
 }
 
-/// Whether [`begin`] would be refused now. Nothing is committed.
-///
-/// # Errors
-/// The refusal.
-pub fn check(
-    server: &ServerCore,
-    key: &Key,
-    extent: &dyn Fn(&Key, &PartialState) -> ReadSet,
-    decide: &dyn Fn(&ApiRequest<'_>) -> Result<Command, Refusal>,
-) -> Result<(), ApiError> {
-    let (node, stamp) = (server.replica.node(), stamp(&server.replica, ""));
-    let state = node.store.part(&|known| extent(key, known)).map_err(store_failed)?;
-    decide(&ApiRequest { state: &state, liveness: &server.replica.liveness(), here: &node.name, key, stamp })
-        .map(drop)
-        .map_err(refused)
-}
-
 /// Adds to an error of a host that the change is stored nevertheless, and how to revert it.
 fn with_revert_hint(error: ApiError, before: &Object, spec: &Spec, target: Option<&MemberName>) -> ApiError {
     let placed = |member| before.placements.get(member).map(|placement| placement.config.clone()).unwrap_or_default();
@@ -386,7 +369,7 @@ fn decided(
     }
 }
 
-fn refused(refusal: Refusal) -> ApiError {
+pub fn refused(refusal: Refusal) -> ApiError {
     let Refusal { status, message, hint } = refusal;
     match hint {
         Some(hint) => ApiError::new(status, format!("{message}: {hint}")),

@@ -134,14 +134,15 @@ fn without_secrets(mut object: Object) -> Object {
 
 /// Removes from the snapshots of an instance the keys that it does not show itself: they are secret, or may have been.
 fn hide_in_copies(spec: &mut Spec) {
-    InstanceTurn::of(spec).into_iter().for_each(|turn| InstanceTurn { started_with: None, ..turn }.write(spec));
+    InstanceTurn::hide_values(spec);
     let Some(Value::Object(mut snapshots)) = spec.0.remove("snapshots") else { return };
     let names =
         |spec: &mut Spec| kinds::secrets::values(spec).into_iter().map(|(name, _)| name).collect::<BTreeSet<_>>();
     let shown = names(spec);
     for content in snapshots.values_mut().filter_map(|it| it.get_mut("instance")?.as_object_mut()) {
         let mut copy = Spec(std::mem::take(content));
-        names(&mut copy).difference(&shown).for_each(|name| drop(kinds::secrets::take(&mut copy, name)));
+        let marked: Vec<String> = kinds::secrets::marked(&copy).map(str::to_owned).collect();
+        names(&mut copy).difference(&shown).chain(&marked).for_each(|name| drop(kinds::secrets::take(&mut copy, name)));
         *content = copy.0;
     }
     spec.0.insert("snapshots".to_owned(), snapshots.into());

@@ -164,9 +164,7 @@ fn remove_copies(key: &Key, spec: &mut Spec) {
         let reports = spec.0.iter_mut().filter(|(field, _)| REPORT_FIELDS.contains(&field.as_str()));
         reports.filter(|(_, it)| it.as_str().is_some_and(|it| !it.is_empty())).for_each(|(_, it)| *it = REPORT.into());
     }
-    if let Some(turn) = InstanceTurn::of(spec) {
-        InstanceTurn { started_with: None, earlier_health: None, ..turn }.write(spec);
-    }
+    InstanceTurn::hide_values(spec);
     let snapshots = spec.0.get_mut("snapshots").and_then(Value::as_object_mut).into_iter().flat_map(Map::values_mut);
     for copy in snapshots.filter_map(|it| it.get_mut("instance")?.as_object_mut()) {
         copy.retain(|field, _| !["config", "devices", FILES].contains(&field.as_str()));

@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seedbed_kinds::instance::{InstanceSpec, PowerState, machine_name, power};
+use seedbed_host::{Containers, HostError, HostFuture, NameMarks, Power, Prerequisites};
+use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::instance::service::health::HealthCheck;
+use seedbed_kinds::instance::{PowerState, machine_name, power};
 use serde_json::json;
 
 use super::connections::{Channel, Peers};
@@ -13,7 +16,6 @@ use crate::error::store_failed;
 use crate::replica::Replica;
 use seedbed_api::{ApiError, internal};
 use seedbed_host::health::Probes;
-use seedbed_host::{Containers, HostError, HostFuture, Power, Prerequisites};
 use seedbed_kinds::instance::service::order;
 use seedbed_model::{Key, MemberName, Phase, ReadSet, ReasonCode};
 
@@ -29,14 +31,20 @@ pub struct MemberInstances {
     pub containers: Arc<dyn Containers>,
     /// Their health checks.
     pub probes: Arc<Probes>,
+    /// Those that a person starts without their `after`.
+    pub waived: NameMarks,
 }
 
 impl Prerequisites for MemberInstances {
+    fn waive(&self, instance: &Key) -> Arc<()> {
+        self.waived.mark(&machine_name(instance))
+    }
+
     fn unmet<'a>(&'a self, instance: &'a Key, after: &'a [String]) -> HostFuture<'a, Option<String>> {
         let failed =
             |error: ApiError| HostError::transient("read what it starts after", ReasonCode::Unreadable, error.message);
         Box::pin(async move {
-            for entry in after {
+            for entry in after.iter().filter(|_| !self.waived.has(&machine_name(instance))) {
                 let (awaited, mut causes) = (self.awaited(instance, entry).map_err(failed)?, Vec::new());
                 let spare = order::spare(entry, awaited.values().map(Vec::len).sum());
                 for (member, keys) in awaited {
@@ -95,9 +103,9 @@ pub async fn unready_here(
     let mut unready = Vec::new();
     for key in keys {
         let (name, stored) = (machine_name(key), replica.store().get(key).map_err(store_failed)?);
-        let is_healthy = stored
-            .and_then(|it| it.spec.read().ok())
-            .is_some_and(|it: InstanceSpec| it.health_in_force().is_empty() || probes.is_healthy(&name));
+        let is_healthy = stored.is_some_and(|it| {
+            HealthCheck::of(&InstanceTurn::in_force(&it.spec)).is_empty() || probes.is_healthy(&name)
+        });
         if !is_healthy || containers.power_of(&name).await != Ok(Power::Running) {
             unready.push(key.clone());
         }

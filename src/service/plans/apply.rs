@@ -156,8 +156,9 @@ impl Decide for PlanCommit<'_> {
             self.parts = parts;
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
-        let warnings =
+        let mut warnings =
             self.options.trial.map(|_| plan.rollback_warnings(retires(&self.server.replica))).unwrap_or_default();
+        warnings.extend(trial::interruptions(&self.server.replica, &plan, self.options.trial.map(|it| it.source)));
         let losses = plan.losses(&state);
         plan.move_changes_into(&mut write);
         let (keys, notes) =

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::apply::{self, ApplyOptions, ApplyOutcome};
-use super::large;
 use super::make::{self, PlanOptions};
 use super::shown::{InputDigest, PlanArguments, PlanOnState};
 use super::trial::TrialTerms;
-use super::{adoption, confirm, history, moves, sizes};
+use super::{adoption, confirm, history, large, moves, sizes, trial};
 use crate::blocking;
 use crate::commit::{settle_applied, stamp};
 use crate::error::store_failed;
@@ -66,13 +65,14 @@ async fn previewed(
     shows_secrets: bool,
     sight: Sight,
 ) -> Result<(Plan, PlanOnState), ApiError> {
-    let shows_errors = request.whole;
+    let (shows_errors, source) = (request.whole, request.sync_policy.source.clone());
     let (mut plan, (bare, mut state)) = compared(server, request, sight).await?;
     plan.barred.extend(moves::overfull_pools(server, &plan, &state).await);
     if !shows_errors && !plan.barred.is_empty() {
         return Err(make::barred(plan.barred));
     }
     plan.notes.extend(moves::backups_left_behind(server, &plan, &state).await);
+    plan.notes.extend(trial::interruptions(&server.replica, &plan, source.as_deref()));
     if shows_secrets {
         plan.reveal(&state);
     }

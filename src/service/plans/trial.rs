@@ -12,8 +12,8 @@ use seedbed_api::ApiError;
 use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::tables::level;
-use seedbed_model::{Key, Object, Write};
-use seedbed_plan::{Plan, add_witnesses, of_witnesses};
+use seedbed_model::{Code, Finding, Key, Object, Write};
+use seedbed_plan::{Plan, add_witnesses, of_witnesses, some_of};
 
 /// The trial that an apply asks for.
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +38,29 @@ pub fn time(rollback_ms: Option<u64>) -> Result<Option<Duration>, ApiError> {
 pub fn last(replica: &Replica, source: &str) -> Result<Option<(Object, Trial)>, ApiError> {
     let found = replica.store().get(&Trial::key(source)).map_err(store_failed)?;
     found.map(|record| records::typed(&record).map(|trial| (record, trial))).transpose()
+}
+
+/// A warning for each open trial of which a plan changes objects. `own` is the source whose trial it would continue.
+pub fn interruptions(replica: &Replica, plan: &Plan, own: Option<&str>) -> Vec<Finding> {
+    let trials =
+        replica.store().list(Trial::KIND).unwrap_or_default().into_iter().filter_map(|it| it.spec.read::<Trial>().ok());
+    let warning = |trial: Trial| {
+        let tried = BTreeSet::from_iter(&trial.keys);
+        let keys = some_of(
+            plan.changes.iter().map(|it| it.stored_key()).filter(|key| tried.contains(key)).map(|key| key.to_string()),
+        );
+        let whose = if trial.source.is_empty() {
+            "an earlier apply".to_owned()
+        } else {
+            format!("the source {}", trial.source)
+        };
+        (!keys.is_empty()).then(|| {
+            Code::NoRollback
+                .warning(format!("this ends the trial of {whose} for {keys}: that change is no longer rolled back"))
+                .helping("to keep the trial, wait for its verdict: seedbed status --watch")
+        })
+    };
+    trials.filter(|it| it.verdict.is_none() && Some(it.source.as_str()) != own).filter_map(warning).collect()
 }
 
 /// Adds the record of a trial to the entry of a plan. An open trial of the same source continues, so that a rollback returns

@@ -16,6 +16,9 @@ use seedbed_sync::{GitLock, SetLoader, Verdict};
 
 impl Reader {
     pub(super) async fn follow_git(&mut self, is_known: bool) {
+        if self.loader.git_user(&self.spec.git).is_none() {
+            tracing::warn!(source = %self.name, "git runs as the daemon's user, without a sandbox; for an https URL it runs as the parser's user, if that is a dedicated one");
+        }
         let interval = Duration::from_millis(self.spec.interval_ms());
         let mut evaluated = if is_known { self.status.commit.clone() } else { String::new() };
         let (mut failures, mut has_drifted) = (0, false);

@@ -1,6 +1,6 @@
 //! The instances and the custom volumes of all projects that the visitor may see.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use maud::html;
 use serde::Serialize;
@@ -17,15 +17,14 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_model::{CollectMap as _, Key, Object, ProjectName, plural};
-use seedbed_status::source_health::fails;
-use seedbed_status::{DEGRADED, StatusView};
+use seedbed_status::{DEGRADED, ObjectVerdict, StatusView};
 
 /// An instance or a volume.
 #[derive(Serialize)]
 struct Workload {
     key: Key,
     status: String,
-    /// `Degraded` for an instance that fails, whatever its power state.
+    /// The verdict on an instance that has not converged, whatever its power state.
     #[serde(skip_serializing_if = "Option::is_none")]
     health: Option<&'static str>,
     location: String,
@@ -58,13 +57,15 @@ pub async fn instances(visit: &Visit) -> Result<Page, ApiError> {
 fn mark_problems(reply: &ObjectsReply, all: &mut [Workload]) {
     let keys: Vec<Key> = all.iter().map(|it| it.key.clone()).collect();
     let view = StatusView::of(reply, &keys);
-    let objects: BTreeMap<&Key, &Object> = reply.objects.iter().map(|it| (&it.key, it)).collect_map();
-    let failing = view.rows.iter().filter(|row| objects.get(&row.key).is_some_and(|object| fails(object, row)));
-    let failing: BTreeSet<&Key> = failing.map(|row| &row.key).collect();
+    let verdicts: BTreeMap<&Key, ObjectVerdict> =
+        view.rows.iter().map(|row| (&row.key, ObjectVerdict::of(row))).collect_map();
     for instance in all {
-        if !view.silent.contains_key(instance.location.as_str()) {
-            instance.health = failing.contains(&instance.key).then_some(DEGRADED).filter(|_| view.outdated.is_none());
-        } else if Tone::of(&instance.status) == Tone::Bad {
+        instance.health = verdicts.get(&instance.key).and_then(|verdict| match verdict {
+            ObjectVerdict::Converged | ObjectVerdict::Unknown => None,
+            ObjectVerdict::Degraded => Some(DEGRADED),
+            other => Some(other.word()),
+        });
+        if view.silent.contains_key(instance.location.as_str()) && Tone::of(&instance.status) == Tone::Bad {
             instance.status = String::from("unknown");
         }
     }

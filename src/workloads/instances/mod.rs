@@ -5,6 +5,7 @@
 
 pub mod base_image;
 mod copy;
+pub mod count_names;
 pub mod create;
 pub mod ephemeral;
 pub mod exec;

@@ -113,7 +113,12 @@ pub async fn change(
         && !after.is_empty()
         && let Some(why) = server.cluster.prerequisites.unmet(&instance.key, &after).await.map_err(failed)?
     {
-        return Err(ApiError::conflict(format!("{} stays as it is: {why}; see: seedbed status", instance.key)));
+        let (key, verb) = (&instance.key, if action == PowerAction::Start { "start" } else { "restart" });
+        return Err(ApiError::conflict(format!(
+            "{key} stays as it is: {why}; to {verb} it anyway: seedbed {verb} {} --ignore-after{}",
+            key.name,
+            key.project.option()
+        )));
     }
     let path = place::path(instance.key.project.clone(), &instance.key.name);
     let switch = Switch { server, caller, path: &path, handle };

@@ -5,7 +5,8 @@
 //! copy [takes the steps](advance).
 
 use seedbed_kinds::follow_up::{FollowUp, ReplacementTerms};
-use seedbed_model::{Config, Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Spec};
+use seedbed_kinds::tables::level;
+use seedbed_model::{Command, Config, Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Spec};
 use seedbed_service::objects::retirements::retires;
 use serde_json::json;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use super::place::{self, member_of};
 use super::progress::follow_existing;
 use super::rename;
 use super::view::View;
-use crate::follow_ups::stand_in;
+
 use seedbed_api::{ApiError, InstancePost, InstancesPost};
 use seedbed_kinds::backups::FROM_BACKUP;
 use seedbed_kinds::data::{self, Predecessor};
@@ -162,7 +163,12 @@ impl Replacement {
                 self.check_step(server, original.as_ref(), (&copy.key, &replaced.terms.name)).await?;
                 let begun = Instant::now();
                 while !has_advanced() && begun.elapsed() < STEP_MAX {
-                    stand_in(server, &copy.key).await;
+                    // Below level 2, its member may run a release that takes no steps.
+                    if server.replica.store().level() < level::NEEDED
+                        && let Ok(Some(copy)) = server.replica.store().get(&copy.key)
+                    {
+                        advance(server, &copy).await?;
+                    }
                     sleep(POLL_INTERVAL).await;
                 }
                 Err::<(), _>(ApiError::new(
@@ -187,12 +193,12 @@ impl Replacement {
             }
             Some(it) => {
                 refuse_protected(server, it)?;
-                change::check(server, &it.key, &|key, known| of_deletion(key, copy, known), &|request| {
+                check(server, &it.key, &|key, known| of_deletion(key, copy, known), &|request| {
                     lxd::delete_replaced(request, &self.old, copy)
                 })
             }
             None if copy.name == name => Ok(()),
-            None => change::check(server, copy, &|key, known| read_set::of_rename(key, name, known), &|request| {
+            None => check(server, copy, &|key, known| read_set::of_rename(key, name, known), &|request| {
                 lxd::rename_instance(request, name)
             }),
         }
@@ -226,6 +232,20 @@ fn refuse_second(server: &ServerCore, old: &Object) -> Result<(), ApiError> {
         "{} is already being replaced by its copy {key}, and the members finish that; to see it: seedbed status {key}",
         old.key
     )))
+}
+
+/// Whether a change would be refused now. Nothing is committed.
+fn check(
+    server: &ServerCore,
+    key: &Key,
+    extent: &dyn Fn(&Key, &PartialState) -> ReadSet,
+    decide: &dyn Fn(&lxd::ApiRequest<'_>) -> Result<Command, lxd::Refusal>,
+) -> Result<(), ApiError> {
+    let (node, stamp) = (server.replica.node(), seedbed_service::commit::stamp(&server.replica, ""));
+    let state = node.store.part(&|known| extent(key, known)).map_err(store_failed)?;
+    decide(&lxd::ApiRequest { state: &state, liveness: &server.replica.liveness(), here: &node.name, key, stamp })
+        .map(drop)
+        .map_err(seedbed_service::objects::change::refused)
 }
 
 fn refuse_protected(server: &ServerCore, old: &Object) -> Result<(), ApiError> {

@@ -20,9 +20,9 @@ pub async fn send(server: &ServerCore, volume: &RemoteVolume) -> Result<ByteStre
     let own = volume_of(server, &object).await?;
     // What is written after the moment of a move would be lost. A custom volume moves as a copy that is then deleted.
     if is_leaving(&server.replica, &object)? {
-        let (host, volume) = (server.host.clone(), own.id.clone());
+        let (member, volume) = (server.services(), own.id.clone());
         // In a task of its own, because a shutdown may take longer than the other member waits.
-        let stopped = task::spawn(async move { shut_down_users(&host, &volume).await }).await;
+        let stopped = task::spawn(async move { shut_down_users(&member, &volume).await }).await;
         stopped.map_err(|cause| ApiError::failed(cause.to_string()))?.map_err(failed)?;
     }
     let may_run = own.id.kind == VolumeKind::Container && !object.is_moving();

@@ -9,6 +9,7 @@ mod order;
 mod rollback;
 mod secrets;
 mod tutorial;
+mod verdict;
 
 use crate::interplay::import_images;
 use crate::lab::{Lab, with_simulated};

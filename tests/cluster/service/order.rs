@@ -25,7 +25,9 @@ fn an_instance_starts_when_the_one_on_another_member_is_healthy() {
         submit(lab, (4, "apply"), &site(503), &["db", "503"]);
         lab.until("seedbed status | grep 'web.*db'");
         lab.sh(0, "seedbed list web -f csv", &["STOPPED"]);
-        lab.sh(1, "seedbed start web", &["db"]);
+        lab.sh(1, "seedbed start web", &["db", "seedbed start web --ignore-after"]);
+        lab.sh(0, "seedbed start web --ignore-after; seedbed restart web --ignore-after", &[]);
+        lab.sh(1, "seedbed restart web", &["db"]);
         apply(lab, &site(200), &[]);
         lab.sh(0, "seedbed list web -f csv", &["RUNNING"]);
     });

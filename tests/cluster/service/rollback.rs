@@ -16,6 +16,13 @@ fn an_apply_that_fails_its_first_wave_is_rolled_back() {
         lab.until("seedbed status");
         submit(lab, (0, "plan"), &site(200), &[]);
         assert!(pull(lab, "web-1/ports/80").contains("200"));
+        submit(
+            lab,
+            (1, "watch --once --rollback"),
+            &site(500),
+            &["rolled back", "the last applied set stays in force"],
+        );
+        lab.until("seedbed status");
         submit(lab, (0, "apply --rollback"), &site(204), &[]);
         let new_file = site(204).replace("files: {", "files: {/own: {content: a}, ");
         submit(lab, (2, "plan --rollback"), &new_file, &["may not restore what it has at /own now"]);
@@ -97,7 +104,7 @@ fn a_volume_that_was_renamed_and_then_changed_by_another_apply_is_left_alone() {
         let script = "seedbed apply trial.yaml --rollback=20s &
             timeout 20 sh -c 'until seedbed storage volume show data b; do sleep 0.2; done'
             seedbed apply other.yaml; wait $!";
-        lab.sh(1, script, &["rolled back"]);
+        lab.sh(1, script, &["this ends the trial of an earlier apply", "a later apply has changed it"]);
         lab.sh(1, "seedbed storage volume show data a", &["not found"]);
     });
 }

@@ -69,3 +69,30 @@ fn a_rotated_value_is_applied_without_a_change_of_the_manifest() {
         assert!(!(shown + &lab.nodes[0].log()).contains("hush-"));
     });
 }
+
+#[test]
+fn a_snapshot_keeps_the_marks_of_its_values() {
+    with_image(|lab| {
+        apply(
+            lab,
+            "instances: [{name: web, image: box, secrets: [user.licence], config: {user.licence: hush-old}}]",
+            &[],
+        );
+        lab.sh(0, "seedbed snapshot web early", &[]);
+        apply(lab, "instances: [{name: web, image: box}]", &[]);
+        let mut shown = lab.sh(0, "seedbed copy web/early copy; seedbed restore web early; seedbed export", &[]);
+        apply(lab, "instances: [{name: web, description: later}, {name: copy}]", &[]);
+        shown += &lab.sh(0, "seedbed export", &["user.licence"]);
+        assert!(!shown.contains("hush-"), "{shown}");
+        lab.sh(0, "seedbed config get web user.licence", &["hush-old"]);
+    });
+}
+
+#[test]
+fn an_error_hides_a_value_that_another_file_marks() {
+    with_image(|lab| {
+        lab.write("marks.yaml", "profiles: [{name: a, secrets: [user.licence]}]");
+        lab.write("value.yaml", "profiles: [{name: b, wrong: 1, config: {user.licence: hush-1}}]");
+        assert!(!lab.sh(1, "seedbed validate marks.yaml value.yaml", &["user.licence: ***"]).contains("hush-"));
+    });
+}

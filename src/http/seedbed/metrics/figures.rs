@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_api::ObjectsReply;
 use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
 use seedbed_model::{
     AttemptMetrics, BUCKETS_MS, ClusterState, CollectMap as _, ConditionState, DurationHistogram, Key, KindName,
     Liveness, MemberName, Object, Phase, Placement, Timestamp,
 };
+use seedbed_status::{ObjectVerdict, Row, StatusView};
 
 /// The data of one member at one time.
 pub struct MetricsInput {
@@ -69,6 +71,7 @@ pub fn families(snapshot: &MetricsInput) -> Vec<MetricFamily> {
     let mut all = of_member(snapshot);
     all.extend(of_cluster(snapshot));
     all.extend(of_objects(snapshot));
+    all.push(of_verdicts(snapshot));
     all.extend(of_confirmation(snapshot));
     all.extend(of_work(&snapshot.tally));
     all.retain(has_samples);
@@ -154,6 +157,24 @@ fn of_objects(snapshot: &MetricsInput) -> Vec<MetricFamily> {
         gauge("seedbed_object_condition", "Each placement that is not ready, with the reason.", unsettled),
         gauge("seedbed_object_condition_age_seconds", "How long the placement has not been ready.", ages),
     ]
+}
+
+fn of_verdicts(snapshot: &MetricsInput) -> MetricFamily {
+    let (objects, liveness) = (snapshot.state.objects.values().cloned().collect(), snapshot.liveness.members.clone());
+    let view = StatusView::of(&ObjectsReply { objects, liveness, ..ObjectsReply::default() }, &[]);
+    let sample = |row: &Row| {
+        let Key { kind, project, name, location } = &row.key;
+        let mut labels = vec![("kind", kind.to_string()), ("project", project.to_string()), ("name", name.clone())];
+        labels.extend(location.iter().map(|member| (MEMBER_LABEL, member.to_string())));
+        let verdict = if snapshot.outdated_ms.is_some() { ObjectVerdict::Unknown } else { ObjectVerdict::of(row) };
+        labels.push(("verdict", verdict.word().to_owned()));
+        (labels, 1.0)
+    };
+    gauge(
+        "seedbed_object_verdict",
+        "Each object that has not converged, with its verdict.",
+        view.rows.iter().filter(|row| !row.is_converged).map(sample).collect(),
+    )
 }
 
 /// The metrics of a pending confirmation. They have samples only while there is one.

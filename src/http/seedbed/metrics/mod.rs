@@ -28,8 +28,6 @@ use crate::server::query::RequestQuery;
 use seedbed_api::{ApiError, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
-use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
-use seedbed_model::{Key, ReadSet};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::scope::AccessScope;
 use seedbed_service::blocking;
@@ -39,12 +37,6 @@ use seedbed_store::Epoch;
 
 /// The content type of OpenMetrics 1.0.
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-
-/// The objects that are read one by one. The others are only counted.
-fn measured() -> ReadSet {
-    let keys = [PendingConfirmation::key(), IncompleteRollback::key()].into();
-    ReadSet { keys, kinds: [Key::MEMBER.into()].into(), placed: true, uncreated: true, ..ReadSet::default() }
-}
 
 /// `GET /1.0/metrics`. `?project=` selects instances. A certificate that is restricted to projects gets only the instances of those.
 pub async fn show(
@@ -93,8 +85,10 @@ async fn of_member(frontend: &Frontend) -> Result<Vec<MetricFamily>, ApiError> {
     let node = server.replica.node();
     let leadership = node.store.leadership().borrow().clone();
     let outdated = server.replica.outdated();
-    let (counts, state) = blocking::block_in_place(|| Ok((node.store.counts()?, node.store.part(&|_| measured())?)))
-        .map_err(store_failed)?;
+    let (counts, state) = blocking::block_in_place(|| {
+        Ok((node.store.counts()?, node.store.part(&|_| seedbed_status::problems::read_set())?))
+    })
+    .map_err(store_failed)?;
     let snapshot = MetricsInput {
         version: server.environment.server_version.clone(),
         member: node.name.clone(),

@@ -42,21 +42,31 @@ impl FileControl {
     }
 }
 
-/// What a path held.
+/// What a path holds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum SavedContent {
+pub enum SavedContent {
+    /// Nothing.
     Absent,
+    /// A regular file.
     File {
+        /// Its owner, its group and its mode.
         attributes: (u32, u32, u32),
+        /// Its bytes.
         base64: String,
     },
+    /// A link, with its target.
     Symlink(String),
-    /// A file beyond [`SAVED_BYTES_MAX`].
+    /// A file beyond the limit of the reader.
     TooLarge,
 }
 
 impl SavedContent {
+    /// A file with these bytes, unless they are more than `bytes_max`.
+    pub fn of_file(attributes: (u32, u32, u32), bytes: &[u8], bytes_max: usize) -> Self {
+        if bytes.len() > bytes_max { Self::TooLarge } else { Self::File { attributes, base64: BASE64.encode(bytes) } }
+    }
+
     /// What a declaration puts at its path; `None` for a secret that an export has left out.
     pub fn declared(file: &DeclaredFile) -> Option<Self> {
         Some(Self::File { attributes: file.attributes(), base64: BASE64.encode(file.text()?.as_bytes()) })

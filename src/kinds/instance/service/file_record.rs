@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::file_history::PathHistory;
 use super::files::DeclaredFile;
 
 type Files = BTreeMap<String, DeclaredFile>;
@@ -18,6 +19,26 @@ pub struct FileRecord {
     pub due: BTreeSet<String>,
     /// The paths with `delete: allow`, each with its last `on_change`.
     pub deletable: BTreeMap<String, Vec<String>>,
+}
+
+/// The same with what only a member stores.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SyncRecord {
+    /// The part that the inventory of an LXD or Incus has too.
+    #[serde(flatten)]
+    pub record: FileRecord,
+    pub(super) history: BTreeMap<String, PathHistory>,
+    /// The `on_change` of declarations that were rolled back. Each runs once more, so that its program reads the restored files.
+    pub(super) undone_commands: BTreeSet<Vec<String>>,
+    /// Whether the root has yet to get all of its first files.
+    pub(super) is_new: bool,
+}
+
+impl From<FileRecord> for SyncRecord {
+    fn from(record: FileRecord) -> Self {
+        Self { record, ..Self::default() }
+    }
 }
 
 impl FileRecord {

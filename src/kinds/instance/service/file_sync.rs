@@ -1,24 +1,20 @@
-//! Compares the declared files of an instance with its container, writes them, and runs their commands.
+//! Compares the declared files of an instance with its container, writes them, and runs their commands. Members and the clients of LXD
+//! and Incus share this.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seedbed_model::{ReasonCode, Revision};
-use serde::{Deserialize, Serialize};
+use seedbed_model::Config;
 
 use tokio::time::{sleep, timeout};
 
-use super::file_access::FileAccess;
 use super::file_history::{PathHistory, SAVED_BYTES_MAX, SavedContent, trim};
-use super::file_record::FileRecord;
-use super::files::disk_of;
+use super::file_record::SyncRecord;
+use super::files::{DeclaredFile, disk_of};
+use super::guest::Guest;
 
-use super::output;
-use crate::instance::names::machine_name;
-use crate::instance::{InstanceSpec, expand};
-use crate::registry::Local;
-use seedbed_host::health::{CheckFailure, run_command};
-use seedbed_host::{Host, HostError, MetadataFile, Stability, VolumeId};
+use seedbed_host::HostError;
+use seedbed_host::health::CheckFailure;
 
 /// The time limit of `on_change`.
 pub const COMMAND_LIMIT: Duration = Duration::from_secs(120);
@@ -28,50 +24,33 @@ pub const RELOAD_TIME: Duration = Duration::from_secs(2);
 const MOUNT_WAIT: (Duration, Duration) = (Duration::from_secs(20), Duration::from_millis(50));
 const RUN: [&str; 2] = ["/run", "/var/run"];
 
-/// The record as it is kept beside the root. A copy of the root has it too, and must not act on it.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-struct OwnedRecord {
-    owner: (Revision, String),
-    #[serde(flatten)]
-    record: FileRecord,
-    #[serde(default)]
-    history: BTreeMap<String, PathHistory>,
-    /// The `on_change` of declarations that were rolled back. Each runs once more, so that its program reads the restored files.
-    #[serde(default)]
-    undone_commands: BTreeSet<Vec<String>>,
-    /// Whether the root has yet to get all of its first files.
-    #[serde(default)]
-    is_new: bool,
-}
-
 /// What one attempt does.
 struct FileWork {
     /// The new content of each path.
     writes: BTreeMap<String, SavedContent>,
     /// The record that has to be stored before the writes, and the one for afterwards.
-    before: OwnedRecord,
-    after: OwnedRecord,
+    before: SyncRecord,
+    after: SyncRecord,
 }
 
-/// The files of one instance on its member.
+/// The files of one instance.
 pub struct FileSync<'a> {
-    host: &'a Host,
-    local: &'a Local<InstanceSpec>,
-    root: &'a VolumeId,
-    guest: FileAccess<'a>,
+    /// The instance.
+    pub guest: &'a dyn Guest,
+    /// Its declarations.
+    pub files: &'a BTreeMap<String, DeclaredFile>,
+    /// Its devices, with those of its profiles.
+    pub devices: BTreeMap<String, Config>,
+    /// The paths that a rollback restores from the record; `None` if the record saves no files.
+    pub undone: Option<&'a BTreeSet<String>>,
+    /// Whether changes by hand stay.
+    pub is_held: bool,
 }
 
-impl<'a> FileSync<'a> {
-    pub fn new(host: &'a Host, local: &'a Local<InstanceSpec>, root: &'a VolumeId) -> Self {
-        Self { host, local, root, guest: FileAccess { host, name: machine_name(&local.key) } }
-    }
-
+impl FileSync<'_> {
     /// What is to be done in the running container, as the text of a step; `None` when that is nothing.
-    pub async fn pending(&self) -> Option<String> {
-        let (files, stored) = (&self.local.spec.files, self.record().await);
-        if self.local.spec.awaits_turn() || files.is_empty() && stored.is_none() {
-            return None;
-        }
+    pub(super) async fn pending(&self, stored: Option<SyncRecord>) -> Option<String> {
+        let files = self.files;
         let Ok(FileWork { writes, after, .. }) = self.work(stored.as_ref(), &[]).await else {
             return Some("compare its files".to_owned());
         };
@@ -83,106 +62,109 @@ impl<'a> FileSync<'a> {
         (!work.is_empty()).then(|| work.join(", "))
     }
 
-    /// Writes the files into the stopped container, except those that a mount would hide.
-    pub async fn before_start(&self) -> Result<(), HostError> {
-        let stored = self.record().await;
-        let is_new = stored.as_ref().is_none_or(|it| it.is_new);
-        if stored.is_none() && self.local.spec.files.is_empty() || !is_new && self.local.spec.awaits_turn() {
-            return Ok(());
+    /// Writes the files into the stopped container, except those that a mount would hide. A new root has no record.
+    ///
+    /// # Errors
+    /// The first file that cannot be written.
+    pub async fn before_start(&self, stored: Option<&SyncRecord>) -> Result<(), HostError> {
+        let mounts = mount_points(&self.devices, self.sign_of_run().await.is_some());
+        let mut work = self.work(stored, &mounts).await?;
+        for (path, file) in self.files.iter().filter(|(path, it)| it.secret.is_some() && is_below(path, &mounts)) {
+            // Release 6b3c8e9a wrote them there, where a published image would have them.
+            work.writes.extend(self.guest.has(path, file).await.then(|| (path.clone(), SavedContent::Absent)));
         }
-        let written = async {
-            let mounts = self.mount_points().await;
-            let mut work = self.work(stored.as_ref(), &mounts).await?;
-            for (path, file) in
-                self.local.spec.files.iter().filter(|(path, it)| it.secret.is_some() && is_below(path, &mounts))
-            {
-                // Release 6b3c8e9a wrote them there, where a published image would have them.
-                work.writes.extend(self.guest.has(path, file).await.then(|| (path.clone(), SavedContent::Absent)));
-            }
-            // A new root needs no commands, because its programs have not read the files yet.
-            if is_new {
-                work.before.is_new = true;
-                work.after.record.due.clear();
-            }
-            self.write(stored.as_ref(), work).await?.1
-        };
-        match written.await {
-            // An instance that has run must come back. The error shows again once it runs.
-            Err(error) if !is_new => tracing::warn!(%error, "starting anyway"),
-            written => written?,
+        // A new root needs no commands, because its programs have not read the files yet.
+        if stored.is_none_or(|it| it.is_new) {
+            work.before.is_new = true;
+            work.after.record.due.clear();
         }
-        Ok(())
+        self.write(stored, work).await?.1
     }
 
-    /// Does what is [pending](Self::pending).
-    pub async fn while_running(&self) -> Result<(), HostError> {
-        if self.pending().await.is_none() {
-            return Ok(());
+    /// Writes the files into the running container. Returns the record with their commands, beside the error of a file that cannot be
+    /// rolled back, which holds nothing else back.
+    ///
+    /// # Errors
+    /// The first other file that cannot be written.
+    pub async fn while_running(&self, stored: &SyncRecord) -> Result<(SyncRecord, Result<(), HostError>), HostError> {
+        if let Some(sign) = self.sign_of_run().await {
+            let (limit, pause) = MOUNT_WAIT;
+            let mounted = async {
+                while !self.guest.exists(sign).await {
+                    sleep(pause).await;
+                }
+            };
+            let _another_init_may_run = timeout(limit, mounted).await;
         }
-        self.await_run().await;
-        let (files, stored) = (&self.local.spec.files, self.record().await.unwrap_or_default());
-        let (written, mut outcome) = self.write(Some(&stored), self.work(Some(&stored), &[]).await?).await?;
-        let (mut failed, commands) = (Vec::new(), written.record.commands(files));
-        let run = |command| run_command(self.host.containers.as_ref(), &self.guest.name, command, COMMAND_LIMIT);
+        self.write(Some(stored), self.work(Some(stored), &[]).await?).await
+    }
+
+    /// Runs the commands that are due, and returns the first that fails, with its path. If the instance `is_checked`, its programs then
+    /// get the time to reload.
+    ///
+    /// # Errors
+    /// When the record cannot be stored.
+    pub async fn run_commands(
+        &self,
+        written: &SyncRecord,
+        is_checked: bool,
+    ) -> Result<Option<(String, CheckFailure)>, HostError> {
+        let (mut first, mut failed, commands) = (None, Vec::new(), written.record.commands(self.files));
         for command in written.undone_commands.iter().filter(|it| commands.iter().all(|(_, due)| due != it)) {
-            let _it_may_be_the_cause_of_the_rollback = run(command).await;
+            let _it_may_be_the_cause_of_the_rollback = self.guest.run(command).await;
         }
         for (path, command) in &commands {
-            if let Err(failure) = run(command).await {
+            if let Err(failure) = self.guest.run(command).await {
                 failed.push(*command);
-                outcome = outcome.and(Err(self.command_failed(path, &failure)));
+                first.get_or_insert(((*path).to_owned(), failure));
             }
         }
-        let record = written.record.after_commands(files, &failed);
-        self.save(&OwnedRecord { record, undone_commands: BTreeSet::new(), ..written.clone() }).await?;
-        let has_reloaded = !commands.is_empty() || !written.undone_commands.is_empty();
-        if outcome.is_ok() && has_reloaded && !self.local.spec.health.is_empty() {
+        let record = written.record.after_commands(self.files, &failed);
+        self.guest.save(&SyncRecord { record, undone_commands: BTreeSet::new(), ..written.clone() }).await?;
+        if first.is_none() && is_checked && !(commands.is_empty() && written.undone_commands.is_empty()) {
             sleep(RELOAD_TIME).await;
         }
-        outcome
+        Ok(first)
     }
 
-    fn command_failed(&self, path: &str, failure: &CheckFailure) -> HostError {
-        let (doing, cause) =
-            (format!("run `on_change` of {path}"), output::shown(failure, &output::secrets_of(self.local)));
-        // Its init may not take commands yet.
-        match self.host.containers.stability(&self.guest.name).uptime < Stability::STABLE_AFTER {
-            true => HostError::transient(doing, ReasonCode::CommandFailed, cause),
-            false => {
-                HostError::permanent(doing, ReasonCode::CommandFailed, cause).hinting("correct the file or the command")
-            }
-        }
+    fn is_undone(&self, path: &str) -> bool {
+        self.undone.is_some_and(|all| all.contains(path))
+    }
+
+    /// That of the guest, if a path in `/run` is to be written.
+    async fn sign_of_run(&self) -> Option<&'static str> {
+        self.files.keys().chain(self.undone.into_iter().flatten()).find(|path| is_below(path, &RUN))?;
+        self.guest.sign_of_run().await
     }
 
     /// Compares all paths that are not below one of the `mounts`.
-    async fn work(&self, stored: Option<&OwnedRecord>, mounts: &[String]) -> Result<FileWork, HostError> {
-        let InstanceSpec { files, undone_files, .. } = &self.local.spec;
-        let mut before = OwnedRecord { owner: self.owner(), ..stored.cloned().unwrap_or_default() };
+    async fn work(&self, stored: Option<&SyncRecord>, mounts: &[String]) -> Result<FileWork, HostError> {
+        let (files, mut before) = (self.files, stored.cloned().unwrap_or_default());
         // `delete: allow` is rolled back too. Without a history, release 6b3c8e9a has written the file.
-        before.record.deletable.retain(|path, _| !(undone_files.contains(path) && before.history.contains_key(path)));
+        before.record.deletable.retain(|path, _| !(self.is_undone(path) && before.history.contains_key(path)));
         let all = files.keys().chain(before.history.keys()).chain(before.record.deletable.keys());
         let paths: BTreeSet<String> = all.filter(|path| !is_below(path, mounts)).cloned().collect();
         let (mut writes, mut next) = (BTreeMap::new(), before.history.clone());
-        let (devices, mut saved) = (expand(&self.local.spec, &self.local.inputs).devices, BTreeSet::new());
+        let mut saved = BTreeSet::new();
         for path in paths {
-            let disk = disk_of(&path, &devices);
+            let disk = disk_of(&path, &self.devices);
             let (file, mut history) = (files.get(&path), next.remove(&path).unwrap_or_default().on(disk.clone()));
             let content = self.wanted(&path, &history, before.record.deletable.contains_key(&path)).await?;
             // A text that is there already may be replaced by a later declaration. On a volume, a sibling may have just written it.
             let is_taken_over = disk.is_empty() && file.is_some_and(|it| it.content.is_some() && !it.is_written_once());
-            if (content.is_some() || is_taken_over) && history.must_save(file) {
+            if (content.is_some() || is_taken_over) && history.must_save(file) && self.undone.is_some() {
                 self.guest.read(&path, SAVED_BYTES_MAX).await?.into_iter().for_each(|it| history.save(it));
                 before.history.insert(path.clone(), history.clone());
                 saved.insert(path.clone());
             }
-            let is_undone = content.is_some() && undone_files.contains(&path);
+            let is_undone = content.is_some() && self.is_undone(&path);
             before.undone_commands.extend(history.orphaned_command(file).filter(|_| is_undone));
             next.extend(history.after(file).map(|it| (path.clone(), it)));
             writes.extend(content.map(|it| (path, it)));
         }
         [&mut before.history, &mut next].into_iter().for_each(|all| trim(all, &saved));
         before.record = before.record.before_writing(files, &Vec::from_iter(writes.keys().cloned()));
-        Ok(FileWork { writes, after: OwnedRecord { history: next, is_new: false, ..before.clone() }, before })
+        Ok(FileWork { writes, after: SyncRecord { history: next, is_new: false, ..before.clone() }, before })
     }
 
     /// The content that a path is to get; `None` if it stays as it is.
@@ -192,8 +174,8 @@ impl<'a> FileSync<'a> {
         history: &PathHistory,
         is_deletable: bool,
     ) -> Result<Option<SavedContent>, HostError> {
-        let file = self.local.spec.files.get(path);
-        if let Some(saved) = history.to_restore(file).filter(|_| self.local.spec.undone_files.contains(path)) {
+        let file = self.files.get(path);
+        if let Some(saved) = history.to_restore(file).filter(|_| self.is_undone(path)) {
             let found = self.guest.read(path, SAVED_BYTES_MAX).await?;
             // No rollback undoes what programs have written into a file that was theirs.
             let is_theirs = history.is_of_instance(found.as_ref());
@@ -201,29 +183,26 @@ impl<'a> FileSync<'a> {
         }
         let Some(file) = file else { return Ok(is_deletable.then_some(SavedContent::Absent)) };
         let declared = SavedContent::declared(file);
-        let is_left_alone =
-            file.is_written_once() || self.local.inputs.is_held && history.has_declared(declared.as_ref());
+        let is_left_alone = file.is_written_once() || self.is_held && history.has_declared(declared.as_ref());
         // A file that cannot be read is written, so that the write reports why.
         let is_current = if is_left_alone { self.guest.exists(path).await } else { self.guest.has(path, file).await };
         Ok(declared.filter(|_| !is_current))
     }
 
-    /// Writes and deletes files, and returns the record with their commands. A file that cannot be rolled back holds nothing else
-    /// back, so its error comes beside the record.
     async fn write(
         &self,
-        stored: Option<&OwnedRecord>,
+        stored: Option<&SyncRecord>,
         FileWork { writes, before, mut after }: FileWork,
-    ) -> Result<(OwnedRecord, Result<(), HostError>), HostError> {
+    ) -> Result<(SyncRecord, Result<(), HostError>), HostError> {
         if stored != Some(&before) {
-            self.save(&before).await?;
+            self.guest.save(&before).await?;
         }
         // A directory may take the place of a deleted file.
         let (deleted, written): (Vec<_>, Vec<_>) = writes.iter().partition(|(_, it)| **it == SavedContent::Absent);
         let mut outcome = Ok(());
         for (path, content) in deleted.into_iter().chain(written) {
             match self.guest.write(path, content).await {
-                Err(error) if self.local.spec.undone_files.contains(path) => {
+                Err(error) if self.is_undone(path) => {
                     after.history.extend(before.history.get(path).map(|it| (path.clone(), it.clone())));
                     outcome = Err(error);
                 }
@@ -231,56 +210,22 @@ impl<'a> FileSync<'a> {
             }
         }
         if after != before {
-            self.save(&after).await?;
+            self.guest.save(&after).await?;
         }
         Ok((after, outcome))
     }
+}
 
-    /// Where the running container has other files than its root.
-    async fn mount_points(&self) -> Vec<String> {
-        let run = self.guest.sign_of_run().await.map(|_| RUN).into_iter().flatten();
-        let devices = expand(&self.local.spec, &self.local.inputs).devices;
-        let disks = devices.values().filter_map(|it| it.value("source").and(it.value("path")));
-        disks.map(|it| format!("/{}", it.trim_matches('/'))).chain(run.chain(["/dev"]).map(str::to_owned)).collect()
-    }
+/// Where a running container has other files than its root.
+fn mount_points(devices: &BTreeMap<String, Config>, mounts_run: bool) -> Vec<String> {
+    let disks = devices.values().filter_map(|it| it.value("source").and(it.value("path")));
+    let of_init = RUN.into_iter().filter(|_| mounts_run).chain(["/dev"]);
+    disks.map(|it| format!("/{}", it.trim_matches('/'))).chain(of_init.map(str::to_owned)).collect()
+}
 
-    /// Waits until the init of a container that has just started has mounted `/run`, if a file is declared there.
-    async fn await_run(&self) {
-        let (limit, pause) = MOUNT_WAIT;
-        if self.local.spec.files.keys().any(|path| is_below(path, &RUN))
-            && let Some(sign) = self.guest.sign_of_run().await
-        {
-            let mounted = async {
-                while !self.guest.exists(sign).await {
-                    sleep(pause).await;
-                }
-            };
-            let _another_init_may_run = timeout(limit, mounted).await;
-        }
-    }
-
-    fn owner(&self) -> (Revision, String) {
-        (self.local.spec.first_uid(self.local.uid), self.local.spec.first_name(&self.guest.name).to_owned())
-    }
-
-    async fn record(&self) -> Option<OwnedRecord> {
-        let bytes = self.host.metadata.read(self.root, &MetadataFile::declared_files()).await.ok()??;
-        let mut stored = serde_json::from_slice(&bytes).ok().filter(|it: &OwnedRecord| it.owner == self.owner())?;
-        // Release 6b3c8e9a kept no history. Its files that are as declared need no step.
-        if stored.history.is_empty() {
-            for (path, file) in &self.local.spec.files {
-                if file.is_written_once() && self.guest.exists(path).await || self.guest.has(path, file).await {
-                    stored.history.extend(PathHistory::default().after(Some(file)).map(|it| (path.clone(), it)));
-                }
-            }
-        }
-        Some(stored)
-    }
-
-    async fn save(&self, record: &OwnedRecord) -> Result<(), HostError> {
-        let text = serde_json::json!(record).to_string();
-        self.host.metadata.write(self.root, &MetadataFile::declared_files(), Some(text.as_bytes())).await
-    }
+/// Whether a path may be out of reach while a container with these devices is stopped.
+pub fn may_be_mounted(path: &str, devices: &BTreeMap<String, Config>) -> bool {
+    is_below(path, &mount_points(devices, true))
 }
 
 fn is_below(path: &str, directories: &[impl AsRef<str>]) -> bool {

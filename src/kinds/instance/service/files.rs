@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use seedbed_model::{ApplyMode, Code, Config, Finding, Policy, Spec, printable};
+use seedbed_model::{ApplyMode, Code, Config, Finding, Policy, Secret, Spec, printable};
 use serde::{Deserialize, Serialize};
 
 use crate::declared_object::DeclaredObject;
@@ -35,7 +35,7 @@ pub struct DeclaredFile {
     pub from: Option<String>,
     /// Its text, when that is secret.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub secret: Option<String>,
+    pub secret: Option<Secret>,
     /// Its mode, in octal.
     #[serde(deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub mode: String,
@@ -59,7 +59,7 @@ pub struct DeclaredFile {
 impl DeclaredFile {
     /// What is written; `None` for a secret that an export has left out.
     pub fn text(&self) -> Option<&str> {
-        self.content.as_deref().or(self.secret.as_deref())
+        self.content.as_deref().or(self.secret.as_ref().map(Secret::reveal))
     }
 
     /// Its owner, its group and its mode.
@@ -89,7 +89,7 @@ impl DeclaredFile {
                 ),
             );
         }
-        if [&self.content, &self.from, &self.secret].into_iter().flatten().count() > 1 {
+        if self.content.iter().chain(&self.from).count() + self.secret.iter().count() > 1 {
             return fault(None, "it takes only one of `content`, `from` and `secret`");
         }
         if self.size() > FILE_BYTES_MAX {
@@ -186,6 +186,14 @@ pub(super) fn lint(object: &dyn DeclaredObject) -> Vec<Finding> {
         if file.content.as_deref().is_some_and(secrets::is_reference) {
             let finding = Code::InvalidFile.warning(format!("the `content` of `{shown}` is written literally"));
             return Some(finding.at(place).helping(format!("for a reference to a secret, write `{SECRET}:`")));
+        }
+        if ["/run/", "/var/run/"].iter().any(|it| path.starts_with(it))
+            && file.on_change.is_empty()
+            && (file.text().is_some() || file.from.is_some())
+        {
+            let finding = Code::InvalidFile
+                .warning(format!("`{shown}` is written after the boot has begun, so a service may start without it"));
+            return Some(finding.at(place).helping("add an `on_change` that tells the service; with another init than systemd or OpenRC, choose another path"));
         }
         let is_listed = secrets::marked(object.spec()).any(|name| name == secrets::of_file(&path));
         (file.text().is_none() && file.from.is_none() && !is_listed && !object.has_error()).then(|| {

@@ -1,64 +1,73 @@
-//! Reads and writes whole files in a container.
+//! What the procedure for files needs of an instance, whether a member has it or an LXD or Incus.
 
-use std::io::Cursor;
+use std::pin::Pin;
 
 use data_encoding::BASE64;
-use seedbed_host::{FileAttributes, FoundContent, FoundFile, Host, HostError, NewContent, NewFile};
-use seedbed_model::ReasonCode;
-use tokio::io::AsyncReadExt as _;
 
 use super::file_history::{SAVED_BYTES_MAX, SavedContent};
+use super::file_record::SyncRecord;
 use super::files::DeclaredFile;
+use seedbed_host::health::CheckFailure;
+use seedbed_host::{HostError, HostFuture};
+use seedbed_model::ReasonCode;
 
-/// The files of one container.
-pub(super) struct FileAccess<'a> {
-    pub host: &'a Host,
-    pub name: String,
+/// The future of a command.
+pub type CommandFuture<'a> = Pin<Box<dyn Future<Output = Result<(), CheckFailure>> + Send + 'a>>;
+
+/// What is put at a path.
+pub enum GuestEntry {
+    /// A file, with its owner, its group and its mode.
+    File((u32, u32, u32), Vec<u8>),
+    /// A link to this target.
+    Symlink(String),
+    /// A directory.
+    Directory,
 }
 
-impl FileAccess<'_> {
+/// One instance.
+pub trait Guest: Sync {
     /// What is at a path; `None` for a directory.
-    pub async fn read(&self, path: &str, bytes_max: usize) -> Result<Option<SavedContent>, HostError> {
-        let FoundFile { attributes: FileAttributes { uid, gid, mode, .. }, content } =
-            match self.host.containers.read_file(&self.name, path).await {
-                Err(error) if is_missing(&error) => return Ok(Some(SavedContent::Absent)),
-                found => found?,
-            };
-        let (stream, mut bytes) = match content {
-            FoundContent::File { bytes, .. } => (bytes, Vec::new()),
-            FoundContent::Symlink(target) => return Ok(Some(SavedContent::Symlink(target))),
-            FoundContent::Directory(_) => return Ok(None),
-        };
-        let unread = |cause| HostError::transient(format!("read {path}"), ReasonCode::IoFailed, cause);
-        Ok(Some(match stream.take(bytes_max as u64 + 1).read_to_end(&mut bytes).await.map_err(unread)? > bytes_max {
-            true => SavedContent::TooLarge,
-            false => SavedContent::File { attributes: (uid, gid, mode), base64: BASE64.encode(&bytes) },
-        }))
-    }
+    fn read<'a>(&'a self, path: &'a str, bytes_max: usize) -> HostFuture<'a, Option<SavedContent>>;
 
-    pub async fn exists(&self, path: &str) -> bool {
-        self.host.containers.read_file(&self.name, path).await.is_ok()
+    /// Creates an entry in an existing directory, or replaces a file or a link. A failure leaves a file as it was.
+    fn put<'a>(&'a self, path: &'a str, entry: GuestEntry) -> HostFuture<'a, ()>;
+
+    /// Deletes a file or a link, if there is one.
+    fn delete<'a>(&'a self, path: &'a str) -> HostFuture<'a, ()>;
+
+    /// Runs an `on_change`.
+    fn run<'a>(&'a self, command: &'a [String]) -> CommandFuture<'a>;
+
+    /// Stores the record where the next attempt finds it.
+    fn save<'a>(&'a self, record: &'a SyncRecord) -> HostFuture<'a, ()>;
+
+    /// The bits of a mode that it reports and sets.
+    fn mode_bits(&self) -> u32 {
+        0o7777
+    }
+}
+
+impl dyn Guest + '_ {
+    pub(super) async fn exists(&self, path: &str) -> bool {
+        self.read(path, 0).await.is_ok_and(|found| found != Some(SavedContent::Absent))
     }
 
     /// Whether a path has the text, the owner and the mode of a declaration.
-    pub async fn has(&self, path: &str, file: &DeclaredFile) -> bool {
-        self.read(path, file.text().map_or(0, str::len)).await.is_ok_and(|found| found == SavedContent::declared(file))
+    pub(super) async fn has(&self, path: &str, file: &DeclaredFile) -> bool {
+        let (Some(text), (uid, gid, mode)) = (file.text(), file.attributes()) else { return false };
+        self.read(path, text.len()).await
+            == Ok(Some(SavedContent::of_file((uid, gid, mode & self.mode_bits()), text.as_bytes(), text.len())))
     }
 
-    /// Puts a content at a path. A link that is there is not followed.
-    pub async fn write(&self, path: &str, content: &SavedContent) -> Result<(), HostError> {
-        let new = match content {
+    /// Puts a content at a path, and creates the missing directories.
+    pub(super) async fn write(&self, path: &str, content: &SavedContent) -> Result<(), HostError> {
+        let entry = match content {
             SavedContent::Absent => return self.delete(path).await,
-            SavedContent::Symlink(target) => {
-                self.delete(path).await?;
-                NewFile { uid: None, gid: None, mode: None, content: NewContent::Symlink(target.clone()) }
-            }
-            SavedContent::File { attributes: (uid, gid, mode), base64 } => {
-                let bytes =
-                    BASE64.decode(base64.as_bytes()).map_err(|_| not_restored(path, "its saved copy is damaged"))?;
-                let content = NewContent::File { bytes: Box::pin(Cursor::new(bytes)), append: false };
-                NewFile { uid: Some(*uid), gid: Some(*gid), mode: Some(*mode), content }
-            }
+            SavedContent::Symlink(target) => GuestEntry::Symlink(target.clone()),
+            SavedContent::File { attributes, base64 } => GuestEntry::File(
+                *attributes,
+                BASE64.decode(base64.as_bytes()).map_err(|_| not_restored(path, "its saved copy is damaged"))?,
+            ),
             SavedContent::TooLarge => {
                 let cause = format!(
                     "an instance saves at most {} KiB of the files that declarations replace",
@@ -67,46 +76,26 @@ impl FileAccess<'_> {
                 return Err(not_restored(path, &cause));
             }
         };
-        match self.read(path, 0).await {
-            Ok(Some(SavedContent::Symlink(_))) => self.delete(path).await?,
-            Ok(Some(SavedContent::Absent)) => self.make_parents(path).await?,
-            _ => {}
+        if self.read(path, 0).await == Ok(Some(SavedContent::Absent)) {
+            for (end, _) in path.match_indices('/').skip(1) {
+                if self.read(&path[..end], 0).await == Ok(Some(SavedContent::Absent)) {
+                    self.put(&path[..end], GuestEntry::Directory).await?;
+                }
+            }
         }
-        self.host.containers.write_file(&self.name, path, new).await
+        self.put(path, entry).await
     }
 
     /// The path that the init creates once it has mounted `/run`; `None` for an init that is not known to do that.
-    pub async fn sign_of_run(&self) -> Option<&'static str> {
+    pub(super) async fn sign_of_run(&self) -> Option<&'static str> {
         match self.read("/sbin/init", 0).await {
             Ok(Some(SavedContent::Symlink(target))) if target.ends_with("systemd") => Some("/run/systemd/system"),
             _ => self.exists("/sbin/openrc").await.then_some("/run/openrc/softlevel"),
         }
-    }
-
-    async fn delete(&self, path: &str) -> Result<(), HostError> {
-        match self.host.containers.delete_file(&self.name, path).await {
-            // What has taken its place is not the declared file.
-            Err(error) if !is_missing(&error) && error.reason != ReasonCode::DirectoryNotEmpty => Err(error),
-            _ => Ok(()),
-        }
-    }
-
-    async fn make_parents(&self, path: &str) -> Result<(), HostError> {
-        for parent in path.match_indices('/').skip(1).map(|(at, _)| &path[..at]) {
-            if self.read(parent, 0).await == Ok(Some(SavedContent::Absent)) {
-                let directory = NewFile { uid: None, gid: None, mode: None, content: NewContent::Directory };
-                self.host.containers.write_file(&self.name, parent, directory).await?;
-            }
-        }
-        Ok(())
     }
 }
 
 fn not_restored(path: &str, cause: &str) -> HostError {
     HostError::permanent(format!("roll back {path}"), ReasonCode::SourceGone, cause)
         .hinting("get the file from a snapshot or a backup; then apply any other declaration of it, such as `apply: if-not-present`")
-}
-
-fn is_missing(error: &HostError) -> bool {
-    ReasonCode::is_any(error.reason, &[ReasonCode::FileMissing, ReasonCode::NotADirectory])
 }

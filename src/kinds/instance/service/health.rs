@@ -14,6 +14,8 @@ use seedbed_model::{Code, Spec, read_duration};
 const FAILURES: RangeInclusive<i64> = 1..=100;
 /// The field for [`ProbePolicy::min_healthy`].
 pub const MIN_HEALTHY: &str = "min_healthy";
+/// The field that lets the name of a count resolve to the instance.
+pub const ANNOUNCE: &str = "announce";
 const PATH_BYTES_MAX: usize = 1024;
 const TIME_MAX: Duration = Duration::from_secs(3600);
 
@@ -39,6 +41,10 @@ pub struct HealthCheck {
     min_healthy: String,
     #[serde(deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     on_failure: String,
+    #[serde(deserialize_with = "lenient", skip_serializing_if = "std::ops::Not::not")]
+    announce: bool,
+    #[serde(deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    drain: String,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +67,11 @@ impl HealthCheck {
         *self == Self::default()
     }
 
+    /// See [`ANNOUNCE`].
+    pub fn is_announced(&self) -> bool {
+        self.announce
+    }
+
     /// How the instance is checked, if at all.
     ///
     /// # Errors
@@ -68,6 +79,9 @@ impl HealthCheck {
     pub fn policy(&self) -> Result<Option<ProbePolicy>, Box<Problem>> {
         if self.is_empty() {
             return Ok(None);
+        }
+        if !self.announce && !self.drain.is_empty() {
+            return Err(invalid(&["drain"], "needs `announce: true`"));
         }
         let failures = Some(self.failures.unwrap_or(3)).filter(|count| FAILURES.contains(count));
         let wrong_count = || invalid(&["failures"], &format!("must be a number from 1 to {}", FAILURES.end()));
@@ -79,6 +93,7 @@ impl HealthCheck {
             grace: time("grace", &self.grace, (0, 60))?,
             min_healthy: time(MIN_HEALTHY, &self.min_healthy, (0, 0))?,
             restarts: self.on_failure == "restart",
+            drain: self.announce.then_some(time("drain", &self.drain, (0, 5))?),
         }))
     }
 

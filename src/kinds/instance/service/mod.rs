@@ -1,11 +1,12 @@
 //! The fields that make a service of an instance: its files, its health check, and the instances that it starts after.
 
-mod file_access;
 pub mod file_history;
 pub mod file_record;
-pub(super) mod file_sync;
+pub mod file_sync;
 pub mod files;
+pub mod guest;
 pub mod health;
+pub(super) mod member_files;
 pub mod order;
 pub mod output;
 pub(super) mod probing;
@@ -14,8 +15,8 @@ pub(super) mod schemas;
 use std::collections::BTreeMap;
 
 use crate::declared_object::DeclaredObject;
-use crate::registry::Problem;
-use seedbed_model::Finding;
+use crate::registry::{Problem, Spot};
+use seedbed_model::{Code, Finding};
 
 pub use crate::secrets::FILES;
 pub use file_sync::{COMMAND_LIMIT, RELOAD_TIME};
@@ -39,5 +40,12 @@ pub(super) fn check(
 
 /// The findings that only manifests are checked for.
 pub(super) fn lint(object: &dyn DeclaredObject) -> Vec<Finding> {
-    [files::lint(object), order::lint(object)].concat()
+    let is_alone =
+        health::HealthCheck::of(object.spec()).is_announced() && order::unnumbered(object.key()) == *object.key();
+    let alone = is_alone.then(|| {
+        Code::InvalidHealthCheck
+            .warning(format!("`health.announce` gives {} no name, because it has no `count`", object.key()))
+            .at(object.place(&[HEALTH, health::ANNOUNCE], Spot::Key))
+    });
+    [files::lint(object), order::lint(object), alone.into_iter().collect()].concat()
 }

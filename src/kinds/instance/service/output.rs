@@ -32,7 +32,10 @@ pub fn secret_values<'a>(
 ) -> Vec<String> {
     let is_marked = |key: &str| declared.into_iter().flat_map(secrets::marked).any(|name| name == key);
     let of_keys = config.iter().filter(|(key, _)| key.starts_with(ENVIRONMENT) || is_secret_key(key) || is_marked(key));
-    files.filter_map(|file| file.secret.clone()).chain(of_keys.map(|(_, value)| value.clone())).collect()
+    files
+        .filter_map(|file| Some(file.secret.as_ref()?.reveal().to_owned()))
+        .chain(of_keys.map(|(_, value)| value.clone()))
+        .collect()
 }
 
 /// The cause of a failure, and the end of its output.

@@ -59,6 +59,8 @@ pub fn health(_: &mut SchemaGenerator) -> Schema {
             "grace": text("How long the first probe may take to pass after a start or a change. The default is 60s."),
             "min_healthy": text("How long all probes must pass before it counts as healthy. The default is 0s."),
             "on_failure": word(["report", "restart"], "Whether an unhealthy instance is restarted."),
+            "announce": { "type": "boolean", "description": "Whether the DNS name of its count resolves to it while it is healthy." },
+            "drain": text("How long it is withdrawn from that name before a stop or a change of its files. The default is 5s."),
         },
     })
 }

@@ -16,6 +16,7 @@ pub(crate) use self::erased::typed;
 pub use self::erased::{AnyActuator, DryRunFuture, OutcomeFuture, PreflightFuture, UnmanagedFuture};
 use super::inputs::{ContentInput, Inputs};
 use super::start_order::StartOrder;
+use crate::follow_up::InstanceTurn;
 use seedbed_host::{HostError, RejectedSetting, StepContext, released};
 use seedbed_model::{Config, Generation, Key, MemberName, Object, Revision, Spec};
 
@@ -200,7 +201,7 @@ impl Local<Spec> {
             key: object.key.clone(),
             uid: object.uid,
             member: member.clone(),
-            spec: object.spec.clone(),
+            spec: InstanceTurn::in_force(&object.spec).into_owned(),
             config: placement.config.clone(),
             known: placement.applied_generation > Generation(0),
             declared: object.applied.clone(),

@@ -1,4 +1,4 @@
-//! The filters of a container's bridged interfaces: one table of nftables, whose comment is the digest of its rules.
+//! The filters of a container's bridged interfaces: one table of nftables, with the digest of its rules in a comment.
 
 use crate::ToolCommand;
 use crate::containers::LinuxContainers;
@@ -31,7 +31,7 @@ impl LinuxContainers {
         if !filters.is_empty() {
             folder.set_filtered(true)?;
             let content = self.filter_rules(filters).await?;
-            text += &format!("table bridge {table} {{\ncomment \"{}\"\n{content}}}\n", digest(&[&content]));
+            text = nic_rules::replacement(&table, &content, &digest(&[&content]));
         }
         self.runner.run(ToolCommand::new("nft", ["-f", "-"]).reading(text)).await?.checked(&doing)?;
         folder.set_filtered(!filters.is_empty())

@@ -41,6 +41,8 @@ pub struct WatchArgs {
     how: How,
     #[command(flatten)]
     layers: LayerArgs,
+    #[command(flatten)]
+    rollback: crate::apply::RollbackArgs,
     /// Apply nothing while a submodule or a linked directory is unread, or --ref names both a branch and a tag
     #[arg(long)]
     strict: bool,

@@ -22,7 +22,11 @@ const NAMED_MAX: usize = 5;
 pub async fn run(watch: &mut Watcher<'_>, changes: &[ServerChange]) -> Result<(), Failure> {
     let Some(invocation) = watch.rounds.in_force() else { return Ok(()) };
     let (mut set, name, secrets) = (invocation.request(), invocation.reason.clone(), invocation.secrets());
-    let unresolved = resolve_secrets(&mut set.desired, &apply::resolver()).await;
+    let unresolved = if invocation.rollback.is_some() {
+        Vec::new()
+    } else {
+        resolve_secrets(&mut set.desired, &apply::resolver()).await
+    };
     let was_unfinished = watch.rounds.is_unfinished();
     let request = RepairRequest { set, unresolved: &unresolved, reason: name.clone(), secrets, is_pinned: true };
     let RepairReport { plan, is_repeated, outcome, withheld, errors, .. } =

@@ -190,7 +190,13 @@ impl<'a> Watcher<'a> {
         }
         let invocation = Invocation::new(set.desired, texts(tree), &self.args.paths, &self.args.how);
         let sync_policy = SyncPolicy { source: self.source(), ..self.args.how.sync_policy() };
-        let invocation = Invocation { reason: set_name(&tree.digest, commit), sync_policy, not_in_force, ..invocation };
+        let invocation = Invocation {
+            reason: set_name(&tree.digest, commit),
+            sync_policy,
+            not_in_force,
+            rollback: self.args.rollback.time(),
+            ..invocation
+        };
         self.apply(tree, (invocation, set.declared), shown_plan.unwrap_or_default()).await
     }
 
@@ -211,6 +217,7 @@ impl<'a> Watcher<'a> {
             }
         };
         plan.notes.extend_from_slice(&invocation.not_in_force);
+        plan.notes.extend(invocation.rollback.map(|_| plan.rollback_warnings(false)).unwrap_or_default());
         let is_worth_showing = !plan.is_empty() || apply::not_in_force::remark(&plan, session).is_some();
         if !screen.format.is_for_programs() && is_worth_showing && plan.digest != shown_plan {
             screen.write(&apply::text(&plan, &invocation.title, screen))?;
@@ -220,7 +227,9 @@ impl<'a> Watcher<'a> {
         }
         let (changes, plan_digest) = (plan.changes.clone(), plan.digest.clone());
         let done = apply::commit(plan, &invocation, self.args.timeout, session).await;
-        let set = Invocation { desired: declared, ..invocation };
+        // A repair has no trial, so after one it keeps the secrets that have passed.
+        let set =
+            if invocation.rollback.is_some() { invocation } else { Invocation { desired: declared, ..invocation } };
         match done {
             Ok(done) => {
                 self.rounds.applied(set, &changes, Ok(&done.plan.notes), Instant::now());
@@ -270,6 +279,7 @@ impl<'a> Watcher<'a> {
         apply::not_in_force::add_to(&mut value, &done.plan, self.session);
         self.write_outcome(tree, value, &line)?;
         let exit = match ended {
+            Ended::Converged if apply::not_in_force::skips_objects(&done.plan, self.session) => Exit::NotConverged,
             Ended::Converged => Exit::Done,
             Ended::Blocked => Exit::NotConverged,
             Ended::TimedOut => Exit::Timeout,

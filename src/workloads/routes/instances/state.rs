@@ -37,10 +37,13 @@ async fn change_here(here: Here, request: Request) -> Result<Response, ApiError>
     let (_, body) = forwarding::read(request).await?;
     let put: InstanceStatePut = parse(&body)?;
     let action = PowerAction::read(&put)?;
+    let waiver = (parse::<serde_json::Value>(&body)?["ignore_after"] == true)
+        .then(|| server.cluster.prerequisites.waive(&instance.key));
     let (subject, here) = (subject(&server, action.description(), &instance.key), Arc::clone(&server));
     let origin = request_origin::now().unwrap_or_default();
     let operation = server.operations.start(subject, |handle| {
         request_origin::within(origin, async move {
+            let _until_it_runs = waiver;
             power::change(&here, &caller, &instance, action, &handle).await.map(|()| Map::new())
         })
     });

@@ -5,6 +5,7 @@ use axum::extract::State;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 
+use crate::instances::count_names;
 use crate::instances::runtime::{self, Detail};
 use crate::routes::state::WorkloadRouteState;
 use seedbed_api::internal;
@@ -20,6 +21,7 @@ pub fn routes() -> Router<WorkloadRouteState> {
         .route(internal::INSTANCES, get(containers))
         .route(internal::SIZES, post(sizes))
         .route(internal::UNREADY, post(unready))
+        .route(internal::ANNOUNCED, get(announced))
 }
 
 /// `GET /internal/instances`: every container of this member; with `recursion=1` also addresses and usage.
@@ -42,4 +44,10 @@ async fn unready((State(server), Extension(caller), _): CollectionRequest, body:
     let (keys, host): (Vec<seedbed_model::Key>, _) =
         (parse(&body)?, (server.host.containers.as_ref(), server.cluster.probes.as_ref()));
     ApiResponse::of(&unready_here(&server.replica, host, &keys).await?)
+}
+
+/// `GET /internal/announced`.
+async fn announced((State(server), Extension(caller), _): CollectionRequest) -> ApiResult {
+    caller.member()?;
+    ApiResponse::of(&count_names::here(&server).await)
 }

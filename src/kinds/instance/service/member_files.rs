@@ -1,0 +1,184 @@
+//! The files of an instance on its member.
+
+use std::io::Cursor;
+
+use serde::{Deserialize, Serialize};
+use tokio::io::AsyncReadExt as _;
+
+use super::file_history::{PathHistory, SavedContent};
+use super::file_record::SyncRecord;
+use super::file_sync::{COMMAND_LIMIT, FileSync};
+use super::guest::{CommandFuture, Guest, GuestEntry};
+use super::output;
+use crate::Local;
+use crate::instance::{InstanceSpec, expand, machine_name};
+use seedbed_host::health::run_command;
+use seedbed_host::{
+    FileAttributes, FoundContent, FoundFile, Host, HostError, HostFuture, MetadataFile, NewContent, NewFile, Stability,
+    VolumeId,
+};
+use seedbed_model::{ReasonCode, Revision};
+
+/// The record as it is kept beside the root. A copy of the root has it too, and must not act on it.
+#[derive(Serialize, Deserialize)]
+struct OwnedRecord {
+    owner: (Revision, String),
+    #[serde(flatten)]
+    record: SyncRecord,
+}
+
+/// One instance.
+pub struct MemberFiles<'a> {
+    host: &'a Host,
+    local: &'a Local<InstanceSpec>,
+    root: &'a VolumeId,
+    name: String,
+}
+
+impl<'a> MemberFiles<'a> {
+    pub fn new(host: &'a Host, local: &'a Local<InstanceSpec>, root: &'a VolumeId) -> Self {
+        Self { host, local, root, name: machine_name(&local.key) }
+    }
+
+    /// See [`FileSync::pending`]. An instance that waits for its turn has nothing to do.
+    pub async fn pending(&self) -> Option<String> {
+        let stored = self.record().await;
+        if self.local.spec.awaits_turn() || self.local.spec.files.is_empty() && stored.is_none() {
+            return None;
+        }
+        self.sync().pending(stored).await
+    }
+
+    /// See [`FileSync::before_start`].
+    pub async fn before_start(&self) -> Result<(), HostError> {
+        let stored = self.record().await;
+        let is_new = stored.as_ref().is_none_or(|it| it.is_new);
+        if stored.is_none() && self.local.spec.files.is_empty() || !is_new && self.local.spec.awaits_turn() {
+            return Ok(());
+        }
+        match self.sync().before_start(stored.as_ref()).await {
+            // An instance that has run must come back. The error shows again once it runs.
+            Err(error) if !is_new => tracing::warn!(%error, "starting anyway"),
+            written => written?,
+        }
+        Ok(())
+    }
+
+    /// Does what is [pending](Self::pending).
+    pub async fn while_running(&self) -> Result<(), HostError> {
+        if self.pending().await.is_none() {
+            return Ok(());
+        }
+        let sync = self.sync();
+        let (written, outcome) = sync.while_running(&self.record().await.unwrap_or_default()).await?;
+        let Some((path, failure)) = sync.run_commands(&written, !self.local.spec.health.is_empty()).await? else {
+            return outcome;
+        };
+        let (doing, cause) =
+            (format!("run `on_change` of {path}"), output::shown(&failure, &output::secrets_of(self.local)));
+        // Its init may not take commands yet.
+        outcome.and(Err(match self.host.containers.stability(&self.name).uptime < Stability::STABLE_AFTER {
+            true => HostError::transient(doing, ReasonCode::CommandFailed, cause),
+            false => {
+                HostError::permanent(doing, ReasonCode::CommandFailed, cause).hinting("correct the file or the command")
+            }
+        }))
+    }
+
+    fn sync(&self) -> FileSync<'_> {
+        let Local { spec, inputs, .. } = self.local;
+        FileSync {
+            guest: self,
+            files: &spec.files,
+            devices: expand(spec, inputs).devices,
+            undone: Some(&spec.undone_files),
+            is_held: inputs.is_held,
+        }
+    }
+
+    fn owner(&self) -> (Revision, String) {
+        (self.local.spec.first_uid(self.local.uid), self.local.spec.first_name(&self.name).to_owned())
+    }
+
+    async fn record(&self) -> Option<SyncRecord> {
+        let (bytes, guest): (_, &dyn Guest) =
+            (self.host.metadata.read(self.root, &MetadataFile::declared_files()).await.ok()??, self);
+        let mut stored =
+            serde_json::from_slice(&bytes).ok().filter(|it: &OwnedRecord| it.owner == self.owner())?.record;
+        // Release 6b3c8e9a kept no history. Its files that are as declared need no step.
+        if stored.history.is_empty() {
+            for (path, file) in &self.local.spec.files {
+                if file.is_written_once() && guest.exists(path).await || guest.has(path, file).await {
+                    stored.history.extend(PathHistory::default().after(Some(file)).map(|it| (path.clone(), it)));
+                }
+            }
+        }
+        Some(stored)
+    }
+}
+
+impl Guest for MemberFiles<'_> {
+    fn read<'a>(&'a self, path: &'a str, bytes_max: usize) -> HostFuture<'a, Option<SavedContent>> {
+        Box::pin(async move {
+            let FoundFile { attributes: FileAttributes { uid, gid, mode, .. }, content } =
+                match self.host.containers.read_file(&self.name, path).await {
+                    Err(error) if is_missing(&error) => return Ok(Some(SavedContent::Absent)),
+                    found => found?,
+                };
+            let (stream, mut bytes) = match content {
+                FoundContent::File { bytes, .. } => (bytes, Vec::new()),
+                FoundContent::Symlink(target) => return Ok(Some(SavedContent::Symlink(target))),
+                FoundContent::Directory(_) => return Ok(None),
+            };
+            let unread = |cause| HostError::transient(format!("read {path}"), ReasonCode::IoFailed, cause);
+            stream.take(bytes_max as u64 + 1).read_to_end(&mut bytes).await.map_err(unread)?;
+            Ok(Some(SavedContent::of_file((uid, gid, mode), &bytes, bytes_max)))
+        })
+    }
+
+    fn put<'a>(&'a self, path: &'a str, entry: GuestEntry) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            // A write would follow a link.
+            if matches!(entry, GuestEntry::Symlink(_))
+                || matches!(self.read(path, 0).await, Ok(Some(SavedContent::Symlink(_))))
+            {
+                self.delete(path).await?;
+            }
+            let plain = |content| NewFile { uid: None, gid: None, mode: None, content };
+            let new = match entry {
+                GuestEntry::File((uid, gid, mode), bytes) => {
+                    let content = NewContent::File { bytes: Box::pin(Cursor::new(bytes)), append: false };
+                    NewFile { uid: Some(uid), gid: Some(gid), mode: Some(mode), content }
+                }
+                GuestEntry::Symlink(target) => plain(NewContent::Symlink(target)),
+                GuestEntry::Directory => plain(NewContent::Directory),
+            };
+            self.host.containers.write_file(&self.name, path, new).await
+        })
+    }
+
+    fn delete<'a>(&'a self, path: &'a str) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            match self.host.containers.delete_file(&self.name, path).await {
+                // What has taken its place is not the declared file.
+                Err(error) if !is_missing(&error) && error.reason != ReasonCode::DirectoryNotEmpty => Err(error),
+                _ => Ok(()),
+            }
+        })
+    }
+
+    fn run<'a>(&'a self, command: &'a [String]) -> CommandFuture<'a> {
+        Box::pin(run_command(self.host.containers.as_ref(), &self.name, command, COMMAND_LIMIT))
+    }
+
+    fn save<'a>(&'a self, record: &'a SyncRecord) -> HostFuture<'a, ()> {
+        let text = serde_json::json!(OwnedRecord { owner: self.owner(), record: record.clone() }).to_string();
+        Box::pin(async move {
+            self.host.metadata.write(self.root, &MetadataFile::declared_files(), Some(text.as_bytes())).await
+        })
+    }
+}
+
+fn is_missing(error: &HostError) -> bool {
+    ReasonCode::is_any(error.reason, &[ReasonCode::FileMissing, ReasonCode::NotADirectory])
+}
