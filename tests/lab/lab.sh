@@ -19,7 +19,7 @@ open_lab() {
     trap close_lab EXIT
     mount -t tmpfs -o mode=755 none /run
     export LAB=/run/lab NO_COLOR=1 GIT_CONFIG_GLOBAL=/dev/null
-    export PATH=$target/lxd/usr/bin:$target/incus/usr/bin:$target/incus/usr/libexec/incus:$PATH:/usr/sbin:/sbin
+    export PATH=$target/sops/bin:$target/lxd/usr/bin:$target/incus/usr/bin:$target/incus/usr/libexec/incus:$PATH:/usr/sbin:/sbin
     export SEEDBED_DIR=$LAB/node1 LXD_DIR=$LAB/node1 INCUS_DIR=$LAB/node1 LXD_CONF=$LAB/lxc HOME=$LAB
     export LAB_SECRET=hush-environment
     unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY

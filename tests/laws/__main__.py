@@ -10,7 +10,7 @@ from collections import Counter
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from pathlib import Path
 
-from .draw.history import DETOURS, LENGTH, history
+from .draw.history import DETOURS, LENGTH, RELEASES, history
 from .outcome import play
 from .shrink import shrink
 from .site import SERVERS
@@ -27,6 +27,7 @@ def parse_options():
     add("--seconds", type=float, metavar="N", help="begin new seeds for this long")
     add("--length", type=int, default=LENGTH, metavar="STEPS", help="the least number of steps; default: %(default)s")
     add("--detours", type=int, default=DETOURS, metavar="N", help="changes with a way back; default: %(default)s")
+    add("--releases", type=int, default=RELEASES, metavar="N", help="bad releases of a service; default: %(default)s")
     add("--jobs", type=int, default=1, metavar="N", help="play this many seeds at once")
     add("--replay", type=Path, metavar="FILE", help="play a saved history instead of seeds")
     add("--patience", type=float, default=90, metavar="SECONDS", help="the wait for a law to hold; default: 90")
@@ -50,7 +51,7 @@ def histories(options):
     for seed in itertools.islice(seeds, options.seeds or (None if options.seconds else len(given))):
         if time.monotonic() >= end:
             return
-        yield history(seed, options.host, options.length, options.detours)
+        yield history(seed, options.host, options.length, options.detours, options.releases)
 
 
 def outcomes(options):

@@ -46,3 +46,16 @@ finish() {
 
 # crash MEMBER CONTAINER: kills the init of a real container.
 crash() { kill -9 "$(nsenter --net="/run/netns/$1" lxc-info -P "$LAB/$1/containers" -n "$2" -pH)"; }
+
+export SOPS_AGE_KEY_FILE=/run/lab/age.key
+# write_secret WORD [encrypted]: the secret of the service of law 13.
+write_secret() {
+    echo "hush-$1" >secrets/key
+    [ $# = 1 ] || { echo "key=hush-$1" >plain.env && sops -e --age "$(age-keygen -y age.key)" plain.env >shop/key.env; }
+}
+# request INSTANCE: its page, found by its name.
+request() {
+    local address
+    address=$(nsenter --net=/run/netns/node1 busybox nslookup -type=a "$1" 10.89.0.1 | awk '/^Address: /{ print $2 }')
+    nsenter --net=/run/netns/node1 curl -fs --max-time 5 "http://${address:?}/cgi-bin/page"
+}

@@ -5,6 +5,8 @@ LAWS_QUICK := $(addprefix laws-quick-,members lxd incus)
 laws: laws-members laws-remote
 laws-quick: $(LAWS_QUICK)
 laws-members laws-remote $(LAWS_QUICK): test-program
+laws laws-members laws-remote: PACKAGES += age
+laws-members laws-remote: sops
 
 LAWS_SECONDS ?= 3600
 LAWS = tests/laws/run --program $(TEST_PROGRAM) --jobs 2
@@ -27,12 +29,12 @@ laws-quick-members:
 	PROGRAM=$(TEST_PROGRAM) python3 -m unittest discover --start-directory tests/laws/unit --top-level-directory tests
 	@$(LAWS_NEED_ROOT); \
 	    $(LAWS) --shrink 60 --host fake --detours 0 $(addprefix --seed ,38 49 78 198 57) && \
-	    $(LAWS) --shrink 60 --host linux --detours 0 $(addprefix --seed ,441 358) && \
-	    $(LAWS) --shrink 0 --host linux --detours 0 --length 3 --seed 444 && \
-	    $(LAWS) --shrink 0 --host linux --detours 1 --length 0 $(addprefix --seed ,138 55 49)
+	    $(LAWS) --shrink 60 --host linux --releases 0 --detours 0 $(addprefix --seed ,441 358) && \
+	    $(LAWS) --shrink 0 --host linux --releases 0 --detours 0 --length 3 --seed 444 && \
+	    $(LAWS) --shrink 0 --host linux --releases 0 --detours 1 --length 0 $(addprefix --seed ,138 55 49)
 
 laws-quick-lxd: lxd
-	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host lxd --seed 14
+	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host lxd --releases 0 --seed 14
 
 laws-quick-incus: incus
 	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host incus --seed 8

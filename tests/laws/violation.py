@@ -8,7 +8,7 @@ from pathlib import Path
 
 LAWS = (
     *("data", "interruptions", "bystanders", "export", "hints", "secrets", "converged", "verdict", "dead-end", "undo"),
-    *("armed", "good-backup"),
+    *("armed", "good-backup", "service"),
 )
 PARTICULARS = {
     r" \([^()]*yaml:\d+:\d+\)|lawshop[/:]": "",

@@ -6,9 +6,10 @@ A step is a map. `do` names a function of `drive`, and the other entries are its
 import random
 
 from ..site import SERVERS, SOURCES, Site
-from . import backups, detours, edits, replication, services, sites
+from . import backups, detours, edits, replication, requests, services, sites
 
 LENGTH = 14
+RELEASES = 2
 DETOURS = 3
 WAYS = ("apply", "apply", "canary", "plan file", "named plan", "watch")
 # There `watch` always owns what it applies, so only the sources use it.
@@ -182,7 +183,7 @@ IN_A_CLUSTER = {absent_member: 1.5, lost_member: 0.5}
 ON_REAL_HOSTS = {full_pool: 1.5, crash: 1, bad_release: 3, lost_device: 1.5}
 
 
-def history(seed, host, length=LENGTH, detour_count=DETOURS):
+def history(seed, host, length=LENGTH, detour_count=DETOURS, release_count=RELEASES):
     draw = Draw(seed, host)
     found(draw, "base", sites.base(draw))
     for number, file in enumerate(draw.files):
@@ -201,5 +202,7 @@ def history(seed, host, length=LENGTH, detour_count=DETOURS):
     if not draw.is_remote:
         draw.steps = detours.added(seed, draw, detour_count)
     draw.step("restore_snapshots")
+    if host != "fake" and release_count:
+        draw.steps.append(requests.step(seed, draw.is_remote, release_count))
     draw.step("rebuild_from_export")
     return {"seed": seed, "host": host, "driver": driver, "members": draw.members, "steps": draw.steps}

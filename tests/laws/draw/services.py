@@ -11,7 +11,7 @@ TIMES = {"interval": "5s", "timeout": "20s", "failures": 3, "grace": "1m"}
 CHECKS = [
     None,
     {"exec": ["true"], "on_failure": "restart"} | TIMES,
-    {"tcp": 80, "min_healthy": "1s"},
+    {"tcp": 80, "min_healthy": "1s", "announce": True, "drain": "1s"},
     {"http": {"port": 80, "path": "/image"}} | TIMES,
 ]
 

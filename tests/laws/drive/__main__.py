@@ -7,7 +7,7 @@ import traceback
 
 from ..checks import dead_end
 from ..lab import EndlessCommand
-from . import acts, closing, detours, editing, failovers, faults, kept, ownership, undoing
+from . import acts, closing, detours, editing, failovers, faults, kept, ownership, releases, undoing
 from .world import Derailed, World
 
 STEPS = {
@@ -26,6 +26,7 @@ STEPS = {
         *(faults.lose_device, faults.linger, faults.mend, closing.restore_snapshots, closing.rebuild_from_export),
         *(failovers.switch_over, failovers.test_failover, failovers.move_by_hand, failovers.lose_member),
         failovers.force_failover,
+        releases.bad_releases,
         *(detours.detour, ownership.adopt_file, kept.copy_kept, kept.delete_kept, kept.rebuild_and_restore),
     )
 }
