@@ -70,11 +70,20 @@ impl BackupService {
         object: &Key,
         work: impl FnOnce(JobContext) -> F,
     ) -> Operation {
+        self.start_boxed(description, object, Box::new(|job| Box::pin(work(job))))
+    }
+
+    /// Compiled once for all jobs.
+    fn start_boxed(
+        self: &Arc<Self>,
+        description: &'static str,
+        object: &Key,
+        work: Box<dyn FnOnce(JobContext) -> BoxFuture<'static, Outcome> + '_>,
+    ) -> Operation {
         let (steps, mut progress) = watch::channel(StepsUnderWay::default());
         let (cancel, cancelled) = watch::channel(false);
         let (step, is_withdrawn) = (StepContext::new(object.clone(), steps, cancelled), Arc::<AtomicBool>::default());
-        let work =
-            Box::pin(work(JobContext { service: Arc::clone(self), step, is_withdrawn: Arc::clone(&is_withdrawn) }));
+        let work = work(JobContext { service: Arc::clone(self), step, is_withdrawn: Arc::clone(&is_withdrawn) });
         let subject = Subject { cancel: Cancel::Within(CLEAN_UP_MAX), ..self.server.subject(description) };
         let name = json!(object.to_string());
         let operation = self.server.operations.start(subject, async move |handle| {

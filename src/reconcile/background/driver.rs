@@ -41,6 +41,22 @@ pub trait BackgroundLoop: Send + Sized + 'static {
     }
 }
 
+/// A loop with boxed futures, so that the driver is compiled once.
+trait ErasedLoop: Send {
+    fn boxed_round(&mut self) -> BoxFuture<'_, Result<NextRound, ApiError>>;
+    fn boxed_wakeup(&mut self) -> BoxFuture<'_, ()>;
+}
+
+impl<L: BackgroundLoop> ErasedLoop for L {
+    fn boxed_round(&mut self) -> BoxFuture<'_, Result<NextRound, ApiError>> {
+        Box::pin(self.round())
+    }
+
+    fn boxed_wakeup(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(self.woken())
+    }
+}
+
 /// A set of running loops, which end together.
 pub struct LoopDriver {
     shared: DriverLinks,
@@ -76,7 +92,7 @@ impl LoopDriver {
         let mut links = self.shared.clone();
         links.statuses.clear(L::SCHEDULE.name);
         self.spawn(Box::pin(async move {
-            links.drive(&mut work).await;
+            links.drive(L::SCHEDULE, work.changes(), &mut work).await;
             work.end().await;
         }));
     }
@@ -110,8 +126,12 @@ impl LoopDriver {
 
 impl DriverLinks {
     /// Runs rounds until the loop is done or cancelled, or the store is gone.
-    async fn drive<L: BackgroundLoop>(&mut self, work: &mut L) -> Option<()> {
-        let (schedule, mut changes) = (L::SCHEDULE, work.changes());
+    async fn drive(
+        &mut self,
+        schedule: Schedule,
+        mut changes: Option<TopicSubscription>,
+        work: &mut dyn ErasedLoop,
+    ) -> Option<()> {
         self.pause(schedule.delay).await?;
         loop {
             if let Some(changes) = &mut changes {
@@ -127,7 +147,7 @@ impl DriverLinks {
             let has_lost_lead = async { self.leadership.wait_for(|now| !now.is_me).await.is_ok() };
             let outcome = tokio::select! {
                 biased;
-                outcome = work.round() => outcome,
+                outcome = work.boxed_round() => outcome,
                 () = self.cancellation.cancelled(), if schedule.is_cancellable => return None,
                 has_store = has_lost_lead, if schedule.is_leader_only => if has_store { continue } else { return None },
             };
@@ -137,7 +157,7 @@ impl DriverLinks {
             tokio::select! {
                 // The entry that ends the loops, such as a rename of this member, still gets its round.
                 biased;
-                () = work.woken() => {}
+                () = work.boxed_wakeup() => {}
                 () = self.cancellation.cancelled() => return None,
                 Some(has_store) = changed => has_store.then_some(())?,
                 changed = self.leadership.changed(), if schedule.follows_leadership => changed.ok()?,
