@@ -34,7 +34,10 @@ pub fn state<'a>(record: &Replication, now: &'a ClusterState) -> Result<Cow<'a, 
     if let Some((member, _)) =
         places.find(|(member, it)| **member != record.active && it.applied_generation > Generation(0))
     {
-        return Err(format!("it is moving, and {member} has newer files than the replica"));
+        return Err(format!(
+            "it is moving, and {member} has newer files than the replica; if some are missing there, start {} again",
+            record.active
+        ));
     }
     let (mut before, mut instance) = (now.clone(), instance.clone());
     for (volume, copy) in volumes {

@@ -19,6 +19,7 @@ mod overview;
 mod records;
 mod renames;
 mod routes;
+mod sender;
 mod standby;
 mod state;
 

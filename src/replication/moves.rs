@@ -65,7 +65,9 @@ impl IncomingVolume {
         let from =
             member_of(original).filter(|_| !original.is_moving() && data::copy_of(original, state).is_none())?.clone();
         let source = ReplicatedPart { key: of.of.clone(), volume: data::volume_of(original, state)? };
-        Some(Self { from, source, own: own.clone() })
+        // The sender locks the pieces until the end, so the rounds of a standby would wait.
+        let is_replicated = StoredReplication::all(state).flat_map(|it| it.it.parts).any(|part| part.key == of.of);
+        (!is_replicated).then(|| Self { from, source, own: own.clone() })
     }
 
     /// That of `key`, and all that arrive together with it.
@@ -99,6 +101,11 @@ impl MemberReplication {
     /// Waits until no other transfer changes the pieces of a volume on this member.
     pub(crate) async fn lock(&self, volume: &VolumeId) -> Held {
         self.locks.hold(&volume.to_string()).await
+    }
+
+    /// Decides between a move and a failover, which would both make a volume of these pieces.
+    pub(crate) async fn lock_promotion(&self, volume: &VolumeId) -> Held {
+        self.locks.hold(&format!("promote {volume}")).await
     }
 
     async fn pass(
@@ -140,6 +147,15 @@ impl MemberReplication {
         }
         let _held = self.lock(&own.own).await;
         let content = self.pass(host, own, !all.is_empty(), context).await?;
+        let _no_failover = self.lock_promotion(&own.own).await;
+        let source = self.replica.store().get(&own.source.key).ok().flatten();
+        if !all.is_empty() && source.is_none_or(|it| it.uid != own.source.volume.uid) {
+            return Err(HostError::transient(
+                "receive the files",
+                ReasonCode::Cancelled,
+                "a failover has cancelled the move",
+            ));
+        }
         host.replicas.promote(&own.own, &content, volume, context).await
     }
 }

@@ -16,7 +16,7 @@ use crate::failover::{self, FailoverManner, pause, rehearsal, switchover};
 use crate::records::{self, ALL_KINDS, OWN_KINDS, StoredReplication};
 use crate::standby::{claims, rounds};
 use crate::state::ReplicationService;
-use crate::{fetch, kept, overview};
+use crate::{kept, overview, sender};
 use seedbed_api::replication::{FailoverPausePost, FailoverPost, FailoverTestPost, KeptRestorePost};
 use seedbed_api::{ApiError, internal, paths};
 use seedbed_http::server::forwarding;
@@ -177,7 +177,7 @@ async fn delete_kept((State(service), Extension(caller)): RouteInput, query: Req
 
 async fn increments((State(service), Extension(caller)): RouteInput, body: Bytes) -> RouteResult {
     caller.member()?;
-    Ok(Response::new(body_of(fetch::answer(&service, parse(&body)?).await?)))
+    Ok(Response::new(body_of(sender::answer(&service, parse(&body)?).await?)))
 }
 
 async fn promises((State(service), Extension(caller)): RouteInput, body: Bytes) -> ApiResult {

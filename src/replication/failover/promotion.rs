@@ -56,7 +56,7 @@ pub fn promotable<'a>(record: &Replication, state: &'a ClusterState) -> Result<I
     Ok(files)
 }
 
-fn refused(record: &Replication, why: &str) -> ApiError {
+pub fn refused(record: &Replication, why: &str) -> ApiError {
     ApiError::conflict(format!("{} cannot fail over to {}: {why}", record.instance, record.standby))
 }
 

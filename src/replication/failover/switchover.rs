@@ -230,6 +230,13 @@ pub async fn promote(
     let (server, (set, at)) = (&service.server, set_of(service, &stored.it)?);
     let (expect, mut changes) = promotion::entry(stored, (&set, at), is_planned, state)?;
     changes.extend(end_of_hold(server, &stored.it.instance)?);
+    let mut held = Vec::new();
+    for part in &stored.it.parts {
+        held.push(service.moves.lock_promotion(&part.volume.id).await);
+    }
+    if rounds::has_moved_here(service, &stored.it).await? {
+        return Err(promotion::refused(&stored.it, "a move has brought its files there already"));
+    }
     // A move to this member has configured the container already.
     end_container(&server.host, &stored.it.instance, stored.it.uid).await.map_err(failed)?;
     commit_once(server, by, (expect, changes)).await.map(drop)

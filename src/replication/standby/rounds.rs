@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use seedbed_host::{Host, HostError, StepContext, VolumeId, VolumeMedium};
 use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until};
@@ -15,7 +16,6 @@ use crate::renames;
 use crate::state::ReplicationService;
 use seedbed_api::ApiError;
 use seedbed_host::replication::ReplicaContent;
-use seedbed_host::{Host, HostError, StepContext, VolumeId};
 use seedbed_kinds::instance::machine_name;
 use seedbed_kinds::replication::{ReplicatedPart, Replication, ReplicationPhase};
 use seedbed_model::{CollectMap as _, Key, ReasonCode};
@@ -153,13 +153,15 @@ pub async fn round(service: &ReplicationService, record: &Replication) -> Result
 }
 
 /// Whether a move has made a volume of the replica. On ZFS that takes the pieces, and a round would fetch everything again.
-async fn has_moved_here(service: &ReplicationService, record: &Replication) -> Result<bool, ApiError> {
+pub async fn has_moved_here(service: &ReplicationService, record: &Replication) -> Result<bool, ApiError> {
     let instance = service.server.replica.store().get(&record.instance).map_err(store_failed)?;
     if instance.is_none_or(|it| records::member_of(&it) != Some(&record.standby)) {
         return Ok(false);
     }
     for part in &record.parts {
-        if service.server.host.volumes.observe(&part.volume).await.map_err(failed)?.is_some_and(|it| it.is_made) {
+        let found = service.server.host.volumes.observe(&part.volume).await.map_err(failed)?;
+        // The copy of a custom volume is another object.
+        if found.is_some_and(|it| it.is_made || it.medium != VolumeMedium::Ours) {
             return Ok(true);
         }
     }
