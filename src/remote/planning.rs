@@ -22,6 +22,7 @@ use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
 use seedbed_model::{
     Change, ClusterState, Code, CollectMap as _, Command, Desired, Finding, Key, Severity, SyncPolicy, Timestamp,
+    printable,
 };
 use seedbed_plan::{
     Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd,
@@ -92,6 +93,13 @@ impl FurtherInput {
         let (mut earlier, mut findings, rng) =
             (past.objects.desired(state), past.warnings.clone(), &mut SeededRng::new(0));
         refusals::unknown_members(&earlier, state, snapshot)?;
+        for (key, path) in
+            past.absent.iter().flat_map(|(key, paths)| paths.keys().map(move |path| (key, printable(path))))
+        {
+            let note =
+                Code::InvalidFile.warning(format!("{key}: the rollback deletes {path}, which did not exist before"));
+            findings.push(Finding { severity: Severity::Note, ..note });
+        }
         state::server_keys::add_defaults(state, &earlier, &snapshot.info);
         earlier.objects.retain(|key, it| {
             [FILES, HEALTH, AFTER].iter().any(|field| it.spec.0.contains_key(*field))

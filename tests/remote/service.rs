@@ -72,6 +72,29 @@ fn an_unhealthy_instance_holds_back_the_others_until_it_is_corrected() {
 }
 
 #[test]
+fn the_client_rolls_back_a_failed_trial_with_its_files() {
+    with(|server| {
+        server.import_image("tiny");
+        server.apply(&site("good", ""), "");
+        server.sh("lxc exec svc-web-1 -- sh -c 'printf mine >/own'");
+        server.write("bad.yaml", &site("bad", "/own: {content: declared}\n    /new: {content: new}"));
+        assert_has(&server.seedbed(1, "apply bad.yaml --rollback"), &["the apply was rolled back"]);
+        assert_eq!(server.sh("lxc exec svc-web-1 -- sh -c 'cat /reloads /own; test ! -e /new'"), "badgoodmine");
+        server.seedbed(0, "status");
+
+        server.write("bad.yaml", &site("good2", "").replace("cat /etc/app/conf >>/reloads", "exit 3"));
+        assert_has(&server.seedbed(1, "apply bad.yaml --rollback"), &["the apply was rolled back"]);
+        assert_eq!(server.sh("lxc exec svc-web-1 -- cat /reloads"), "badgoodgood");
+
+        server.apply(&site("good", "/new: {content: new}"), "");
+        assert_has(&server.seedbed(0, "rollback"), &["the rollback deletes /new"]);
+        server.seedbed(0, "rollback");
+        server.apply(&site("good", ""), "");
+        assert_eq!(server.sh("lxc exec svc-web-1 -- cat /new"), "new");
+    });
+}
+
+#[test]
 fn ports_are_probed_from_inside() {
     with(|server| {
         server.import_image("tiny");

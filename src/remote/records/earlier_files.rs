@@ -3,12 +3,16 @@
 use std::collections::BTreeMap;
 
 use seedbed_kinds::instance::service::FILES;
-use seedbed_model::{Change, Key, Object, Policy, Secret, Spec};
+use seedbed_kinds::instance::service::file_sync::may_be_mounted;
+use seedbed_model::{Change, Desired, Key, Object, Policy, Secret, Spec, decode};
 use seedbed_plan::{Plan, effective};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 
+use super::digests::digest;
 use super::inventory::Inventory;
+use super::undo::{FileCommands, HistoryKey};
+use crate::snapshot::ServerSnapshot;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::state::service::{known_text, written};
 use seedbed_client::Client;
@@ -17,6 +21,7 @@ use seedbed_kinds::records::history::PriorObjects;
 
 /// Their name under `files` of a recorded spec.
 const FIELD: &str = "earlier_files";
+const ON_CHANGE: &str = "on_change";
 
 /// What a rollback does with a path.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,10 +49,14 @@ pub fn take(spec: &mut Spec) -> Option<EarlierFiles> {
 pub async fn add(
     prior: &mut PriorObjects,
     plan: &Plan,
-    (client, read): (&Client, &GuestFiles),
-    inventory: &Inventory,
+    (client, snapshot, read): (&Client, &ServerSnapshot, &GuestFiles),
+    (inventory, history_key): (&Inventory, Option<HistoryKey>),
     writes: &BTreeMap<Key, Change>,
 ) {
+    let records =
+        inventory.history.iter().filter_map(|it| history_key.as_ref()?.decrypt(it.revision, it.undo.as_deref()?));
+    let commands: BTreeMap<_, _> =
+        records.flat_map(|it| it.commands).map(|it| (digest(ON_CHANGE, &json!(it)), it)).collect();
     for Object { key, spec, .. } in
         prior.objects.iter_mut().filter_map(|it| it.object.as_mut()).filter(|it| effective::is_instance(&it.key))
     {
@@ -55,20 +64,33 @@ pub async fn add(
         let Some(Change::Put(put)) = writes.get(&planned.key) else { continue };
         let (next, deletable, mut all) =
             (files::of(&put.spec), inventory.service(key).files.deletable, EarlierFiles::new());
+        let answer = snapshot.objects.get(key).map_or(&Value::Null, |it| &it.shared);
+        let devices = decode::value(&answer["expanded_devices"]).unwrap_or_default();
         for path in next.keys().chain(deletable.keys()) {
+            let is_mounted = may_be_mounted(path, &devices);
             let (declared, digests) =
                 (next.get(path), written(inventory.get(key).and_then(|it| it.digests.as_ref()), path));
             let found = match read.get(key, path) {
                 Some(found) => found.clone(),
-                None if declared.is_none() => GuestFile::read(client, key, path).await,
+                None if declared.is_none() && !(is_mounted && answer["status"] == "Stopped") => {
+                    GuestFile::read(client, key, path).await
+                }
                 None => GuestFile::Unreadable,
             };
-            let on_change = deletable.get(path).or(declared.map(|it| &it.on_change)).cloned().unwrap_or_default();
-            let delete =
-                if deletable.contains_key(path) { Policy::delete_word(true).to_owned() } else { String::new() };
+            let earlier = digests.and_then(|it| it[ON_CHANGE].as_str()).and_then(|it| commands.get(it));
+            let on_change =
+                earlier.or(deletable.get(path)).or(declared.map(|it| &it.on_change)).cloned().unwrap_or_default();
+            // `deletable` also has the paths that a rollback deletes.
+            let allow = Policy::delete_word(true);
+            let delete = digests
+                .filter(|it| it["delete"] == digest("delete", &json!(allow)))
+                .map(|_| allow.to_owned())
+                .unwrap_or_default();
             let mut file = DeclaredFile { on_change, delete, ..DeclaredFile::default() };
             let undo = match &found {
-                _ if declared.is_some_and(|it| found.satisfies(it)) && !planned.is_rebuild() => PathUndo::Nothing,
+                _ if declared.is_some_and(|it| found.satisfies(it)) && (is_mounted || !planned.is_rebuild()) => {
+                    PathUndo::Nothing
+                }
                 // The programs of the instance may have filled it since.
                 GuestFile::Missing if declared.is_some_and(DeclaredFile::is_written_once) => PathUndo::Impossible,
                 GuestFile::Missing => PathUndo::Delete,
@@ -88,4 +110,9 @@ pub async fn add(
         // An earlier release removes this field before it plans.
         spec.0.insert(FILES.to_owned(), json!({ FIELD: all }));
     }
+}
+
+/// The commands that these declarations have.
+pub fn commands(desired: &Desired) -> FileCommands {
+    desired.objects.values().flat_map(|it| files::of(&it.spec).into_values()).map(|it| it.on_change).collect()
 }

@@ -2,6 +2,7 @@
 //!
 //! They hold values from all projects, and secrets. So the inventory has them encrypted, with a key that stays on the client.
 
+use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
 use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
@@ -14,6 +15,7 @@ use flate2::write::DeflateEncoder;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::rand::{SystemRandom, generate};
 use seedbed_model::{ClusterState, Revision, decode};
+use serde::{Deserialize, Serialize};
 
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_plan::Plan;
@@ -25,6 +27,20 @@ pub const UNDO_BYTES_MAX: usize = 128 << 10;
 pub fn prior_objects(plan: &Plan, state: &ClusterState) -> PriorObjects {
     let prior = |(key, action)| PriorObject { object: state.get(&key).cloned(), key, action };
     PriorObjects { objects: plan.recorded_actions().map(prior).collect() }
+}
+
+/// The `on_change` commands of some declarations.
+pub type FileCommands = BTreeSet<Vec<String>>;
+
+/// What is encrypted for one apply.
+#[derive(Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(Debug, PartialEq))]
+#[serde(default)]
+pub struct UndoRecord {
+    pub objects: Vec<PriorObject>,
+    /// Those that it declares, for the rollback of a later apply. The inventory has only their digests.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub commands: FileCommands,
 }
 
 pub struct HistoryKey(LessSafeKey);
@@ -53,9 +69,9 @@ impl HistoryKey {
     }
 
     /// `None` for a record that would be too large.
-    pub fn encrypt(&self, revision: Revision, objects: &PriorObjects) -> Option<String> {
+    pub fn encrypt(&self, revision: Revision, record: &UndoRecord) -> Option<String> {
         let mut packer = DeflateEncoder::new(Vec::new(), Compression::default());
-        packer.write_all(&serde_json::to_vec(objects).ok()?).ok()?;
+        packer.write_all(&serde_json::to_vec(record).ok()?).ok()?;
         let (mut bytes, nonce) =
             (packer.finish().ok()?, generate::<[u8; NONCE_LEN]>(&SystemRandom::new()).ok()?.expose());
         self.0.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), label(revision), &mut bytes).ok()?;
@@ -63,7 +79,7 @@ impl HistoryKey {
     }
 
     /// `None` for a record that was made with another key, or changed since.
-    pub fn decrypt(&self, revision: Revision, text: &str) -> Option<PriorObjects> {
+    pub fn decrypt(&self, revision: Revision, text: &str) -> Option<UndoRecord> {
         let mut bytes = BASE64.decode(text.as_bytes()).ok()?;
         let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
         let packed = self.0.open_in_place(Nonce::assume_unique_for_key(*nonce), label(revision), rest).ok()?;
@@ -84,7 +100,8 @@ mod tests {
     fn a_record_opens_only_with_its_key_and_its_revision() {
         let dir = tempfile::tempdir().expect("a directory");
         let key = |name: &str| HistoryKey::read_or_create(&dir.path().join("new").join(name)).expect("a key");
-        let objects = PriorObjects {
+        let objects = UndoRecord {
+            commands: [vec!["reload".to_owned()]].into(),
             objects: vec![PriorObject { key: seedbed_model::Key::server(), action: "update".into(), object: None }],
         };
         let text = key("one").encrypt(Revision(4), &objects).expect("a record");

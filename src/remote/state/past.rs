@@ -47,7 +47,8 @@ pub fn since(
             ))
         };
         let text = apply.undo.as_deref().ok_or_else(lost)?;
-        let objects = key.and_then(|key| key.decrypt(apply.revision, text));
+        let objects =
+            key.and_then(|key| key.decrypt(apply.revision, text)).map(|it| PriorObjects { objects: it.objects });
         let objects: PriorObjects =
             objects.ok_or_else(|| failed("its record needs the file `history.key` of that client"))?;
         let has_no_id = |it: &&Object| DataId::of(it).is_some_and(|id| !holders.contains_key(&id));
@@ -72,11 +73,15 @@ pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPas
         DataId::of(object).and_then(|id| Some(holders.get(&id)?.key.clone())).unwrap_or_else(|| object.key.clone())
     };
     for (apply, number) in applies.iter_mut().zip(1..) {
-        for object in apply.objects.iter_mut().filter_map(|it| it.object.as_mut()) {
+        for (action, object) in apply.objects.iter_mut().filter_map(|it| Some((&it.action, it.object.as_mut()?))) {
             // The undo orders the versions of an object, and the generations of a server are hashes.
             object.generation = Generation(number);
             let Some(files) = earlier_files::take(&mut object.spec) else {
-                warnings.extend(keep_service(object, state.get(&object.key)).filter(|it| !warnings.contains(it)));
+                // A trial deletes nothing before its verdict.
+                let is_spared = action == "delete" && DataId::of(object).is_some_and(|id| holders.contains_key(&id));
+                warnings.extend(
+                    keep_service(object, state.get(&object.key)).filter(|it| !is_spared && !warnings.contains(it)),
+                );
                 continue;
             };
             let known = paths.entry(present_key(object)).or_default();

@@ -22,7 +22,7 @@ use crate::snapshot::ServerSnapshot;
 use crate::{planning, state};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{ClusterState, Code, Key, Revision};
+use seedbed_model::{ClusterState, Code, Finding, Key, Revision, Severity};
 use seedbed_plan::{Action, Plan, PlannedChange, effective};
 use seedbed_sync::{TargetError, TargetErrorKind};
 
@@ -88,7 +88,11 @@ async fn roll_back(
         link.store(&inventory.text()).await.map(|()| reply.notes)
     };
     match rolled_back.await {
-        Ok(left) if left.is_empty() => TargetError::invalid(format!("the apply was rolled back: {cause}")),
+        Ok(left) if left.is_empty() => {
+            let note = Code::NoRollback.warning("its changes were in force until then: see `seedbed history`");
+            TargetError::invalid(format!("the apply was rolled back: {cause}"))
+                .with_findings(vec![Finding { severity: Severity::Note, ..note }])
+        }
         Ok(left) => TargetError::invalid(format!("the apply has failed, and was rolled back where possible: {cause}"))
             .with_findings(left),
         Err(error) => {
@@ -199,8 +203,14 @@ async fn locked(
     let (mut prior, inventory) = (undo::prior_objects(&plan, &state), further.inventory(&snapshot)?);
     drop(state);
     if plan.changes.iter().any(|it| effective::is_instance(&it.key)) {
-        earlier_files::add(&mut prior, &plan, (&link.client, &further.files), &inventory, &planning::writes(&plan))
-            .await;
+        earlier_files::add(
+            &mut prior,
+            &plan,
+            (&link.client, &snapshot, &further.files),
+            (&inventory, link.history_key.as_deref().and_then(HistoryKey::read)),
+            &planning::writes(&plan),
+        )
+        .await;
     }
     *tried = control.is_on_trial().then(|| prior.clone());
     let (revision, after) =
@@ -223,9 +233,10 @@ async fn write_steps(
     let revision = Revision(inventory.revision.0 + 1);
     inventory.bind(&before);
     let mut apply = PastApply::begin(revision, at, (&link.holder, reason));
+    let record = undo::UndoRecord { objects: prior.objects, commands: earlier_files::commands(&request.desired) };
     apply.undo =
-        link.history_key.as_deref().and_then(HistoryKey::read_or_create).and_then(|it| it.encrypt(revision, &prior));
-    drop(prior);
+        link.history_key.as_deref().and_then(HistoryKey::read_or_create).and_then(|it| it.encrypt(revision, &record));
+    drop(record);
     inventory.journal = Some(ApplyJournal { apply, ..ApplyJournal::default() });
     progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
     let trial = if control.is_on_trial() {
@@ -252,8 +263,9 @@ async fn write_steps(
             .map(|it| &it.planned.key)
             .filter(|_| ended.is_err() && progress.failed.is_empty())
             .find(|key| !progress.done.contains(key));
+        let remedy = if trial.is_some() { "undo it with seedbed rollback" } else { "apply the manifests again" };
         let next = next.map(|key| {
-            (key.clone(), TargetError::not_ready("it was interrupted before this object: apply the manifests again"))
+            (key.clone(), TargetError::not_ready(format!("it was interrupted before this object was done: {remedy}")))
         });
         let state =
             if progress.failed.is_empty() && next.is_none() { ClusterState::default() } else { state::of(after) };

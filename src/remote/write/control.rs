@@ -38,7 +38,8 @@ impl ApplyControl {
 
     /// Like [`Self::check`], and fails once a trial has waited too long for an instance.
     pub fn check_deadline(&self, instance: &seedbed_model::Key) -> Result<(), TargetError> {
-        match *self.deadline.lock() {
+        let deadline = *self.deadline.lock();
+        match deadline {
             Some(deadline) if deadline < std::time::Instant::now() => {
                 Err(TargetError::not_ready(format!("{instance} was not healthy in time")))
             }
@@ -60,7 +61,12 @@ impl ApplyControl {
     /// Fails after an interruption.
     pub fn check(&self) -> Result<(), TargetError> {
         if self.is_interrupted.load(Ordering::Relaxed) {
-            Err(TargetError::not_ready("the apply was interrupted"))
+            let trial = if self.is_on_trial() {
+                " on trial, and is not rolled back until you run `seedbed rollback`"
+            } else {
+                ""
+            };
+            Err(TargetError::not_ready(format!("the apply was interrupted{trial}")))
         } else {
             Ok(())
         }

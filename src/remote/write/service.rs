@@ -166,18 +166,18 @@ impl<'a> InstanceService<'a> {
     /// Waits until the check passes or has failed. An instance without a check, or one that does not run, is not waited for.
     pub async fn wait_for_health(&self) -> Result<(), TargetError> {
         let Some(policy) = HealthCheck::of(self.spec).policy().ok().flatten() else { return Ok(()) };
-        self.wait_for(policy).await
+        self.wait_for(policy).await.map(drop)
     }
 
-    /// The same for any check.
-    pub async fn wait_for(&self, policy: ProbePolicy) -> Result<(), TargetError> {
-        let Some(secrets) = self.secrets_if_running().await? else { return Ok(()) };
+    /// The same for any check. Returns whether the instance runs.
+    pub async fn wait_for(&self, policy: ProbePolicy) -> Result<bool, TargetError> {
+        let Some(secrets) = self.secrets_if_running().await? else { return Ok(false) };
         let (key, mut tracker) = (self.guest.instance, HealthTracker::new(policy.clone(), Instant::now()));
         let probing = async {
             loop {
                 tracker.record(self.guest.probe(&policy.probe, policy.timeout).await, Instant::now());
                 match tracker.report().state {
-                    HealthState::Healthy => return Ok(()),
+                    HealthState::Healthy => return Ok(true),
                     HealthState::Unhealthy(failure) => {
                         return Err(failed(format!("the health check of {key} fails: {}", quoted(&failure, &secrets))));
                     }

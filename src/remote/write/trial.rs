@@ -3,13 +3,15 @@
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
+use seedbed_kinds::instance::PowerState;
 use seedbed_plan::{Plan, effective};
 use seedbed_sync::TargetError;
 
 use super::control::ApplyControl;
 use super::guest::GuestAccess;
-use super::service::InstanceService;
+use super::service::{InstanceService, failed};
 use crate::link::ServerLink;
+use crate::mapping::instance;
 use crate::snapshot::ServerSnapshot;
 use seedbed_host::health::ProbePolicy;
 use seedbed_kinds::instance::service::health::HealthCheck;
@@ -24,7 +26,7 @@ pub struct ClientTrial<'a> {
 }
 
 impl<'a> ClientTrial<'a> {
-    /// Finds the declared instances whose checks pass now, or that the plan changes.
+    /// Finds the declared instances that are to run, and whose checks pass now or that the plan changes.
     pub async fn begin(
         server: (&'a ServerLink, &'a ApplyControl),
         (desired, plan): (&'a Desired, &Plan),
@@ -33,6 +35,11 @@ impl<'a> ClientTrial<'a> {
         let mut probes = Vec::new();
         for (instance, declared) in &desired.objects {
             let Ok(Some(policy)) = HealthCheck::of(&declared.spec).policy() else { continue };
+            let earlier = before.objects.get(instance).and_then(|it| instance::power(&it.shared));
+            let state = declared.spec.text("state");
+            if state != "running" && !(state.is_empty() && earlier == Some(PowerState::Running)) {
+                continue;
+            }
             let (guest, is_changed) =
                 (GuestAccess { client: &server.0.client, instance }, plan.changes.iter().any(|it| it.key == *instance));
             probes.push(async move {
@@ -65,7 +72,10 @@ impl<'a> ClientTrial<'a> {
                 grace: ProbePolicy { min_healthy: Duration::ZERO, ..policy.clone() }.recovery_time(),
                 ..policy.clone()
             };
-            checks.push(async move { InstanceService::new(self.server, key, spec, Some(spec)).wait_for(policy).await });
+            checks.push(async move {
+                let runs = InstanceService::new(self.server, key, spec, Some(spec)).wait_for(policy).await?;
+                if runs { Ok(()) } else { Err(failed(format!("{key} has stopped"))) }
+            });
         }
         try_join_all(checks).await.map(drop)
     }
