@@ -102,7 +102,7 @@ impl Round<'_> {
         }
         let (digest, commit, manifests) = (digest.to_string(), commit.to_owned(), Some(manifests));
         let earlier = rounds.settled().and_then(|it| it.declared.as_ref()).filter(|_| is_part);
-        let declared = (self.spec.heal() == Heal::On).then(|| Declarations::new(declared, earlier, self.top));
+        let declared = self.for_repairs(declared, &desired, earlier);
         let set = SourceSet {
             digest: digest.clone(),
             manifests,
@@ -138,6 +138,14 @@ impl Round<'_> {
         }
         let status = self.in_force(&name, SourceStatus { digest, commit, ..status }, &accepted, is_repair);
         (Verdict::Good, with_findings(status, findings), is_healed(&accepted.withheld))
+    }
+
+    /// A repair has no trial, so a source with trials repairs with the secrets that it has tried.
+    fn for_repairs(&self, declared: Desired, ready: &Desired, earlier: Option<&Declarations>) -> Option<Declarations> {
+        (self.spec.heal() == Heal::On).then(|| match self.spec.rollback() {
+            Some(_) => Declarations::new(ready.clone(), earlier, None),
+            None => Declarations::new(declared, earlier, Some(self.top)),
+        })
     }
 
     /// The status for the set `name`, which is in force.
@@ -226,9 +234,10 @@ impl Round<'_> {
         let set = rounds.in_force().unwrap_or(&named);
         let (origin, reason) = (self.origin(set), format!("repair from {}", set.name()));
         let (desired, unresolved) = match &set.declared {
-            Some(declared) => {
+            Some(declared @ Declarations { top: None, .. }) => (declared.desired(), Vec::new()),
+            Some(declared @ Declarations { top: Some(top), .. }) => {
                 let mut desired = declared.desired();
-                let unresolved = resolve_secrets_with(&mut desired, &self.resolver(&declared.top), self.keys()).await;
+                let unresolved = resolve_secrets_with(&mut desired, &self.resolver(top), self.keys()).await;
                 self.place(&mut desired).map_err(TargetError::barred)?;
                 (desired, unresolved)
             }

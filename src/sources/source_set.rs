@@ -26,20 +26,20 @@ pub struct SourceSet {
     pub is_edit: bool,
 }
 
-/// The objects of a set with unresolved secrets.
+/// The objects of a set, for its repairs.
 pub struct Declarations {
     /// An edit shares the unchanged ones with the set before it.
     objects: BTreeMap<Key, Arc<Declared>>,
-    /// The directory of the set.
-    pub top: PathBuf,
+    /// The directory of the set, unless the objects have their secrets and their places already.
+    pub top: Option<PathBuf>,
 }
 
 impl Declarations {
     /// These objects, and the other ones of `earlier`.
-    pub fn new(declared: Desired, earlier: Option<&Self>, top: &Path) -> Self {
+    pub fn new(declared: Desired, earlier: Option<&Self>, top: Option<&Path>) -> Self {
         let mut objects = earlier.map(|it| it.objects.clone()).unwrap_or_default();
         objects.extend(declared.objects.into_iter().map(|(key, declared)| (key, Arc::new(declared))));
-        Self { objects, top: top.to_owned() }
+        Self { objects, top: top.map(Path::to_owned) }
     }
 
     pub fn desired(&self) -> Desired {

@@ -197,3 +197,18 @@ fn the_api_takes_no_ciphertext_as_a_secret_of_the_cluster() {
         lab.sh(0, &format!("seedbed profile set default 'environment.PASSWORD={text}'"), &[]);
     });
 }
+
+#[test]
+fn a_stalled_source_repairs_with_the_secret_that_it_has_tried() {
+    with_image(|lab| {
+        declare(lab, &format!("{{secret: 'file:{}/site/answer'}}", lab.dir.path().display()));
+        answer(lab, 200);
+        lab.write("site/b.yaml", "profiles: [{name: web, config: {user.a: declared}}]");
+        lab.sh(0, &format!("seedbed source add site --path site --rollback --interval 1s; {SYNC}"), &[]);
+        lab.sh(1, &format!("echo 'profiles: [' >site/b.yaml; {SYNC}"), &[]);
+        answer(lab, 500);
+        lab.sh(0, "seedbed profile delete web", &[]);
+        lab.until("seedbed profile get web user.a | grep declared; seedbed status instance/web");
+        assert!(pull(lab, "web/ports/80").contains("200"));
+    });
+}
