@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::commit::read_kinds;
@@ -27,6 +27,11 @@ use seedbed_service::peers::fanout;
 
 /// The pause between two rounds, and the time limit for the answer of a member.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// How long addresses stay while no member knows any, as during the restart of a daemon.
+const STALE_MAX: Duration = Duration::from_secs(60);
+
+/// The addresses of each count on each bridge, and when a member has last named them.
+type CountAddresses = BTreeMap<(String, Key), (Vec<IpAddr>, Instant)>;
 
 /// What its member says of an instance.
 #[derive(Serialize, Deserialize)]
@@ -61,14 +66,14 @@ pub struct CountNames {
     /// The members of each instance with `health.announce`, as of `seen`.
     instances: BTreeMap<Key, Vec<String>>,
     seen: Option<Revision>,
-    /// The last addresses on each bridge. They stay while no member knows any, as during the restart of a daemon.
-    last: Option<BTreeMap<(String, Key), Vec<IpAddr>>>,
+    last: Option<CountAddresses>,
+    started: Instant,
 }
 
 impl CountNames {
     /// A loop that has seen nothing yet.
     pub fn new(context: LoopContext) -> Self {
-        Self { context, instances: BTreeMap::new(), seen: None, last: None }
+        Self { context, instances: BTreeMap::new(), seen: None, last: None, started: Instant::now() }
     }
 
     /// The counts whose names no instance has.
@@ -107,7 +112,8 @@ impl BackgroundLoop for CountNames {
         let answers =
             fanout::get_of(server, &members, internal::ANNOUNCED, INTERVAL, async { Ok(here(server).await) }).await?;
         // After a start, the names of the earlier daemon stay until there is anything to say.
-        if self.last.is_none() && !counts.is_empty() && answers.iter().flat_map(|(_, it)| it).all(Vec::is_empty) {
+        let is_starting = self.last.is_none() && self.started.elapsed() < STALE_MAX;
+        if is_starting && !counts.is_empty() && answers.iter().flat_map(|(_, it)| it).all(Vec::is_empty) {
             return Ok(NextRound::After(INTERVAL));
         }
         let mut next = BTreeMap::new();
@@ -122,13 +128,12 @@ impl BackgroundLoop for CountNames {
                 .collect();
             for count in &counts {
                 let (place, now) = ((bridge.clone(), count.clone()), addresses(count, subnet, &reachable));
-                let Some(addresses) =
-                    Some(now).filter(|it| !it.is_empty()).or_else(|| self.last.as_ref()?.get(&place).cloned())
-                else {
+                let earlier = || self.last.as_ref()?.get(&place).filter(|(_, at)| at.elapsed() < STALE_MAX).cloned();
+                let Some((addresses, at)) = (!now.is_empty()).then(|| (now, Instant::now())).or_else(earlier) else {
                     continue;
                 };
                 names.insert(format!("{}.{domain}", dns_name(count)), addresses.clone());
-                next.insert(place, addresses);
+                next.insert(place, (addresses, at));
             }
             let part = BridgePart::Counts(names);
             if !server.host.network.has_part(bridge, &part).await.map_err(failed)? {
