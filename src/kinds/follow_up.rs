@@ -4,7 +4,7 @@
 //! and do nothing.
 
 use crate::data::Predecessor;
-use crate::instance::{InstanceIdentity, ReplacedInstance};
+
 use seedbed_model::{Generation, Key, Revision, Spec};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -106,7 +106,7 @@ impl FollowUp {
             return Self::deserialize(stored).ok();
         }
         let ReplacedInstance { original, terms } =
-            ReplacedInstance::deserialize(spec.0.get(InstanceIdentity::FIELD)?.get("replaces")?).ok()?;
+            ReplacedInstance::deserialize(spec.0.get(IDENTITY)?.get("replaces")?).ok()?;
         Some(Self::Replaces { key: original.key, uid: original.uid, terms: Some(terms) })
     }
 
@@ -176,5 +176,26 @@ impl InstanceTurn {
     /// Stores it in a spec.
     pub fn write(self, spec: &mut Spec) {
         FollowUp::Turn(self).write(spec);
+    }
+}
+
+/// The field of an instance that has a [`ReplacedInstance`] below level 3.
+pub(crate) const IDENTITY: &str = "identity";
+
+/// The instance whose place a copy takes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplacedInstance {
+    /// The instance.
+    pub original: Predecessor,
+    /// How.
+    #[serde(flatten)]
+    pub terms: ReplacementTerms,
+}
+
+impl ReplacedInstance {
+    /// The instance that one with this spec is to replace.
+    pub fn of(spec: &Spec) -> Option<Self> {
+        let FollowUp::Replaces { key, uid, terms } = FollowUp::of(spec)? else { return None };
+        Some(Self { original: Predecessor { key, uid }, terms: terms? })
     }
 }

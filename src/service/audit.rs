@@ -1,11 +1,16 @@
-//! Verification of the audit log: every member checks its own hash chain, and the chains are compared.
+//! The audit log. To verify it, every member checks its own hash chain, and the chains are compared.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use seedbed_kinds::records::TERMINAL;
+use seedbed_kinds::records::confirmation::CLUSTER;
+use seedbed_model::{Change, Key, Spec};
 use tokio::time::{Instant, sleep};
 
+use super::commit::commit_once;
 use super::error::store_failed;
+use super::objects::records;
 use super::peers::fanout;
 use super::server::ServerCore;
 use seedbed_api::{ApiError, AuditOfMember, AuditVerdict, internal};
@@ -73,6 +78,16 @@ pub fn verdict(found: Checks, compared: (Revision, Revision), must_have: Revisio
         Err(error) => AuditOfMember { member, check: None, error, differs: false, lacks: None },
     };
     AuditVerdict { members: found.into_iter().map(of_member).collect(), compared }
+}
+
+/// Records that a user has opened a terminal in an instance.
+///
+/// # Errors
+/// When the cluster cannot commit.
+pub async fn record_terminal(server: &ServerCore, by: &str, instance: &Key) -> Result<(), ApiError> {
+    let key = Key { kind: TERMINAL.into(), ..instance.clone() };
+    commit_once(server, by, (Vec::new(), vec![records::record(key.clone(), Spec::default())])).await?;
+    commit_once(server, CLUSTER, (Vec::new(), vec![Change::Forget { key }])).await.map(drop)
 }
 
 #[cfg(test)]

@@ -10,11 +10,7 @@ use axum::http::request::Parts;
 use axum::http::{Method, Request};
 use axum::response::{IntoResponse as _, Response};
 use hyper::upgrade::OnUpgrade;
-use seedbed_kinds::records::TERMINAL;
-use seedbed_kinds::records::confirmation::CLUSTER;
-use seedbed_model::{Change, Key, Spec};
-use seedbed_service::commit_once;
-use seedbed_service::objects::records;
+use seedbed_service::audit;
 use serde_json::Value;
 use tower::ServiceExt as _;
 
@@ -40,14 +36,7 @@ pub async fn start(
 ) -> Result<Response, ApiError> {
     let started = seedbed_ui::terminal::start(visit).await?;
     // The program does not run before the browser has these secrets, so none runs without its entry.
-    let key = Key { kind: TERMINAL.into(), ..started.instance.clone() };
-    commit_once(
-        &backend.server,
-        &backend.caller.audit(),
-        (Vec::new(), vec![records::record(key.clone(), Spec::default())]),
-    )
-    .await?;
-    commit_once(&backend.server, CLUSTER, (Vec::new(), vec![Change::Forget { key }])).await?;
+    audit::record_terminal(&backend.server, &backend.caller.audit(), &started.instance).await?;
     // The API itself ends the program of a certificate that is no longer trusted.
     if visitor.has_session() {
         task::spawn(end_with_session(frontend, visitor, backend, operation_path(&started.operation)));

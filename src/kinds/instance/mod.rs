@@ -81,6 +81,7 @@ use seedbed_model::{
     Timestamp,
 };
 
+pub use super::follow_up::ReplacedInstance;
 pub use actuator::written_root;
 pub use actuator::{cloud_init_id, reserved_addresses};
 pub use check::{expanded, obstacles};
@@ -93,7 +94,7 @@ pub use names::dns_name;
 pub use names::machine_name;
 pub use oci::OciImage;
 pub use origin::InstanceIdentity;
-pub use origin::{OtherInstance, ReplacedInstance, RootOrigin};
+pub use origin::{OtherInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
 pub use readiness::addressed_interfaces;
 pub use snapshots::Snapshot;

@@ -5,8 +5,7 @@ use serde_json::json;
 
 use super::InstanceSpec;
 use super::names::machine_name;
-use crate::data::Predecessor;
-use crate::follow_up::{FollowUp, ReplacementTerms};
+use crate::follow_up::{IDENTITY, ReplacedInstance};
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
 use seedbed_model::{Object, ReasonCode, Revision, Spec};
@@ -58,32 +57,14 @@ pub struct InstanceIdentity {
     /// Whether the instance whose place it takes may still be there, with the same addresses.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_waiting: bool,
-    /// The stored form of [`FollowUp::Replaces`] below level 3.
+    /// The stored form of `FollowUp::Replaces` below level 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaces: Option<ReplacedInstance>,
 }
 
-/// The instance whose place a copy takes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ReplacedInstance {
-    /// The instance.
-    pub original: Predecessor,
-    /// How.
-    #[serde(flatten)]
-    pub terms: ReplacementTerms,
-}
-
-impl ReplacedInstance {
-    /// The instance that one with this spec is to replace.
-    pub fn of(spec: &Spec) -> Option<Self> {
-        let FollowUp::Replaces { key, uid, terms } = FollowUp::of(spec)? else { return None };
-        Some(Self { original: Predecessor { key, uid }, terms: terms? })
-    }
-}
-
 impl InstanceIdentity {
     /// The stored name of [`InstanceSpec::identity`].
-    pub const FIELD: &'static str = "identity";
+    pub const FIELD: &'static str = IDENTITY;
 
     /// The identity of a stored instance.
     pub fn of(stored: &Object, spec: &InstanceSpec) -> Self {

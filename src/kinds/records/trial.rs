@@ -9,7 +9,7 @@ use std::time::Duration;
 use seedbed_model::{Code, Finding, Key, MemberName, Timestamp, read_duration};
 use serde::{Deserialize, Serialize};
 
-use super::confirmation::RemainingChange;
+use super::confirmation::{AppliedObjects, PendingConfirmation, RemainingChange};
 
 const TIME: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(24 * 3600);
 
@@ -94,5 +94,13 @@ impl Trial {
     /// Reads the time that a trial may take.
     pub fn read_time(text: &str) -> Option<Duration> {
         read_duration(text).filter(Self::may_take)
+    }
+}
+
+impl PendingConfirmation {
+    /// The records that end with the apply. Only one below level 3 has [`AppliedObjects`].
+    #[doc(hidden)]
+    pub fn records(&self) -> [Key; 3] {
+        [Self::key(), AppliedObjects::key(), Trial::written_key(&self.apply)]
     }
 }

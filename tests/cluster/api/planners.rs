@@ -163,6 +163,8 @@ fn a_manifest_declares_a_plan_certificate_and_a_source_needs_the_grant() {
         lab.sh(0, "seedbed config trust list -f csv", &["plan,pr,"]);
         as_planner(lab, 0, "pr plan site --source site", &["nothing to change"]);
         lab.sh(1, "seedbed validate site --dialect incus", &["the type `plan` is Seedbed's own"]);
+        lab.write("site/a.yaml", "profiles: [{name: web}]");
+        lab.sh(2, "seedbed plan site --source site --prune", &["stays valid; to revoke it"]);
     });
 }
 

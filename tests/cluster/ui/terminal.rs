@@ -42,6 +42,7 @@ pub fn a_terminal_reaches_another_member_and_ends_with_its_session(lab: &Lab, wa
     connect(browser, "env");
     browser.sees("TERM=xterm");
     browser.sees("The program has ended with exit code 0.");
+    lab.sh(0, "seedbed audit list", &["terminal/far"]);
 
     connect(browser, "cat");
     browser.sees("Connected.");

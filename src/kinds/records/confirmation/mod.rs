@@ -121,12 +121,6 @@ impl PendingConfirmation {
         Key::new(Self::KIND, "pending")
     }
 
-    /// The records that end with the apply. Only one below level 3 has [`AppliedObjects`].
-    #[doc(hidden)]
-    pub fn records(&self) -> [Key; 3] {
-        [Self::key(), AppliedObjects::key(), super::trial::Trial::written_key(&self.apply)]
-    }
-
     /// A short description: `the apply of unix:0 (1 changed: profile/web)`.
     pub fn description(&self) -> String {
         let named: Vec<String> = self.named.iter().map(Key::to_string).collect();
