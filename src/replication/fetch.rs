@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use seedbed_host::replication::{IncrementFormat, PieceReceiver, ReplicaContent, WantedVolume};
+use seedbed_host::replication::{PieceReceiver, ReplicaContent, WantedVolume};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::timeout;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seedbed_api::ApiError;
-use seedbed_host::replication::PieceReceiver;
+use seedbed_host::replication::{IncrementFormat, PieceReceiver};
 use seedbed_host::{ByteStream, shut_down_users, task};
 use seedbed_kinds::replication::{ReplicatedPart, Replication};
 use seedbed_service::machine::failed;
