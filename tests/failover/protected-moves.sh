@@ -66,9 +66,11 @@ same "$(($(received_mib node4) < 60)) $(cat node?.log | grep -c 'moves in one pi
 
 section "its member crashes during a move to a third member"
 crash node3 node2 node4
-await_replica $db node2 node4 Armed
+# Whether node3 is chosen depends on how soon it has returned.
+eventually '^node2 node[34] Armed$' replica $db active standby state
+standby=$(replica $db standby)
 
 section "its member crashes during a move to its standby"
-crash node2 node4 node4
-same "$(senders $db)" "node2 node4 node3 node4 node2 node4"
+crash node2 "$standby" "$standby"
+same "$(senders $db)" "node2 node4 node3 node4 node2 $standby"
 passed

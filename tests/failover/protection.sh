@@ -30,9 +30,11 @@ eventually '^Ready .*node3 cannot run containers' replica $db state problem
 expect 0 "^seedbed_failover_armed.* 0" curl -s --unix-socket node1/unix.socket localhost/1.0/metrics
 expect 1 'it stays on node2' seedbed failover $db --yes
 same "$(boots $db)" 1
+in_mounts_of node3 umount /usr/bin/lxc-start
 await_replica $db node2 node3 Armed
 
 section "a promoted instance that does not start can be switched back"
+in_mounts_of node3 mount --bind /bin/false /usr/bin/lxc-start
 says 'is not ready' seedbed failover $db --yes
 eventually '^node2 Armed .*does not start' replica $db standby state problem
 says 'was switched over with all its writes' seedbed status
@@ -40,6 +42,7 @@ expect 0 '' seedbed failover $db --yes
 await_reports $db node2
 has_lost_nothing $db
 await_event failover instance/$db True
+in_mounts_of node3 umount /usr/bin/lxc-start
 
 section "a rename sends nothing again"
 expect 0 '' seedbed snapshot $db early
@@ -63,7 +66,9 @@ await_event health instance/$db healthy
 await_replica $db node3 node2 Armed
 
 section "a member that answers and cannot store its lease is left"
+in_mounts_of node3 mount --bind /bin/false /usr/sbin/nft
 await_reports $db node2
+in_mounts_of node3 umount /usr/sbin/nft
 await_replica $db node2 node3 Armed
 expect 0 '' seedbed failover $db --yes
 await_replica $db node3 node2 Armed

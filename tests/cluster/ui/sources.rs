@@ -54,7 +54,7 @@ pub fn a_source_shows_its_commit_its_health_and_its_waves(lab: &Lab, browser: &m
     assert!(sh(lab, "seedbed source show shop --format json").contains("\"held_back\": 2"));
     browser.open("/ui/instances");
     browser.sees("db Running Degraded default");
-    browser.sees("app-1 Running default");
+    browser.sees("app-1 Running held back default");
     browser.open("/ui/objects/instance/app-2");
     browser.sees("held back its files are not written, because an instance of an earlier wave is not ready");
     browser.open("/ui/objects/instance/db");
