@@ -225,11 +225,11 @@ fn stalled_sources_and_held_objects_are_notices_and_records_are_no_rows() {
         hold("profile/db", NOW.0 - 1),
     ];
     insta::assert_snapshot!(screen(objects.clone(), &[]), @"
-    OBJECT       STATUS   NODE1  NODE2  NODE3
+    OBJECT       STATUS    NODE1  NODE2  NODE3
     profile/web  Created
-    source/site  Created
+    source/site  Degraded
     source/base  Created
-    source/lost  Created
+    source/lost  Degraded
 
     source site: Stalled for 38 s (since 22:12:42): set 99b4918badd7 has 1 error
       For details: seedbed source show site
@@ -237,7 +237,7 @@ fn stalled_sources_and_held_objects_are_notices_and_records_are_no_rows() {
       For details: seedbed source show lost
     profile/web is held until 22:14:20: a disk is swapped
       To end it: seedbed hold release profile/web
-    4 objects: 4 converged · 3 members · revision 12
+    4 objects: 2 converged, 2 wait · 3 members · revision 12
     ");
     // The notices for programs are the same: the hold on profile/db has ended.
     let json = StatusView::of(&reply(objects, &[]), &[]).json(&DisplayTime::utc(NOW));
