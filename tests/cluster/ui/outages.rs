@@ -49,7 +49,7 @@ fn about_silence(screen: &str) -> Option<&'static str> {
         "overview" => Some("node2 does not answer."),
         "member" => Some("Silent for"),
         "object" => Some("node2 offline"),
-        "instances" => Some("web-1 unknown default node2"),
+        "instances" => Some("web-1 unknown Degraded default node2"),
         "volumes" => Some("data/custom/cache offline default node2"),
         "drift" => Some("The host of node2 is unknown"),
         "upgrade" => Some("Offline"),
