@@ -112,7 +112,7 @@ network_acls: [{name: office}]\nnetworks: [{name: lan, config: {ipv4.address: no
     run(server, "6.9", "export --with-sources", 4, &[note, "name: old"]);
     run(server, "6.9", "export --with-sources profile", 0, &["name: old"]);
     server.write("site.yaml", &format!("{kept}profiles: [{{name: new}}]"));
-    run(server, "6.9", apply, 0, &[note, "storage-volume/data/custom/home is left out", "network/lan is left out"]);
+    run(server, "6.9", apply, 4, &[note, "storage-volume/data/custom/home is left out", "network/lan is left out"]);
     let paths = ["profiles/old", "profiles/new", "network-zones/a.test/records/www", "networks/lan"];
     let existing = || paths.map(|path| server.has(&format!("/1.0/{path}")));
     assert_eq!(existing(), [true; 4]);
