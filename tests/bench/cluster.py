@@ -1,5 +1,4 @@
 """A throw-away cluster in the lab, formed by the seed's preseed files, and what drives it."""
-
 import collections, os, shutil, statistics, subprocess, sys, time
 from pathlib import Path
 
@@ -16,9 +15,7 @@ LXD = {
     "launch_cmd": "LXD_DIR={dir} lxc launch bb {c} --target {target} --storage {pool}",
     "exec_cmd": "LXD_DIR={dir} lxc exec {c} -- true",
     "delete_cmd": "LXD_DIR={dir} lxc delete -f {c}",
-    "leader_role": "database-leader",
-    "voter_role": "database",
-    "join": "full",
+    "leader_role": "database-leader", "voter_role": "database", "join": "full",
 }
 SEEDBED = {
     "host": "linux",
@@ -30,9 +27,7 @@ SEEDBED = {
     "exec_cmd": "SEEDBED_DIR={dir} {bin} exec {c} -- true",
     "delete_cmd": "SEEDBED_DIR={dir} {bin} delete --force {c}",
     "apply_cmd": "SEEDBED_DIR={dir} {bin} apply --yes --timeout 120s {file}",
-    "leader_role": "database-leader",
-    "voter_role": "database",
-    "join": "seed",
+    "leader_role": "database-leader", "voter_role": "database", "join": "seed",
 }
 CONFIG = "config:\n  core.https_address: {addr}:8443\n  images.auto_update_interval: 15\n"
 BOOT = CONFIG + "  core.trust_password: sekret\n"
@@ -67,15 +62,8 @@ def sh(cmd, stdin=None, timeout=180):
     """Run a shell command; (seconds, exit status, last line of output)."""
     t = clock()
     try:
-        p = subprocess.run(
-            cmd,
-            shell=True,
-            input=stdin or "",
-            text=True,
-            timeout=timeout,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-        )
+        p = subprocess.run(cmd, shell=True, input=stdin or "", text=True, timeout=timeout,
+                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         rc, out = p.returncode, p.stdout
     except subprocess.TimeoutExpired:
         rc, out = -1, "timeout"
@@ -114,16 +102,15 @@ class Cluster:
     def join_yaml(self, n):
         first = self.nodes[0]
         with open(first.dir / "cluster.crt") as f:
-            pem = f.read().replace("\n", "\n\n")  # the quoting that the LXD guide asks for
-        style = self.impl["join"]  # seed: as in the guide; full: + server_address
+            pem = f.read().replace("\n", "\n\n")        # the quoting that the LXD guide asks for
+        style = self.impl["join"]                       # seed: as in the guide; full: + server_address
         text = (CONFIG + BODY).format(addr=n.addr, name=n.name)
         if style == "minimal":
             text = f"cluster:\n  server_name: {n.name}\n  enabled: true\n"
         if style != "seed":
             text += f"  server_address: {n.addr}:8443\n"
-        return text + (
-            f'  cluster_address: {first.addr}:8443\n  cluster_password: sekret\n  cluster_certificate: "{pem}"\n'
-        )
+        return text + (f"  cluster_address: {first.addr}:8443\n  cluster_password: sekret\n"
+                       f"  cluster_certificate: \"{pem}\"\n")
 
     def form(self):
         """From nothing to every member Online with pool, bridge and profile."""

@@ -1,5 +1,4 @@
 """The scenarios of bench.py with containers. Each daemon is driven by its own command line, and both by LXD's lxd-benchmark."""
-
 import collections, concurrent.futures, contextlib, datetime, re, time
 from cluster import clock, sh, timed
 
@@ -34,11 +33,7 @@ def launch(cl, o):
         for driver, pool in (("dir", "default"), ("btrfs", "cow")):
             if pool != "default":
                 for query, config in [(f"?target={n.name}", {"size": "1GiB"}) for n in cl.nodes] + [("", {})]:
-                    timed(
-                        lambda: first.conn().req(
-                            "POST", "/1.0/storage-pools" + query, {"name": pool, "driver": driver, "config": config}
-                        )
-                    )
+                    timed(lambda: first.conn().req("POST", "/1.0/storage-pools" + query, {"name": pool, "driver": driver, "config": config}))
             for turn in range(6):
                 for node in cl.nodes:
                     cmd = lambda key: first.fmt(key, c=f"{driver}-{node.name}-{turn}", target=node.name, pool=pool)
@@ -70,7 +65,6 @@ def rate(cl, o, count=100):
 
 def listing(cl, o, count=1000):
     """The list of many stopped instances with empty roots. They stay: this is the last scenario of its cluster."""
-
     def create(k):
         node = cl.nodes[k % len(cl.nodes)]
         conn, root = node.conn(), {"type": "disk", "path": "/", "pool": "default"}

@@ -4,7 +4,6 @@
 Each has three storage pools (every driver in turn), two networks and three profiles with devices and a cloud-init
 text, in the proportions of the preseed files that people publish. The same seed gives the same bytes.
 """
-
 import pathlib, random, sys
 
 LINES = 140
@@ -38,58 +37,33 @@ def network(rng, doc, n):
     name, at = f"br{doc}n{n}", doc * 2 + n
     subnet = f"10.{at >> 8 & 255}.{at & 255}"
     return [
-        f"- name: {name}",
-        "  type: bridge",
-        f"  description: Network {n} of site {doc}",
-        "  config:",
-        f"    ipv4.address: {subnet}.1/24",
-        '    ipv4.nat: "true"',
-        f"    ipv4.dhcp.ranges: {subnet}.10-{subnet}.200",
-        "    ipv6.address: none",
-        f"    dns.domain: site{doc}.example",
-        f"    bridge.mtu: {rng.choice([1450, 1500, 9000])}",
-        "  members:",
-        f"    node2: {{bridge.external_interfaces: eth{rng.randrange(1, 5)}}}",
+        f"- name: {name}", "  type: bridge", f"  description: Network {n} of site {doc}", "  config:",
+        f"    ipv4.address: {subnet}.1/24", '    ipv4.nat: "true"', f"    ipv4.dhcp.ranges: {subnet}.10-{subnet}.200",
+        "    ipv6.address: none", f"    dns.domain: site{doc}.example", f"    bridge.mtu: {rng.choice([1450, 1500, 9000])}",
+        "  members:", f"    node2: {{bridge.external_interfaces: eth{rng.randrange(1, 5)}}}",
     ]
 
 
 def profile(rng, doc, n):
     name = f"profile-{doc}-{n}"
     lines = [
-        f"- name: {name}",
-        f"  description: Workload {n} of site {doc}",
-        "  config:",
-        f'    limits.cpu: "{rng.randrange(1, 16)}"',
-        f"    limits.memory: {rng.randrange(1, 64)}GiB",
-        f"    security.nesting: {rng.choice(['true', 'false'])}",
-        f"    user.owner: team-{rng.randrange(40)}",
-        "  devices:",
-        "    root:",
-        "      type: disk",
-        "      path: /",
-        f"      pool: pool-{doc}-{n}",
-        f"      size: {rng.randrange(5, 200)}GiB",
-        "    eth0:",
-        "      type: nic",
-        "      name: eth0",
+        f"- name: {name}", f"  description: Workload {n} of site {doc}", "  config:",
+        f'    limits.cpu: "{rng.randrange(1, 16)}"', f"    limits.memory: {rng.randrange(1, 64)}GiB",
+        f"    security.nesting: {rng.choice(['true', 'false'])}", f"    user.owner: team-{rng.randrange(40)}",
+        "  devices:", "    root:", "      type: disk", "      path: /", f"      pool: pool-{doc}-{n}",
+        f"      size: {rng.randrange(5, 200)}GiB", "    eth0:", "      type: nic", "      name: eth0",
         f"      network: br{doc}n{n % 2}",
     ]
     if n == 2:
-        lines += [
-            "    www:",
-            "      type: proxy",
-            f"      listen: tcp:0.0.0.0:{rng.randrange(1024, 60000)}",
-            "      connect: tcp:127.0.0.1:80",
-        ]
+        lines += ["    www:", "      type: proxy", f"      listen: tcp:0.0.0.0:{rng.randrange(1024, 60000)}",
+                  "      connect: tcp:127.0.0.1:80"]
     return lines
 
 
 def text(rng, lines):
     start = ["- name: cloud-{doc}", "  config:", "    user.user-data: |", "      #cloud-config", "      packages:"]
     packages = ["nginx", "curl", "postgresql", "redis", "openssh-server", "htop", "nftables"]
-    return start + [
-        f"      - {rng.choice(packages)}-{rng.randrange(99)}  # line {n}" for n in range(lines - len(start))
-    ]
+    return start + [f"      - {rng.choice(packages)}-{rng.randrange(99)}  # line {n}" for n in range(lines - len(start))]
 
 
 def document(doc, seed):

@@ -23,22 +23,14 @@ BATCH = 1000
 NETWORK_EVERY = 100
 # So many profiles have their root disk on the pool that is asked for.
 USERS = 10
-PAGES = {
-    "overview_ms": "/ui",
-    "object_page_ms": "/ui/objects/storage-pool/data",
-    "drift_page_ms": "/ui/drift",
-    "history_page_ms": "/ui/history",
-}
+PAGES = {"overview_ms": "/ui", "object_page_ms": "/ui/objects/storage-pool/data", "drift_page_ms": "/ui/drift", "history_page_ms": "/ui/history"}
 
 
 def manifest(first, last):
     networks = [number for number in range(first, last) if number % NETWORK_EVERY == 0]
     profiles = [number for number in range(first, last) if number % NETWORK_EVERY]
     lines = ["storage_pools:", "- {name: data, driver: dir}", "networks:"]
-    lines += [
-        f"- {{name: n{number}, type: bridge, config: {{ipv4.address: none, ipv6.address: none}}}}"
-        for number in networks
-    ]
+    lines += [f"- {{name: n{number}, type: bridge, config: {{ipv4.address: none, ipv6.address: none}}}}" for number in networks]
     lines.append("profiles:")
     root = "devices: {root: {type: disk, path: /, pool: data}}"
     for number in profiles:

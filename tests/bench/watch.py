@@ -68,9 +68,7 @@ def measure(program, top):
         before = daemon.cpu_s()
         time.sleep(IDLE_S)
         watching = (daemon.cpu_s() - before) / IDLE_S * 100
-        print(
-            f"save to committed, {OBJECTS} objects, s: min {min(times):.2f} median {statistics.median(times):.2f} max {max(times):.2f}"
-        )
+        print(f"save to committed, {OBJECTS} objects, s: min {min(times):.2f} median {statistics.median(times):.2f} max {max(times):.2f}")
         print(f"log entries of three touches: {touched}")
         print(f"idle CPU over {IDLE_S} s, %: {without:.2f} before, {watching:.2f} while watching")
 

@@ -1,5 +1,4 @@
 """Clusters of Seedbed or LXD for the tests with other people's clients, formed by the seed's preseed files."""
-
 import contextlib, io, os, pathlib, platform, subprocess, sys, tarfile
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -30,21 +29,10 @@ def formed(product, size=3):
 
 def run(node, line, timeout=300):
     """A line of shell on a member, with the programs of this virtual environment."""
-    env = {
-        **node.env,
-        "LXD_CONF": f"{node.cl.work}/lxc",
-        "HOME": node.cl.work,
-        "LC_ALL": "C.UTF-8",
-        "PATH": f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}",
-    }
-    done = subprocess.run(
-        [*node.inside, "sh", "-c", line],
-        env=env,
-        cwd=node.cl.work,
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        timeout=timeout,
-    )
+    env = {**node.env, "LXD_CONF": f"{node.cl.work}/lxc", "HOME": node.cl.work, "LC_ALL": "C.UTF-8",
+           "PATH": f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}"}
+    done = subprocess.run([*node.inside, "sh", "-c", line], env=env, cwd=node.cl.work,
+                          stdin=subprocess.DEVNULL, capture_output=True, timeout=timeout)
     done.stdout, done.stderr = done.stdout.decode(), done.stderr.decode()  # text=True would lose carriage returns
     return done
 
@@ -65,12 +53,10 @@ def busybox(path):
         "rootfs/sbin/init": b"#!/bin/sh\ntrap 'exit 0' USR2 PWR\nwhile :; do sleep 1000 & wait $!; done\n",
     }
     with tarfile.open(path, "w") as archive:
-
         def add(name, kind, data=b"", link=""):
             entry = tarfile.TarInfo(name)
             entry.type, entry.mode, entry.size, entry.linkname = kind, 0o755, len(data), link
             archive.addfile(entry, io.BytesIO(data))
-
         for name in ["", *"bin dev etc mnt proc root run sbin sys tmp var".split()]:
             add(f"rootfs/{name}", tarfile.DIRTYPE)
         for name, data in files.items():

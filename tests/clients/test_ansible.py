@@ -1,5 +1,4 @@
 """Ansible's modules and its connection for LXD, with a real container on three members."""
-
 import pathlib, unittest
 
 import common
@@ -11,15 +10,11 @@ class Ansible(unittest.TestCase):
             node = cluster.nodes[0]
             play = lambda options: common.ok(node, f"ansible-playbook -i web, {common.HERE}/playbook.yaml {options}")
             common.ok(node, f"lxc image import {cluster.image} --alias busybox")
-            pathlib.Path(cluster.work, "greet.sh").write_text(
-                "#!/bin/sh\necho hello $(cat /root/name) > /root/greeting\n"
-            )
+            pathlib.Path(cluster.work, "greet.sh").write_text("#!/bin/sh\necho hello $(cat /root/name) > /root/greeting\n")
             self.assertIn("changed=3", play("-e state=started"))
             self.assertEqual(common.ok(node, "lxc file pull web/root/greeting -"), "hello web\n")
             for state, changed, listed in [
-                ("started", 0, "RUNNING,node2,128MiB\n"),
-                ("stopped", 1, "STOPPED,node2,128MiB\n"),
-                ("absent", 1, ""),
+                ("started", 0, "RUNNING,node2,128MiB\n"), ("stopped", 1, "STOPPED,node2,128MiB\n"), ("absent", 1, ""),
             ]:
                 self.assertIn(f"changed={changed}", play(f"-e state={state} --skip-tags inside"))
                 self.assertEqual(common.ok(node, "lxc list -f csv -c sL,limits.memory"), listed)

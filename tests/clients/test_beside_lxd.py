@@ -3,7 +3,6 @@
 Exit codes and outputs are compared field by field. Each difference must stand in differences.tsv with its reason, and each
 line of that file must still be needed.
 """
-
 import re, unittest
 
 import yaml
@@ -18,9 +17,7 @@ def rows(name):
 def fields(value, path):
     """All leaves by their paths. Lists have no order, and null is an empty list or map, as they are to Go."""
     if isinstance(value, list) and all(isinstance(item, dict) for item in value):
-        label = lambda item: ":".join(
-            str(item[key]) for key in ("server_name", "name", "location", "family") if key in item
-        )
+        label = lambda item: ":".join(str(item[key]) for key in ("server_name", "name", "location", "family") if key in item)
         labelled = {label(item) or str(at): item for at, item in enumerate(value)}
         value = labelled if len(labelled) == len(value) else dict(enumerate(value))
     if isinstance(value, dict):
@@ -38,11 +35,7 @@ def transcript(product):
             out = done.stdout.replace(cluster.work, "DIR")
             is_data = re.search(r" show|-f json|query", line)
             # What a carriage return overwrites is progress.
-            shown = (
-                yaml.safe_load(out.expandtabs())
-                if is_data
-                else "\n".join(it.split("\r")[-1].strip() for it in out.split("\n")).strip()
-            )
+            shown = yaml.safe_load(out.expandtabs()) if is_data else "\n".join(it.split("\r")[-1].strip() for it in out.split("\n")).strip()
             said = {"exit": done.returncode, "out": shown, "error": done.stderr.strip() if must_fail else None}
             found.update({(number, line, path): leaf for path, leaf in fields(said, "").items()})
     return found

@@ -1,5 +1,4 @@
 """/1.0/openapi.json against the server that serves it, whose machine is imagined and has no way out of its namespace."""
-
 import http.client, json, os, re, socket, unittest
 
 import openapi_spec_validator
@@ -32,13 +31,8 @@ class OpenApi(unittest.TestCase):
         self.names = {
             **dict.fromkeys(["instance", "snapshot", "volume", "alias", "backup"], "sample"),
             **dict.fromkeys(["pool", "profile", "project", "group"], "default"),
-            "member": "node1",
-            "network": "lxdbr0",
-            "type": "custom",
-            "log": "lxc.log",
-            "image": first("images"),
-            "certificate": first("certificates"),
-            "warning": first("warnings"),
+            "member": "node1", "network": "lxdbr0", "type": "custom", "log": "lxc.log",
+            "image": first("images"), "certificate": first("certificates"), "warning": first("warnings"),
             "operation": self.node.conn().req("GET", "/1.0/operations?recursion=1")[1]["success"][0]["id"],
         }
 
@@ -60,9 +54,7 @@ class OpenApi(unittest.TestCase):
                     path = template.format(**self.names)
                     response, body = self.request("GET", path)
                     self.assertTrue(response.getheader("ETag"), body)
-                    put = lambda tag: self.request(
-                        "PUT", path, json.dumps(json.loads(body)["metadata"]), {"If-Match": tag}
-                    )[0]
+                    put = lambda tag: self.request("PUT", path, json.dumps(json.loads(body)["metadata"]), {"If-Match": tag})[0]
                     self.assertEqual(put('"stale"').status, 412)
                     self.assertNotEqual(put(response.getheader("ETag")).status, 412)
 
@@ -95,12 +87,8 @@ class OpenApi(unittest.TestCase):
         # The objects are read before they are changed, and changed before they are deleted.
         for methods in ("GET", "PUT|PATCH|POST", "DELETE"):
             with self.subTest(methods):
-                said = common.ok(
-                    self.node,
-                    f"""schemathesis run https://{self.node.addr}:8443/1.0/openapi.json --tls-verify false \
+                said = common.ok(self.node, f"""schemathesis run https://{self.node.addr}:8443/1.0/openapi.json --tls-verify false \
                     --request-cert client.crt --request-cert-key client.key --checks {CHECKS} --phases fuzzing --no-shrink \
                     --max-examples {os.environ.get("EXAMPLES", 10)} --seed {os.environ.get("SEED", 1)} --no-color \
-                    --suppress-health-check all --include-method-regex '{methods}' --exclude-name-regex '{SPARED}'""",
-                    3600,
-                )
+                    --suppress-health-check all --include-method-regex '{methods}' --exclude-name-regex '{SPARED}'""", 3600)
                 print(methods, *re.findall(r"Tested: \d+|\d+ generated.*", said))

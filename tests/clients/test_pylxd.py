@@ -1,5 +1,4 @@
 """pylxd, LXD's library for Python, with real containers on three members."""
-
 import pathlib, unittest, urllib.parse
 
 import pylxd
@@ -41,9 +40,7 @@ class Pylxd(unittest.TestCase):
         web.unfreeze(wait=True)
         web.stop(wait=True)
         web.rename("www", wait=True)
-        self.assertEqual(
-            [(it.name, it.config["limits.memory"]) for it in self.client.instances.all()], [("www", "128MiB")]
-        )
+        self.assertEqual([(it.name, it.config["limits.memory"]) for it in self.client.instances.all()], [("www", "128MiB")])
         web.delete(wait=True)
         self.assertFalse(self.client.instances.exists("www"))
 
