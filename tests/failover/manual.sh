@@ -77,8 +77,8 @@ power_off node3
 within "$PATIENCE" is_offline node3
 expect 5 "first: seedbed failover $db" seedbed cluster remove node3 --force --yes
 expect 5 "first: seedbed failover $db" seedbed cluster replace node3 --yes
-expect 0 "If node3 is switched off: seedbed failover $db" seedbed status
-expect 0 'Some of its instances have replicas' seedbed status
+expect 4 "If node3 is switched off: seedbed failover $db" seedbed status
+expect 4 'Some of its instances have replicas' seedbed status
 expect 5 "replica of instance/$db on node2 is [0-9]+ (s|min) old" seedbed failover $db
 expect 0 'node3 keeps its data aside' seedbed failover $db --yes
 await_reports $db node2

@@ -12,8 +12,9 @@ DOCUMENTED = re.compile(r"two applies|renamed and moved|is protected|may contain
 
 
 def converges(view):
+    """Sources are left to `source_recovers`, since one that has rolled back its set is rightly not converged."""
     for key, said in view.status.items():
-        if not said["converged"]:
+        if not said["converged"] and not key.startswith("source/"):
             reasons = [f"{it['reason']} {it['message']}" for it in said["members"].values() if not it["converged"]]
             container = view.hosts.container(key)
             subject = f"{key}, which runs without an interface," if container and not container.macs else key

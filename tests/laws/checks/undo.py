@@ -109,3 +109,8 @@ def records_match_disks(view):
     for record in view.kept:
         if not view.stores_of(record):
             yield broken(f"the kept data of {record['key']} is listed, and is not on {record['member']}")
+
+
+def rejection_is_shown(source, view):
+    if view.status[source]["converged"]:
+        yield broken(f"{source} has rolled back its set, and reads as converged")

@@ -113,6 +113,8 @@ def outcome(world, it, checks):
     for check in checks:
         yield from check()
     yield from dead_end.converges(now)
+    if it.is_by_source and it.ending in routes.UNHEALTHY:
+        yield from undo.rejection_is_shown(f"source/{it.owner}", now)
     yield from converged.runs_once(now.hosts, down=())
     yield from converged.nothing_is_left(now)
 
