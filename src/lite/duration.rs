@@ -11,7 +11,7 @@ use seedbed_model::read_duration;
 pub fn parse(text: &str) -> Result<Duration, String> {
     let with_unit = match text.strip_suffix("min") {
         Some(minutes) => format!("{minutes}m"),
-        None if text.ends_with(|last: char| last.is_ascii_digit()) => format!("{text}s"),
+        None if text.bytes().all(|it| it.is_ascii_digit()) => format!("{text}s"),
         None => text.to_owned(),
     };
     read_duration(&with_unit).ok_or_else(|| format!("`{text}` is not a duration: write 500ms, 60s, 2m or 1h"))
@@ -46,7 +46,7 @@ mod tests {
 
     #[test]
     fn a_wrong_duration_says_how_to_write_one() {
-        for text in ["", "s", "-1s", "1.5s", "5 weeks", "99999999999999999999"] {
+        for text in ["", "s", "-1s", "1.5s", "5 weeks", "1h30", "99999999999999999999"] {
             assert_eq!(parse(text), Err(format!("`{text}` is not a duration: write 500ms, 60s, 2m or 1h")));
         }
     }

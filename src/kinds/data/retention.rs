@@ -14,11 +14,7 @@ const TIME: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_s
 
 /// Reads a value of [`KEEP_DELETED`].
 pub fn read_retention(text: &str) -> Option<Duration> {
-    let time = match text.strip_suffix('d') {
-        Some(days) => read_duration(&format!("{days}h"))?.checked_mul(24),
-        None => read_duration(text),
-    };
-    time.filter(|time| TIME.contains(time))
+    read_duration(text).filter(|time| TIME.contains(time))
 }
 
 /// The longest time in these server configurations, with its text. An entry that changes the key has two.

@@ -12,8 +12,8 @@ use crate::source::access::AGE_KEY;
 use crate::source::{ROLLBACK, STRICT_SYNC};
 use crate::webhook::OptInEvent;
 use crate::{backups, certificate};
-use seedbed_model::{Key, Level, Spec};
-use serde_json::Value;
+use seedbed_model::{Key, Level, Spec, is_compound_duration};
+use serde_json::{Value, json};
 
 /// The first level that has services, backups, replication and trials.
 pub const NEEDED: Level = Level(2);
@@ -43,13 +43,20 @@ fn of_level_3(key: &Key, spec: &Spec) -> Vec<Vec<String>> {
     let is_new_key = |name: &str, value: &str| match name {
         KEEP_DELETED | backups::EXCLUDE => !value.is_empty(),
         backups::KEEP => is_new_rule(value),
+        ROLLBACK | replication::INTERVAL | replication::MAX_LOSS => is_compound_duration(value),
         replication::MEMBERS => value.split(',').count() > 2,
         _ => false,
     };
+    let is_new_time = |value: &Value| value.as_str().is_some_and(is_compound_duration);
     let is_new_field = |name: &str, value: &Value| match (key.kind.as_str(), name) {
         (backups::TARGET_KIND, "check_schedule" | "read_only" | "protected_backups") => true,
         (backups::TARGET_KIND, "database_keep") => value.as_str().is_some_and(is_new_rule),
-        ("instance", HEALTH) => value.get(MIN_HEALTHY).is_some() || value.get(ANNOUNCE).is_some(),
+        ("instance", HEALTH) => value
+            .as_object()
+            .into_iter()
+            .flatten()
+            .any(|(name, it)| [MIN_HEALTHY, ANNOUNCE].contains(&name.as_str()) || is_new_time(it)),
+        (_, "interval") => is_new_time(value),
         ("instance", AFTER) => order::names(spec).any(|it| order::split(it).1.is_some()),
         ("webhook", "events") => {
             value.as_array().is_some_and(|all| OptInEvent::ALL.iter().any(|it| all.contains(&it.word().into())))
@@ -90,4 +97,28 @@ fn of_level_2(key: &Key, spec: &Spec) -> Vec<Vec<String>> {
         );
     }
     paths
+}
+
+#[cfg(test)]
+mod tests {
+
+    use super::*;
+
+    #[test]
+    fn a_duration_that_older_members_cannot_read_needs_level_3() {
+        for (time, refused) in [("90s", 0), ("1m30s", 1)] {
+            for (kind, spec) in [
+                ("instance", json!({"health": {"grace": time}})),
+                ("profile", json!({"config": {"replication.interval": time}})),
+                ("source", json!({"interval": time})),
+            ] {
+                let (key, spec) = (Key::new(kind, "a"), Spec::of(&spec).expect("a spec"));
+                assert_eq!(
+                    [NEEDED, RETIRING].map(|level| unavailable(&key, &spec, level).len()),
+                    [refused, 0],
+                    "{spec:?}"
+                );
+            }
+        }
+    }
 }
