@@ -63,6 +63,7 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
         listeners: Arc::clone(&ports) as _,
         admission: Default::default(),
         shown_plan: Default::default(),
+        marks: Default::default(),
         events,
         strangers: Default::default(),
         failed_snapshots: Default::default(),

@@ -5,6 +5,7 @@
 //! times and ids.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +18,7 @@ use super::name::MemberName;
 use super::number::{Generation, Revision, Timestamp, Version};
 use super::object::{Object, PlacementPhase, PlacementPolicy};
 use super::spec::Spec;
+use super::text::masked_debug;
 
 /// One entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,7 +146,7 @@ pub enum Change {
 }
 
 /// The whole content of an object after a change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Put {
     /// The object.
     pub key: Key,
@@ -166,6 +168,12 @@ pub struct Put {
     pub references: BTreeSet<Key>,
     /// The member-specific keys of every placement. Placements of members that are not listed are dropped.
     pub placements: BTreeMap<MemberName, Config>,
+}
+
+impl fmt::Debug for Put {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        masked_debug::write(serde_json::json!(self), f)
+    }
 }
 
 /// The phase of LXD's two-phase creation that a [`Put`] belongs to.

@@ -14,10 +14,11 @@ use super::management::Management;
 use super::name::MemberName;
 use super::number::{Generation, Revision, Timestamp, Version};
 use super::spec::Spec;
+use super::text::masked_debug;
 use crate::CollectMap as _;
 
 /// An object that a manifest declared or a client created, with its placements.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Object {
     /// Its identity.
     pub key: Key,
@@ -52,6 +53,12 @@ pub struct Object {
     /// The placement on each member.
     #[serde(default)]
     pub placements: BTreeMap<MemberName, Placement>,
+}
+
+impl fmt::Debug for Object {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        masked_debug::write(serde_json::json!(self), f)
+    }
 }
 
 impl Object {
@@ -310,5 +317,22 @@ impl PlacementPhase {
             Self::Created => "Created",
             Self::Errored => "Errored",
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn debug_output_has_no_marked_value() {
+        let spec =
+            Spec::of(&json!({"config": {"user.a": "hush", "user.b": "open"}, "files": {"/key": {"secret": "hush"}}}))
+                .expect("a spec");
+        let applied = Spec::of(&json!({"secrets": ["user.a"]})).ok();
+        let text = format!("{:?}", Object { spec, applied, ..Object::blank(Key::new("instance", "web")) });
+        assert!(text.contains("open") && !text.contains("hush"), "{text}");
     }
 }

@@ -4,17 +4,24 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use std::fmt;
 
 use super::config::Config;
-use crate::CollectMap as _;
-use crate::decode;
+use super::text::masked_debug;
+use crate::{CollectMap as _, decode};
 
 /// The part of an object that all members share: a JSON object in the form of its kind.
 ///
 /// The store does not interpret it. Each kind reads it as its own type.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
 pub struct Spec(pub Map<String, Value>);
+
+impl fmt::Debug for Spec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        masked_debug::write(serde_json::json!(self), f)
+    }
+}
 
 impl Spec {
     /// The JSON form of a kind's own type.

@@ -8,6 +8,7 @@ use crate::rules::start_order;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::service::AFTER;
 use seedbed_kinds::instance::without_image_keys;
+use seedbed_kinds::secrets::SecretValues;
 use seedbed_kinds::{self as kinds, Export as Exported, Kind, directives, secrets};
 use seedbed_model::{
     ApplyMode, ClusterState, CollectMap as _, Config, Declared, Desired, Generation, Key, Management, MemberName,
@@ -164,14 +165,10 @@ fn escape_references(key: &Key, spec: &mut Spec) {
 }
 
 fn remove_secrets(object: &Object, declared: &mut Declared) -> Vec<String> {
-    let is_secret = |key: &String| kinds::is_secret(object.key.kind.as_str(), key);
-    let mut hidden: Vec<String> = declared.spec.config().0.into_keys().filter(is_secret).collect();
+    let hidden = SecretValues::take(&object.key, &mut declared.spec, None).names();
     if directives::has(&object.key, directives::SECRETS) {
         // Listed, they keep their values.
-        hidden.extend(secrets::of_files(&declared.spec));
-        secrets::mark(&mut declared.spec, hidden);
-        hidden = secrets::marked(&declared.spec).map(str::to_owned).collect();
+        secrets::mark(&mut declared.spec, hidden.clone());
     }
-    hidden.retain(|name| secrets::take(&mut declared.spec, name).is_some());
     hidden
 }

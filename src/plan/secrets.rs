@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use seedbed_kinds::secrets::{FILES, SecretValues, WITHHELD, is_encrypted, keep_stored, mark, marked, paths, take};
 use serde_json::Value;
 
 use super::change::{FieldChange, PlannedChange};
@@ -13,7 +14,6 @@ use super::masked_text::MASK;
 use super::rules::ownership;
 use seedbed_kinds::directives::{self, SECRETS};
 use seedbed_kinds::instance::service::files::{self, DeclaredFile};
-use seedbed_kinds::secrets::{FILES, WITHHELD, is_encrypted, keep_stored, mark, marked, paths, take};
 use seedbed_kinds::{self as kinds, Problem};
 use seedbed_model::{ClusterState, Code, Config, Declared, Finding, Key, Object, Severity, Spec};
 
@@ -95,10 +95,8 @@ pub fn scrub(findings: &mut [Finding], refused: &mut [(usize, PlannedChange)], w
     if texts.is_empty() {
         return;
     }
-    for declared in wanted.values().filter(|declared| marked(&declared.spec).next().is_some()) {
-        let mut spec = declared.spec.clone();
-        for value in marked(&declared.spec).filter_map(|name| take(&mut spec, name)) {
-            let Some(value) = value.as_str().filter(|value| !value.is_empty()) else { continue };
+    for (key, declared) in wanted.iter().filter(|(_, declared)| marked(&declared.spec).next().is_some()) {
+        for value in SecretValues::take(key, &mut declared.spec.clone(), None).reveal() {
             let bare = (value.len() >= UNQUOTED_BYTES_MIN).then(|| value.to_owned());
             for quoted in [format!("`{value}`"), format!("{value:?}")].into_iter().chain(bare) {
                 texts.iter_mut().for_each(|text| **text = text.replace(&quoted, MASK));

@@ -12,6 +12,7 @@ use seedbed_kinds::directives::{self, IMAGE};
 use seedbed_kinds::image::Image;
 use seedbed_kinds::instance::service::file_record::FileRecord;
 use seedbed_kinds::instance::service::files::DeclaredFile;
+use seedbed_kinds::secrets::SecretValues;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{
     Assignment, CollectMap as _, Condition, ConditionState, Config, Desired, Generation, Key, Object, Phase, Placement,
@@ -28,7 +29,7 @@ pub fn reply(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[Key]) -> 
     let is_requested = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
     let is_read = |key: &Key| mapping::of(key).is_some() || *key == Key::membership();
     for mut object in state.objects.into_values().filter(|it| is_read(&it.key) && is_requested(&it.key)) {
-        let hidden = take_secrets(&mut object);
+        let hidden = SecretValues::take(&object.key, &mut object.spec, object.applied.as_ref()).names();
         reply.hidden.extend((!hidden.is_empty()).then(|| (object.key.to_string(), hidden)));
         object.applied = Some(remembered(&object, snapshot));
         reply.objects.push(object);
@@ -96,14 +97,6 @@ fn stall(object: &mut Object, message: &str, (since, snapshot): (Timestamp, &Ser
             false => Condition { message: message.to_owned(), ..condition.clone() },
         };
     }
-}
-
-/// Removes the secrets of an object, and returns their keys. A server shows nearly all of them in clear.
-fn take_secrets(object: &mut Object) -> Vec<String> {
-    let by_name = object.spec.config().0.into_keys().filter(|name| kinds::is_secret(object.key.kind.as_str(), name));
-    let names: BTreeSet<String> =
-        by_name.chain(object.applied.iter().flat_map(secrets::marked).map(str::to_owned)).collect();
-    names.into_iter().filter(|name| secrets::take(&mut object.spec, name).is_some()).collect()
 }
 
 /// What an export takes from the last declaration: the directives, the name of the image, and which keys it has.

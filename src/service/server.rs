@@ -18,6 +18,7 @@ use super::plans::shown::ShownPlan;
 use super::projects::admission::ProjectAdmission;
 use super::replica::{LocalMember, Replica};
 use super::telemetry::traces::TraceExporter;
+use crate::commit::marks::MarkIndex;
 use seedbed_api::{ApiError, Environment};
 use seedbed_host::{ClusterServices, Host, MemberServices, StepsUnderWay};
 use seedbed_model::{AttemptMetrics, Config};
@@ -52,6 +53,8 @@ pub struct ServerCore {
     pub admission: Arc<ProjectAdmission>,
     /// The plan that a client was shown last.
     pub shown_plan: ShownPlan,
+    /// The values that are marked as secret.
+    pub marks: MarkIndex,
     /// Events for clients and other members.
     pub events: Arc<Events>,
     /// Rate limits for callers that are not trusted.

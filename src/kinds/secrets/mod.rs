@@ -1,5 +1,8 @@
 //! The values of instances and profiles that a declaration marks as secret, in its directive `secrets`.
 
+mod marked_values;
+mod secret_values;
+
 use std::collections::BTreeSet;
 
 use seedbed_model::{Code, Finding, Object, Revision, SecretReference, Severity, Spec};
@@ -9,6 +12,9 @@ use super::declared_object::DeclaredObject;
 use super::directives::SECRETS;
 use super::registry::Spot;
 use super::tables::key_table::is_secret_key;
+
+pub use marked_values::MarkedValues;
+pub use secret_values::SecretValues;
 
 const CONFIG: &str = "config";
 const DEVICES: &str = "devices";
@@ -40,12 +46,6 @@ pub fn is_encrypted(value: &str) -> bool {
 /// The name under which the secret text of a file is marked: `files./etc/key.secret`.
 pub fn of_file(path: &str) -> String {
     format!("{FILES}.{path}.{SECRET}")
-}
-
-/// The names of the secret texts of all files in a spec.
-pub fn of_files(spec: &Spec) -> impl Iterator<Item = String> {
-    let files = spec.0.get(FILES).and_then(Value::as_object).into_iter().flatten();
-    files.filter(|(_, file)| file.get(SECRET).is_some()).map(|(path, _)| of_file(path))
 }
 
 /// Whether a name, or a path of a plan, is that of a field of a file.
@@ -195,11 +195,14 @@ pub fn only_marks(declaration: Option<&Spec>) -> Option<Spec> {
     (!marks.0.is_empty()).then_some(marks)
 }
 
-/// The marks that the snapshot of this request has kept with the values of its instance.
-pub fn of_snapshot(instance: &Spec, request: Revision) -> impl Iterator<Item = String> {
-    let all = instance.0.get("snapshots").and_then(Value::as_object).into_iter().flat_map(Map::values);
-    let marks = all.filter(move |it| it["request"] == request.0).filter_map(|it| it["instance"][SECRETS].as_array());
-    marks.flatten().filter_map(Value::as_str).map(str::to_owned)
+/// Edits the copy of an instance's settings in each of its snapshots.
+pub fn edit_snapshots(instance: &mut Spec, edit: &mut dyn FnMut(&mut Spec)) {
+    let all = instance.0.get_mut("snapshots").and_then(Value::as_object_mut).into_iter().flat_map(Map::values_mut);
+    for content in all.filter_map(|it| it.get_mut("instance")?.as_object_mut()) {
+        let mut copy = Spec(std::mem::take(content));
+        edit(&mut copy);
+        *content = copy.0;
+    }
 }
 
 /// The last declaration of an object, unless that has [only marks](only_marks).

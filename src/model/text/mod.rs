@@ -8,6 +8,7 @@ pub mod dotenv;
 mod duration;
 mod firewall_block;
 mod json;
+pub(crate) mod masked_debug;
 mod plural;
 mod printable;
 mod reference;
@@ -20,7 +21,7 @@ pub use address::{
 };
 pub use boolean::read_bool;
 pub use causes::with_causes;
-pub use duration::{millis, read_duration};
+pub use duration::{is_compound_duration, millis, read_duration};
 pub use firewall_block::FirewallBlock;
 pub use json::json_len;
 pub use plural::plural;

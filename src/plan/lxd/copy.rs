@@ -45,12 +45,6 @@ pub fn copy(
                 must_be_allowed(request)?;
             }
             put.spec = stored_form(&new)?;
-            let mut marks = source.applied.clone().unwrap_or_default();
-            secrets::mark(
-                &mut marks,
-                snapshot.into_iter().flat_map(|request| secrets::of_snapshot(&source.spec, request)),
-            );
-            put.applied = secrets::only_marks(Some(&marks));
         }
     }
     Ok(command)

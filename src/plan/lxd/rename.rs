@@ -133,7 +133,7 @@ fn replacement(object: &Object, from: &Key, to: &Key) -> [Change; 2] {
         placement_policy: object.placement_policy,
         stage: Stage::Live,
         spec: object.spec.clone(),
-        applied: secrets::only_marks(object.applied.as_ref()),
+        applied: None,
         management: Some(object.management.clone()),
         placements: object.member_configs(),
     };

@@ -74,10 +74,7 @@ pub fn change_snapshots(request: &ApiRequest<'_>, change: &SnapshotChange) -> Re
                 return Err(Refusal::new(409, format!("Snapshot \"{}/{name}\" already exists", request.key.name)));
             }
             let impossible = || Refusal::new(400, format!("{} can have no snapshots", request.key));
-            let (created_at, mut content) = (request.stamp.at, kind.snapshot(&stored.spec).ok_or_else(impossible)?);
-            if let Some(serde_json::Value::Object(copy)) = content.0.get_mut("instance") {
-                copy.extend(secrets::only_marks(stored.applied.as_ref()).unwrap_or_default().0);
-            }
+            let (created_at, content) = (request.stamp.at, kind.snapshot(&stored.spec).ok_or_else(impossible)?);
             let snapshot =
                 SnapshotRecord { request: request.state.revision, created_at, expires_at: *expires_at, content };
             spec.snapshots.insert(name.clone(), snapshot);
@@ -175,15 +172,7 @@ fn restore(
     };
     let relied_upon = guard::references(request, Some(&stored.spec), &spec).map_err(outdated)?;
     guard::accept(kind.check_with_others(request.key, &spec, &mut &*request.state)).map_err(outdated)?;
-    let marks = secrets::of_snapshot(&stored.spec, snapshot.request)
-        .filter(|name| secrets::take(&mut spec.clone(), name).is_some())
-        .collect::<Vec<_>>();
-    let mut change = request.put(kind, Stage::Live, spec, placements);
-    if let Change::Put(put) = &mut change
-        && !marks.is_empty()
-    {
-        secrets::mark(put.applied.insert(stored.applied.clone().unwrap_or_default()), marks);
-    }
+    let change = request.put(kind, Stage::Live, spec, placements);
     Ok(request.command(vec![change], relied_upon))
 }
 

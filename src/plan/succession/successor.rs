@@ -79,11 +79,7 @@ impl Succession<'_> {
             InstanceIdentity::keep_trigger(self.old, &mut new.spec);
         }
         // The declaration was for the earlier name.
-        Put {
-            applied: secrets::only_marks(new.applied.as_ref()),
-            management: Some(new.management.clone()),
-            ..unchanged(&new)
-        }
+        Put { applied: None, management: Some(new.management.clone()), ..unchanged(&new) }
     }
 
     /// The change of the earlier object.

@@ -1,7 +1,7 @@
 //! A server quotes the values that it refuses.
 
 use crate::records::digests::leaves;
-use seedbed_kinds::secrets;
+use seedbed_kinds::secrets::SecretValues;
 use seedbed_model::Change;
 
 /// The characters of a message that the inventory keeps.
@@ -10,10 +10,8 @@ const RECORDED_MAX: usize = 400;
 /// A message about a change, for the user.
 pub fn without_secrets(message: String, change: Option<&Change>) -> String {
     let Some(Change::Put(put)) = change else { return message };
-    let (mut spec, marked) = (put.spec.clone(), put.applied.iter().flat_map(secrets::marked).collect::<Vec<_>>());
-    let is_secret = |name: &str| seedbed_kinds::is_secret(put.key.kind.as_str(), name) || marked.contains(&name);
-    let values = secrets::values(&mut spec).into_iter().filter(|(name, value)| is_secret(name) && !value.is_empty());
-    values.fold(message, |message, (_, value)| message.replace(value.as_str(), "***"))
+    let secrets = SecretValues::take(&put.key, &mut put.spec.clone(), put.applied.as_ref());
+    secrets.reveal().into_iter().fold(message, |message, value| message.replace(value, "***"))
 }
 
 /// The same message for the inventory, which has no values: of all that it quotes, only the names of keys and devices stay.

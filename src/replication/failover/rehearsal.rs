@@ -34,8 +34,6 @@ struct CloneObject {
     key: Key,
     spec: Spec,
     takeover: Takeover,
-    /// The marks of its secrets.
-    marks: Spec,
 }
 
 /// Boots the clone, and deletes it unless it is to be kept.
@@ -126,18 +124,7 @@ impl CloneObject {
         let mut config = if is_instance { files.expanded.config.clone() } else { object.spec.config() };
         config.retain(|key, _| !replication::is_key(key) && !DROPPED.iter().any(|prefix| key.starts_with(prefix)));
         spec.set_config(&config);
-        let profile = |name: &serde_json::Value| {
-            let key = Key::in_project(Profile::KIND, &object.key.project, name.as_str()?);
-            state.get(&effective_key_of(&key, |key| Ok::<_, ()>(state.get(key).cloned())).ok()?)
-        };
-        let profiles =
-            object.spec.0.get("profiles").and_then(|it| it.as_array()).into_iter().flatten().filter_map(profile);
-        let mut marks = Spec::default();
-        secrets::mark(
-            &mut marks,
-            profiles.chain([object]).flat_map(|it| &it.applied).flat_map(secrets::marked).map(str::to_owned),
-        );
-        Self { key: clone_key(&object.key, &takeover.member), spec, takeover, marks }
+        Self { key: clone_key(&object.key, &takeover.member), spec, takeover }
     }
 
     async fn create(&self, server: &ServerCore, caller: &Caller, member: &MemberName) -> Result<(), ApiError> {
@@ -155,7 +142,6 @@ impl CloneObject {
                 && let Some(Change::Put(put)) = write.changes.first_mut()
             {
                 put.spec.0.insert(TAKEOVER.to_owned(), json!(self.takeover));
-                put.applied = Some(self.marks.clone()).filter(|marks| !marks.0.is_empty());
             }
             Ok(command)
         };

@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use serde_json::Value;
-
 use crate::blocking::bulk;
 use crate::error::store_failed;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, ObjectsReply};
 use seedbed_kinds as kinds;
 use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::secrets::{self, SecretValues};
 use seedbed_model::{CollectMap as _, Generation, Key, MemberName, Object, ReadSet, Revision, Spec};
 use seedbed_reconcile::inherited::lacks_inherited;
 use seedbed_store::{ChangesSince, Store};
@@ -75,7 +74,7 @@ pub fn part(server: &ServerCore, read_set: &ReadSet) -> Result<ObjectsReply, Api
 }
 
 /// The objects without secrets, and with the liveness of the members.
-fn completed(server: &ServerCore, reply: ObjectsReply) -> Result<ObjectsReply, ApiError> {
+fn completed(server: &ServerCore, mut reply: ObjectsReply) -> Result<ObjectsReply, ApiError> {
     // The liveness report is up to 500 ms old: a member may have been removed since.
     let members = server.replica.members()?;
     let is_member = |name: &MemberName| members.iter().any(|member| member.key.name == name.as_str());
@@ -85,11 +84,11 @@ fn completed(server: &ServerCore, reply: ObjectsReply) -> Result<ObjectsReply, A
     log_faults.retain(|name, _| is_member(name));
     let mut conditions = server.replica.machine_conditions();
     conditions.retain(|name, _| is_member(name));
-    let hidden = reply.objects.iter().map(|object| (object.key.to_string(), secrets(object)));
+    let hidden = reply.objects.iter_mut().map(|object| (object.key.to_string(), hide_secrets(object)));
     let hidden = hidden.filter(|(_, keys)| !keys.is_empty()).collect_map();
     Ok(ObjectsReply {
         last_log_index: server.replica.store().last_log_index(),
-        objects: reply.objects.into_iter().map(without_secrets).map(kinds::format_0::with_old_fields).collect(),
+        objects: reply.objects.into_iter().map(kinds::format_0::with_old_fields).collect(),
         liveness,
         offline: server.replica.offline_members().into_iter().filter(is_member).collect(),
         outdated: server.replica.outdated(),
@@ -100,52 +99,32 @@ fn completed(server: &ServerCore, reply: ObjectsReply) -> Result<ObjectsReply, A
     })
 }
 
-fn secrets(object: &Object) -> Vec<String> {
-    let keys = object.spec.config_entries().map(|(key, _)| key);
-    let named = keys.filter(|key| kinds::is_secret(object.key.kind.as_str(), key));
-    let marked = named.chain(object.applied.iter().flat_map(kinds::secrets::marked)).map(str::to_owned);
-    marked.chain(kinds::secrets::of_files(&object.spec)).collect::<BTreeSet<_>>().into_iter().collect()
-}
-
-/// The object without secrets, and without hashes of passwords and tokens.
-fn without_secrets(mut object: Object) -> Object {
-    let kind = object.key.kind.clone();
-    if kinds::records::is_secret(kind.as_str()) {
-        object.spec = Default::default();
+/// Removes the secrets, and the hashes of passwords and tokens. Returns the names of the secrets.
+fn hide_secrets(Object { key, spec, applied, management, .. }: &mut Object) -> Vec<String> {
+    if kinds::records::is_secret(key.kind.as_str()) {
+        *spec = Spec::default();
     }
     // The content that members keep until their wave may hold secrets, and clients do not need it.
-    let kept = object.management.waves.as_mut().map(|waves| waves.kept.values_mut()).into_iter().flatten();
-    kept.for_each(|kept| *kept = Default::default());
-    let secret = |key: &str| kinds::is_secret(kind.as_str(), key);
-    let marked: Vec<String> = object.applied.iter().flat_map(kinds::secrets::marked).map(str::to_owned).collect();
-    for spec in [Some(&mut object.spec), object.applied.as_mut()].into_iter().flatten() {
-        let of_files: Vec<String> = kinds::secrets::of_files(spec).collect();
-        marked.iter().chain(&of_files).for_each(|name| drop(kinds::secrets::take(spec, name)));
-        if spec.config_entries().any(|(key, _)| secret(key)) {
-            let mut config = spec.config();
-            config.retain(|key, _| !secret(key));
-            spec.set_config(&config);
-        }
-        spec.0.retain(|field, _| !secret(field));
-    }
-    hide_in_copies(&mut object.spec);
-    object
+    management.waves.iter_mut().flat_map(|it| it.kept.values_mut()).for_each(|kept| *kept = Default::default());
+    let hidden = SecretValues::take(key, spec, applied.as_ref()).names();
+    applied.iter_mut().for_each(|it| drop(SecretValues::take(key, it, None)));
+    hide_in_copies(key, spec);
+    [spec]
+        .into_iter()
+        .chain(applied)
+        .for_each(|it| it.0.retain(|field, _| !kinds::is_secret(key.kind.as_str(), field)));
+    hidden
 }
 
 /// Removes from the snapshots of an instance the keys that it does not show itself: they are secret, or may have been.
-fn hide_in_copies(spec: &mut Spec) {
+fn hide_in_copies(key: &Key, spec: &mut Spec) {
     InstanceTurn::hide_values(spec);
-    let Some(Value::Object(mut snapshots)) = spec.0.remove("snapshots") else { return };
-    let names =
-        |spec: &mut Spec| kinds::secrets::values(spec).into_iter().map(|(name, _)| name).collect::<BTreeSet<_>>();
+    let names = |spec: &mut Spec| Vec::from_iter(secrets::values(spec).into_iter().map(|(name, _)| name));
     let shown = names(spec);
-    for content in snapshots.values_mut().filter_map(|it| it.get_mut("instance")?.as_object_mut()) {
-        let mut copy = Spec(std::mem::take(content));
-        let marked: Vec<String> = kinds::secrets::marked(&copy).map(str::to_owned).collect();
-        names(&mut copy).difference(&shown).chain(&marked).for_each(|name| drop(kinds::secrets::take(&mut copy, name)));
-        *content = copy.0;
-    }
-    spec.0.insert("snapshots".to_owned(), snapshots.into());
+    secrets::edit_snapshots(spec, &mut |copy| {
+        SecretValues::take(key, copy, None);
+        names(copy).iter().filter(|name| !shown.contains(name)).for_each(|name| drop(secrets::take(copy, name)));
+    });
 }
 
 /// [`since`] for a list of keys, without blocking other tasks.

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use seedbed_kinds as kinds;
 use seedbed_kinds::data::KeptRecord;
@@ -165,10 +165,9 @@ fn remove_copies(key: &Key, spec: &mut Spec) {
         reports.filter(|(_, it)| it.as_str().is_some_and(|it| !it.is_empty())).for_each(|(_, it)| *it = REPORT.into());
     }
     InstanceTurn::hide_values(spec);
-    let snapshots = spec.0.get_mut("snapshots").and_then(Value::as_object_mut).into_iter().flat_map(Map::values_mut);
-    for copy in snapshots.filter_map(|it| it.get_mut("instance")?.as_object_mut()) {
-        copy.retain(|field, _| !["config", "devices", FILES].contains(&field.as_str()));
-    }
+    secrets::edit_snapshots(spec, &mut |copy| {
+        copy.0.retain(|field, _| !["config", "devices", FILES].contains(&field.as_str()))
+    });
 }
 
 #[cfg(test)]

@@ -89,6 +89,26 @@ fn a_snapshot_keeps_the_marks_of_its_values() {
 }
 
 #[test]
+fn a_copy_that_a_client_makes_keeps_the_marks() {
+    with_image(|lab| {
+        lab.sh(0, "seedbed profile create early user.licence=open-1", &[]);
+        apply(lab, "profiles: [{name: app, secrets: [user.licence], config: {user.licence: hush-1}}]", &[]);
+        lab.sh(
+            0,
+            "seedbed profile create twin user.licence=hush-1; seedbed profile create other user.licence=open-2",
+            &[],
+        );
+        lab.sh(
+            0,
+            "seedbed profile set twin user.licence=hush-2; seedbed profile create third user.licence=hush-2",
+            &[],
+        );
+        let shown = lab.sh(0, "seedbed export", &["open-1", "open-2", "twin", "third"]);
+        assert!(!shown.contains("hush-"), "{shown}");
+    });
+}
+
+#[test]
 fn an_error_hides_a_value_that_another_file_marks() {
     with_image(|lab| {
         lab.write("marks.yaml", "profiles: [{name: a, secrets: [user.licence]}]");
