@@ -1,6 +1,7 @@
 //! The command line. Everything a person reads or types goes through here; no other layer prints.
 
 mod arguments;
+mod backup_format;
 mod command;
 mod editor;
 mod help;

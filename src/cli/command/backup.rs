@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use tokio::fs::{File, OpenOptions};
 
 use super::database::backup as database;
+use crate::backup_format::BackupFormat;
 use crate::instance::{InProject, follow_operation, operate};
 use crate::session::{Session, failure};
 use seedbed_api::{BackupsPost, paths};
@@ -157,6 +158,7 @@ impl FromFile {
     /// # Errors
     /// An error of the daemon, or of the file.
     pub async fn import(&self, path: &str, pool: Option<&str>, session: &Session) -> Result<(), Failure> {
+        BackupFormat::refuse_others(&self.file, Some(BackupFormat::Export))?;
         let shown = self.file.display();
         let file = File::open(&self.file).await.map_err(|cause| Failure::because(format!("read {shown}"), &cause))?;
         let request = Request::post(path)

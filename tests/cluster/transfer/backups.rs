@@ -51,8 +51,25 @@ fn an_instance_comes_back_from_its_backup_and_from_its_image() {
             run(lab, &["publish c1 --force --alias late release=last", "launch late c5", "exec c5 -- cat /notes"]),
             "late"
         );
+        each_format_is_recognised(lab, &format!("{dir}/c1.tar.gz"));
         only_what_nobody_needs_is_cleaned_up(lab);
     });
+}
+
+fn each_format_is_recognised(lab: &Lab, export: &str) {
+    lab.sh(0, &format!("seedbed backup database db.tar; seedbed backup verify {export}"), &["is an export"]);
+    lab.sh(
+        1,
+        &format!("head -c -6 {export} >cut.tgz; seedbed backup verify cut.tgz"),
+        &["the export cut.tgz cannot be used"],
+    );
+    for command in ["backup restore", "restore --database"] {
+        lab.sh(1, &format!("seedbed {command} {export}"), &["seedbed backup import"]);
+    }
+    for command in ["restore", "import"] {
+        lab.sh(1, &format!("seedbed backup {command} db.tar"), &["seedbed restore --database db.tar"]);
+    }
+    lab.sh(1, "mkdir -p r/keys r/snapshots; touch r/config; seedbed backup verify r/", &["restic repository"]);
 }
 
 fn only_what_nobody_needs_is_cleaned_up(lab: &mut Lab) {

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
 use super::selection::{BackupObject, OneBackup, with_selector};
+use crate::backup_format::{BackupFormat, read_export};
 use crate::command::database::backup as database;
 use crate::instance::follow_operation;
 use crate::session::{Session, failure};
@@ -61,9 +62,10 @@ pub enum StoredVerb {
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
-    /// Restore a backup into a scratch volume and compare it; or check a file with a backup of the database
+    /// Restore a backup into a scratch volume and compare it; or check an export or a backup of the database
     ///
-    /// An argument that names a file, or has a dot or a slash in it, is a backup of the database. Checking that needs no daemon.
+    /// An argument that names a file, or has a dot or a slash in it, is checked without a daemon. An uncompressed export
+    /// has no checksum of its contents.
     Verify {
         #[command(flatten)]
         backup: OneBackup,
@@ -204,6 +206,9 @@ async fn create(object: &BackupObject, session: &Session) -> Result<(), Failure>
 }
 
 async fn restore(args: &BackupRestoreArgs, session: &Session) -> Result<(), Failure> {
+    if let Some(file) = args.backup.object.name.as_ref().filter(|name| name.contains(['/', '.'])) {
+        BackupFormat::refuse_others(Path::new(file), None)?;
+    }
     let [name, member, pool] = [&args.new_name, &args.target, &args.storage].map(|it| it.clone().unwrap_or_default());
     let post = BackupRestorePost {
         selector: args.backup.selector()?,
@@ -222,12 +227,27 @@ async fn restore(args: &BackupRestoreArgs, session: &Session) -> Result<(), Fail
 async fn verify(backup: &OneBackup, pool: Option<&str>, session: &Session) -> Result<(), Failure> {
     let is_file = |name: &&String| name.contains(['/', '.']) || Path::new(name).is_file();
     if let Some(file) = backup.object.name.as_ref().filter(is_file) {
-        return database::verify(Path::new(file), session);
+        return verify_file(Path::new(file), session);
     }
     let post = BackupVerifyPost { selector: backup.selector()?, pool: pool.unwrap_or_default().to_owned() };
     let done = work(session, (Method::POST, paths::BACKUP_VERIFY), &json!(post), "Verifying").await?;
     let [id, object, taken_at] = ["id", "object", "taken_at"].map(|field| text(&done["backup"][field]));
     report(&done, &format!("Backup {id} of {object}, taken {taken_at}, is intact"), session)
+}
+
+fn verify_file(file: &Path, session: &Session) -> Result<(), Failure> {
+    if BackupFormat::of(file) != Some(BackupFormat::Export) {
+        BackupFormat::refuse_others(file, Some(BackupFormat::Database))?;
+        return database::verify(file, session);
+    }
+    let name = file.display();
+    let entries = read_export(file)
+        .map_err(|why| Failure::new(Exit::Failed, format!("the export {name} cannot be used: {why}")))?;
+    report(
+        &json!({"format": "export", "entries": entries}),
+        &format!("{name} is an export, and all its {entries} entries can be read"),
+        session,
+    )
 }
 
 async fn list(object: &BackupObject, session: &Session) -> Result<(), Failure> {

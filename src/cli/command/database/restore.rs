@@ -9,6 +9,7 @@ use hyper::Request;
 use hyper::header::CONTENT_TYPE;
 
 use super::consent::{ask, execute, local_dir, refused, show};
+use crate::backup_format::BackupFormat;
 use crate::session::{Session, failure};
 use seedbed_api::{RecoveryReport, RestoreOptions, paths};
 use seedbed_client::reader_body;
@@ -46,6 +47,7 @@ impl DatabaseRestore {
     /// # Errors
     /// When the backup cannot be used here, and when the restore is not confirmed.
     pub async fn run(&self, file: &Path, session: &Session) -> Result<Exit, Failure> {
+        BackupFormat::refuse_others(file, Some(BackupFormat::Database))?;
         if self.inspect {
             let dir = local_dir(session)?;
             let info = StoppedMember::inspect(dir, file).map_err(refused)?;
