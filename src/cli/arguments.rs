@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
+use seedbed_terminal::usage;
 
 use super::command::{
     audit, backup, cluster, completions, config, console, copy, daemon, exec, failover, file, get, image, info, init,
@@ -100,7 +101,7 @@ pub enum Verb {
     Restore(snapshot::RestoreArgs),
     /// Copy an instance or a snapshot to a new instance
     Copy(copy::CopyArgs),
-    /// Move an instance to another member
+    /// Move an instance to another member, pool or project
     Move(copy::MoveArgs),
     /// Rename an instance or a snapshot
     Rename(copy::RenameArgs),
@@ -177,7 +178,8 @@ fn completed(program: Command) -> Command {
 
 /// Help and usage errors come from the whole command line, because they list and suggest other commands.
 fn matches(arguments: &[OsString]) -> Result<ArgMatches, clap::Error> {
-    reachable(arguments).try_get_matches_from(arguments).or_else(|_| command().try_get_matches_from(arguments))
+    usage::matches(arguments, &|| reachable(arguments), |all| all)
+        .or_else(|_| usage::matches(arguments, &command, help::brief))
 }
 
 /// Parses a command line.
@@ -255,8 +257,48 @@ mod tests {
     }
 
     #[test]
+    fn the_short_help_has_the_main_job() {
+        for (command, common, rare) in [
+            ("seedbed", "validate", "webhook"),
+            ("seedbed apply", "--rollback", "--take-over"),
+            ("seedbed source add", "--git", "--window"),
+            ("seedbed list", "--project", "--client-key"),
+        ] {
+            let [short, long] =
+                ["-h", "--help"].map(|it| matches(&words(&format!("{command} {it}"))).expect_err(it).to_string());
+            assert!(short.contains(common) && !short.contains(rare) && long.contains(rare), "{short}");
+        }
+    }
+
+    #[test]
+    fn an_option_has_the_same_forms_in_every_command() {
+        let parsed = |line: String| format!("{:?}", Verb::from_arg_matches(&matches(&words(&line)).expect(&line)));
+        for command in ["seedbed apply site", "seedbed watch site", "seedbed source set site"] {
+            for (one, other) in
+                [("--canary", "--canary=1"), ("--canary n,25% --rollback 1h30m", "--canary=n,25% --rollback=1h30m")]
+            {
+                assert_eq!(parsed(format!("{command} {one}")), parsed(format!("{command} {other}")));
+            }
+        }
+        assert_eq!(parsed("seedbed apply --canary 2".into()), parsed("seedbed apply 2 --canary".into()));
+        assert_eq!(parsed("seedbed diff a".into()), parsed("seedbed plan a".into()));
+        assert!(!parsed("seedbed exec web -- deploy --canary 2".into()).contains("=2"));
+    }
+
+    #[test]
+    fn the_short_option_of_other_tools_gets_a_hint() {
+        for (line, hint) in [
+            ("seedbed delete -f web", "--force"),
+            ("seedbed stop web -f", "--force"),
+            ("seedbed apply -f a.yaml", "without it"),
+        ] {
+            assert!(matches(&words(line)).expect_err(line).to_string().contains(hint), "{line}");
+        }
+    }
+
+    #[test]
     fn help_and_suggestions_know_all_commands() {
-        for line in ["seedbed --help", "seedbed help", "seedbed netwrk list", "seedbed"] {
+        for line in ["seedbed --help", "seedbed help", "seedbed netwrk list"] {
             let refusal = matches(&words(line)).expect_err(line).to_string();
             assert!(refusal.contains("network"), "{line}: {refusal}");
         }

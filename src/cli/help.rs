@@ -18,6 +18,13 @@ const GROUPS: [(&str, &str); 6] = [
     ("Objects and tools", "get project storage network profile instance image completions man"),
 ];
 
+/// The groups of `-h`.
+const MAIN_GROUPS: [(&str, &str); 3] = [
+    ("Manifests", "init validate plan apply rollback export"),
+    ("GitOps", "watch source"),
+    ("What runs", "status list exec doctor"),
+];
+
 /// Command lines without the name of the program, by their first word.
 const EXAMPLES: &[&str] = &[
     "validate site/",
@@ -95,25 +102,32 @@ pub fn with_examples(program: Command) -> Command {
     })
 }
 
-/// Lists the commands of the program in groups. clap has groups for options only.
+/// Lists all commands of the program in groups. clap has groups for options only.
 pub fn grouped(program: Command) -> Command {
-    let (header, mut groups) = (*program.get_styles().get_header(), GROUPS.map(|_| Vec::new()));
-    for command in program.get_subcommands().filter(|command| !command.is_hide_set()) {
-        let place = |(group, (_, names)): (usize, &(&str, &str))| {
-            Some((group, names.split(' ').position(|name| name == command.get_name())?))
-        };
-        let (group, position) = GROUPS.iter().enumerate().find_map(place).unwrap_or((GROUPS.len() - 1, usize::MAX));
-        groups[group].push((position, command));
-    }
+    listing(program, &GROUPS)
+}
+
+/// Lists only the commands of the main job.
+pub fn brief(program: Command) -> Command {
+    listing(program, &MAIN_GROUPS).after_help(None)
+}
+
+fn listing(program: Command, groups: &[(&str, &str)]) -> Command {
+    let header = *program.get_styles().get_header();
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
-    for ((title, _), commands) in GROUPS.iter().zip(&mut groups) {
-        commands.sort_by_key(|(position, _)| *position);
+    for (title, names) in groups {
         let _ = writeln!(template, "\n{header}{title}:{header:#}");
-        for (_, command) in commands {
+        for command in names.split(' ').filter_map(|name| program.find_subcommand(name)) {
             let about = command.get_about().map(ToString::to_string).unwrap_or_default();
             let aliases: String = command.get_visible_aliases().flat_map(|alias| [" [alias: ", alias, "]"]).collect();
             let _ = writeln!(template, "  {:<12} {about}{aliases}", command.get_name());
         }
+    }
+    let others = program.get_subcommands().filter(|it| {
+        !it.is_hide_set() && GROUPS.iter().all(|(_, names)| names.split(' ').all(|name| name != it.get_name()))
+    });
+    for command in others.filter(|_| groups == GROUPS) {
+        let _ = writeln!(template, "  {:<12} {}", command.get_name(), command.get_about().cloned().unwrap_or_default());
     }
     program.help_template(format!("{template}\n{header}Options:{header:#}\n{{options}}{{after-help}}"))
 }

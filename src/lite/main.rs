@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use seedbed_terminal::usage;
 
 use seedbed_lite::command::ManifestVerb;
 use seedbed_lite::global::Global;
@@ -41,7 +42,11 @@ enum LiteVerb {
 fn main() -> ExitCode {
     process::report_panics();
     program::declare_name(PROGRAM);
-    let matches = with_list_options(LiteCommandLine::command()).try_get_matches();
+    let matches = usage::matches(
+        &Vec::from_iter(std::env::args_os()),
+        &|| with_list_options(LiteCommandLine::command()),
+        |all| all,
+    );
     match matches.and_then(|matches| Ok((Global::of(&matches)?, LiteVerb::from_arg_matches(&matches)?))) {
         Ok((global, verb)) => {
             global.run(tokio::runtime::Builder::new_current_thread(), async |session| run(&verb, session).await).into()

@@ -8,4 +8,5 @@ pub mod options;
 pub mod process;
 pub mod remote_hints;
 pub mod screen;
+pub mod usage;
 mod vars_file;

@@ -105,10 +105,10 @@ struct AddArgs {
     #[arg(long = "ref", value_name = "NAME", requires = "git")]
     reference: Option<String>,
     /// Accept only commits that are signed by a key of this allowed signers file (see ssh-keygen); its text is stored
-    #[arg(long, value_name = "KEYS", requires = "git")]
+    #[arg(long, value_name = "FILE", requires = "git")]
     verify_signatures: Option<PathBuf>,
     /// A subdirectory to apply as an overlay; may be given several times, the base first
-    #[arg(long = "layer", visible_alias = "overlay", value_name = "DIR")]
+    #[arg(long = "overlay", visible_alias = "layer", value_name = "DIR")]
     layers: Vec<String>,
     /// A value for ${NAME}; without any, ${ is plain text
     #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable)]
@@ -174,8 +174,8 @@ struct Limits {
     /// Whether members repair its objects when they change on their hosts: on, or off to only report it
     #[arg(long, value_name = "WHETHER", value_parser = ["on", "off"])]
     heal: Option<String>,
-    /// Roll changes out in waves of members, as in 1 or node1,25%; '' for all at once
-    #[arg(long, value_name = "WAVES")]
+    /// Roll changes out in waves of members: one by one, or as in node1,25%; '' for all at once
+    #[arg(long, value_name = "WAVES", num_args = 0..=1, default_missing_value = "1")]
     canary: Option<String>,
     /// With --canary: stop the rollout when more than this many members have failed
     #[arg(long, value_name = "N")]

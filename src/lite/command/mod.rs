@@ -28,6 +28,7 @@ pub enum ManifestVerb {
     /// Check manifests without any daemon
     Validate(validate::ValidateAgainstArgs),
     /// Show what an apply would change
+    #[command(alias = "diff")]
     Plan(plan::PlanArgs),
     /// Bring the cluster to the state that manifests declare
     Apply(Box<apply::ApplyArgs>),

@@ -234,6 +234,7 @@ impl SchemaError<'_, '_> {
         let finding = Code::WrongFieldType.error(format!("{what} must be {wanted}, not {found}")).at(self.place());
         match (wanted, found) {
             ("a list", "a mapping") => finding.helping("start each entry with a dash: `- name: NAME`"),
+            ("a number", "text") => finding.helping("write the number without quotes"),
             ("a mapping", "a list") => finding.helping("write `key: value` without dashes"),
             ("a mapping", _) if self.path.is_empty() => {
                 finding.helping("a manifest starts with sections such as `storage_pools:` or `cluster:`")
