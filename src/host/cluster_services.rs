@@ -49,6 +49,11 @@ pub trait Retirements: Send + Sync {
     /// # Errors
     /// When the state cannot be read.
     fn place(&self, key: &Key, uid: Revision, request: Option<Revision>) -> Result<Option<DesiredVolume>, HostError>;
+
+    /// Whether a change of the object may still be rolled back automatically.
+    fn is_on_trial(&self, _key: &Key) -> bool {
+        false
+    }
 }
 
 impl Retirements for NoSource {

@@ -95,6 +95,19 @@ fn the_client_rolls_back_a_failed_trial_with_its_files() {
 }
 
 #[test]
+fn a_rejected_set_shows_in_status_until_another_one_is_applied() {
+    with(|server| {
+        server.import_image("tiny");
+        for (text, applied, status) in [("good", 0, 0), ("bad", 1, 4), ("good", 0, 0)] {
+            server.write("set.yaml", &site(text, ""));
+            server.seedbed(applied, "watch set.yaml --once --rollback");
+            assert_eq!(server.seedbed(status, "status").contains("it was rolled back"), status == 4);
+            assert!(!server.seedbed(0, "export").contains("sources:"));
+        }
+    });
+}
+
+#[test]
 fn ports_are_probed_from_inside() {
     with(|server| {
         server.import_image("tiny");

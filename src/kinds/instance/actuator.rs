@@ -100,7 +100,7 @@ impl Actuator<MemberServices> for InstanceActuator {
             stability: host.containers.stability(&name),
             shared_hwaddr: if may_share { addresses::shared_hwaddr(host, &name).await } else { None },
             pending_files: if power == Power::Running {
-                MemberFiles::new(host, local, &volume.id).pending().await
+                MemberFiles::new(member, local, &volume.id).pending().await
             } else {
                 None
             },
@@ -166,7 +166,7 @@ impl Actuator<MemberServices> for InstanceActuator {
             }
             Step::Reserve(wanted) => addresses::reserve(host, &machine_name(&local.key), wanted).await,
             Step::Container(ContainerStep::Start) => start(member, local).await,
-            Step::Files(_) => MemberFiles::new(host, local, &findable(local).root).while_running().await,
+            Step::Files(_) => MemberFiles::new(member, local, &findable(local).root).while_running().await,
             Step::AwaitOthers => match cluster.prerequisites.unmet(&local.key, &local.spec.after).await? {
                 Some(cause) => Err(HostError::transient("start it", ReasonCode::AwaitsOthers, cause)),
                 None => Ok(()),
@@ -238,7 +238,7 @@ impl Actuator<MemberServices> for InstanceActuator {
 }
 
 async fn start(
-    MemberServices { host, cluster }: &MemberServices,
+    member @ MemberServices { host, cluster }: &MemberServices,
     local: &Local<InstanceSpec>,
 ) -> Result<(), HostError> {
     // The machine itself refuses a start under a lease that has ended.
@@ -251,7 +251,7 @@ async fn start(
     check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
     await_restored_volumes(host, local).await?;
     let container = findable(local);
-    let files = MemberFiles::new(host, local, &container.root);
+    let files = MemberFiles::new(member, local, &container.root);
     templates::apply(host, local, &container).await?;
     files.before_start().await?;
     host.containers.act(&container, &ContainerStep::Start).await?;

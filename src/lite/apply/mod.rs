@@ -20,4 +20,4 @@ pub use commit::{Done, commit, execute, report, wait_for};
 pub use invocation::{ApplySelection, How, Invocation};
 pub use plan::{barred, plan, text, whole};
 pub use secrets::{resolved, resolver};
-pub use trial::RollbackArgs;
+pub use trial::{RollbackArgs, rollback_warnings};

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::invocation::Invocation;
 use super::refusal::refused;
+use super::trial::rollback_warnings;
 use crate::duration;
 use crate::remote::with_remote_hints;
 use crate::session::Session;
@@ -53,8 +54,7 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
             Ok(mut plan) => {
                 plan.notes.extend_from_slice(&invocation.reference_notes);
                 plan.notes.extend_from_slice(&invocation.not_in_force);
-                let warnings = invocation.rollback.or(invocation.confirm).map(|_| plan.rollback_warnings(false));
-                plan.notes.extend(warnings.unwrap_or_default());
+                plan.notes.extend(rollback_warnings(&plan, invocation, session));
                 return Ok(plan);
             }
         }

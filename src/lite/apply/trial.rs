@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use clap::Args;
+use seedbed_model::{Finding, Revision};
+use seedbed_plan::{Plan, TrialLosses};
 use seedbed_sync::TargetError;
 
+use super::invocation::Invocation;
 use crate::session::{Session, failure};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_model::Revision;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -30,6 +32,15 @@ impl RollbackArgs {
     pub fn time(&self) -> Option<Duration> {
         self.rollback
     }
+}
+
+/// The warnings for a plan that may be rolled back.
+pub fn rollback_warnings(plan: &Plan, invocation: &Invocation, session: &Session) -> Vec<Finding> {
+    let losses = if session.lxd().is_some() { TrialLosses::Roots } else { TrialLosses::AsPlanned };
+    let mut all =
+        invocation.rollback.or(invocation.confirm).map(|_| plan.rollback_warnings(losses)).unwrap_or_default();
+    all.extend(invocation.rollback.into_iter().flat_map(|time| plan.too_slow_for(time, &invocation.desired)));
+    all
 }
 
 /// Waits until the apply with this revision has passed its trial.

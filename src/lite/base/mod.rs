@@ -6,6 +6,7 @@ mod revision;
 use std::path::Path;
 
 use clap::Args;
+use seedbed_plan::{BaseComparison, Mode, Plan, TrialLosses};
 
 use crate::apply::{Invocation, resolved};
 use crate::session::Session;
@@ -13,7 +14,6 @@ use crate::validate::DialectName;
 use revision::CheckedOutRevision;
 use seedbed_manifest::{Dialect, Options};
 use seedbed_model::{Code, Desired, Finding, Severity};
-use seedbed_plan::{BaseComparison, Mode, Plan};
 use seedbed_sync::reference_notes;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -85,7 +85,7 @@ impl BaseArgs {
             is_for_lxd: self.other_product().is_some(),
         };
         let mut plan = comparison.plan().map_err(|errors| invalid(name, revision.as_ref(), &errors))?;
-        notes.extend(invocation.rollback.iter().flat_map(|_| plan.rollback_warnings(true)));
+        notes.extend(invocation.rollback.iter().flat_map(|_| plan.rollback_warnings(TrialLosses::Nothing)));
         plan.notes.splice(0..0, notes);
         Ok(Some(plan))
     }

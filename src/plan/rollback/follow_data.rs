@@ -160,7 +160,7 @@ impl DisplacedData<'_> {
         {
             return remaining(format!("it stays on {member}, where its data is; to move it back, apply its manifest"));
         }
-        let why = format!("it keeps the name {key}, and the keys and devices that were added to it");
+        let why = format!("it keeps the name {key}");
         remaining(why).filter(|_| key.name != was.key.name)
     }
 }

@@ -1,5 +1,6 @@
 //! The history of applies, and plans that revert them.
 
+mod added_entries;
 pub mod applied_changes;
 pub mod commit_confirm;
 mod follow_data;
@@ -13,6 +14,6 @@ pub mod remainder;
 pub mod revert;
 mod suspension;
 pub mod three_way;
-mod trial;
+pub mod trial;
 pub mod undo;
 pub mod witnesses;

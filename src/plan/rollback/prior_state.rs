@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::added_entries::AddedEntry;
 use super::history::renames;
 use crate::export::declare;
 use crate::kept::roots::replacing_declaration;
@@ -19,12 +20,14 @@ pub struct PriorState {
     pub(super) objects: BTreeMap<Key, Option<Object>>,
     /// For each key that the applies have renamed an object to, the key that it had before them.
     pub(super) earlier_keys: BTreeMap<Key, Key>,
+    /// What the applies are known to have added to each object.
+    pub(super) added: BTreeMap<Key, Vec<AddedEntry>>,
 }
 
 impl PriorState {
     /// The state before all of these applies, which are in chronological order.
     pub fn before(applies: impl IntoIterator<Item = PriorObjects>) -> Self {
-        let Self { mut objects, mut earlier_keys } = Self::default();
+        let Self { mut objects, mut earlier_keys, added } = Self::default();
         for apply in applies {
             for (earlier, new) in renames(&apply) {
                 let first = earlier_keys.remove(&earlier).unwrap_or(earlier);
@@ -37,7 +40,7 @@ impl PriorState {
                 objects.entry(key).or_insert(object);
             }
         }
-        Self { objects, earlier_keys }
+        Self { objects, earlier_keys, added }
     }
 
     /// The previous object, or `Some(None)` when it did not exist; `None` when none of the applies changed it.
@@ -87,6 +90,7 @@ impl PriorState {
         Self {
             objects: some.map(|(key, object)| (key.clone(), object.clone())).collect_map(),
             earlier_keys: self.earlier_keys.clone(),
+            added: self.added.clone(),
         }
     }
 
@@ -117,6 +121,7 @@ impl PriorState {
         let declared = previous.map(|(key, object)| {
             let mut declared: Declared = declare(object);
             declared.members.retain(|member, _| member.is_every() || members.contains(member));
+            self.added.get(&key).into_iter().flatten().for_each(|it| it.unset(&mut declared.spec));
             let kept = [RESTART, SECRETS, SPREAD].into_iter().filter(|directive| directives::has(&key, directive));
             declared
                 .spec

@@ -45,13 +45,15 @@ pub fn of(plan: &Plan, past: &PriorState, state: &ClusterState) -> Vec<Remaining
         RemainingChange { key, why }
     });
     let rebuilt = past.existing().filter_map(|was| {
-let (root, change) = (roots::of_version(was, state)?, plan.changes.iter().find(|it| it.key == was.key));
-let returns = change.is_some_and(|it| it.all_kept_data().any(|id| id == root.id())) || root.kept.stage == KeptStage::Restoring;
-let is_missed = change.is_some_and(|it| it.is_rebuild()) || roots::replaced_by_apply(was, state).is_some();
-let (member, id) = (&root.kept.member, root.id());
-let why = format!("its root is new from its image, because its earlier root is on {member}; for a copy of that: seedbed kept restore {id} --as NAME");
-(is_missed && !returns).then(|| RemainingChange { key: was.key.clone(), why })
-});
+        let (root, change) = (roots::of_version(was, state)?, plan.changes.iter().find(|it| it.key == was.key));
+        let returns = change.is_some_and(|it| it.all_kept_data().any(|id| id == root.id()))
+            || root.kept.stage == KeptStage::Restoring;
+        let is_missed = change.is_some_and(|it| it.is_rebuild()) || roots::replaced_by_apply(was, state).is_some();
+        let (member, id) = (&root.kept.member, root.id());
+        let why = format!("its root is new from its image, because its earlier root is on {member}");
+        let why = format!("{why}; for a copy of that: seedbed kept restore {id} --as NAME");
+        (is_missed && !returns).then(|| RemainingChange { key: was.key.clone(), why })
+    });
     empty.chain(rebuilt).chain(pools).chain(files_on_volumes(plan, state)).collect()
 }
 

@@ -17,8 +17,8 @@ use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::{self as kinds, Prune};
 use seedbed_model::{
-    ClusterState, Code, ConditionState, Finding, Key, MemberName, Object, PartialState, Phase, Placement, ReadSet,
-    ReasonCode, printable,
+    ClusterState, Code, ConditionState, Desired, Finding, Key, MemberName, Object, PartialState, Phase, Placement,
+    ReadSet, ReasonCode, printable,
 };
 
 /// How far an object of a trial is. The worst one decides.
@@ -136,20 +136,48 @@ fn of_object(object: &Object, trial: &Trial, lacks_inherited: bool) -> TrialProg
     of_members.filter(|_| object.phase != Phase::Deleting).max().unwrap_or(TrialProgress::Done)
 }
 
+/// The data that an apply destroys before its verdict.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum TrialLosses {
+    /// None: the cluster retires it.
+    Nothing,
+    /// Rebuilt roots. On LXD and Incus, deletions follow the verdict.
+    Roots,
+    /// All that the plan does not say is kept.
+    AsPlanned,
+}
+
 impl Plan {
-    /// A warning for each change that a rollback cannot undo. The cluster `keeps_data` for it, or its consequences say so.
+    /// A warning for each changed instance that cannot pass a trial of this `time`.
     #[doc(hidden)]
-    pub fn rollback_warnings(&self, keeps_data: bool) -> Vec<Finding> {
+    pub fn too_slow_for(&self, time: Duration, desired: &Desired) -> Vec<Finding> {
+        let warning = |PlannedChange { key, .. }: &PlannedChange| {
+            let check = HealthCheck::of(&desired.objects.get(key)?.spec).policy().ok()??;
+            let text = format!(
+                "{key} cannot pass the trial: its `min_healthy` takes {} s, and the trial ends after {} s",
+                check.min_healthy.as_secs(),
+                time.as_secs()
+            );
+            (check.min_healthy >= time)
+                .then(|| Code::NoRollback.warning(text).helping("allow more time with --rollback=TIME"))
+        };
+        self.changes.iter().filter_map(warning).collect()
+    }
+
+    /// A warning for each change that a rollback cannot undo.
+    #[doc(hidden)]
+    pub fn rollback_warnings(&self, losses: TrialLosses) -> Vec<Finding> {
         let warning = |change: &PlannedChange| {
             let kind = kinds::of(&change.key)?;
             let may_hold_data = kind.handling().prune == Prune::UntilMade && kind.placement_policy().is_chosen();
-            let is_kept = keeps_data || self.consequences.iter().any(|it| it.key == change.key && it.kept_ms.is_some());
+            let is_kept = losses == TrialLosses::Nothing
+                || self.consequences.iter().any(|it| it.key == change.key && it.kept_ms.is_some());
             let text = match change.action {
                 Action::Update | Action::Delete if is_kept => return None,
                 _ if change.is_rebuild() => {
                     "would rebuild it from the earlier image, without the files of its present root"
                 }
-                Action::Delete if may_hold_data => "cannot restore it",
+                Action::Delete if may_hold_data && losses != TrialLosses::Roots => "cannot restore it",
                 Action::Create if may_hold_data => "keeps it, because it may contain data by then",
                 _ => return None,
             };

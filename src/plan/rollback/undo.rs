@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::added_entries::AddedEntry;
 use super::history::renames;
 use super::prior_state::PriorState;
 use super::remainder::Rollback;
@@ -12,6 +13,7 @@ use super::revert::revert_with_subjects;
 use super::three_way::merged;
 use super::{follow_data, refusals, remainder};
 use crate::context::{Context, HostedBy};
+use crate::headline::some_of;
 use crate::kept::restore::reattached;
 use seedbed_kinds::data::{DataId, KeptRecord, LossCause};
 use seedbed_kinds::follow_up::FollowUp;
@@ -145,6 +147,7 @@ impl Undo {
             self.past.take(&key);
             left.push(RemainingChange { key, why: "it was deleted with its data".to_owned() });
         }
+        left.extend(self.remove_added(state));
         let why = "its earlier state is not in the history";
         left.extend(terms.unknown.iter().map(|key| RemainingChange { key: key.clone(), why: why.to_owned() }));
         (self.past, left)
@@ -162,6 +165,27 @@ impl Undo {
         rng: &mut dyn Rng,
     ) -> Result<(Rollback, bool), Vec<Finding>> {
         reach(self.target(terms, state), HostedBy::Seedbed, state, context, rng)
+    }
+
+    /// Notes the [`AddedEntry`]s that the applies have written. Returns those that a person may have added as well as a merge.
+    fn remove_added(&mut self, state: &ClusterState) -> Vec<RemainingChange> {
+        let mut left = Vec::new();
+        for target in self.past.objects.values().flatten() {
+            let (key, Some(now)) = (&target.key, state.get(self.past.last_key(&target.key))) else { continue };
+            let mut added = AddedEntry::all(target, now);
+            if added.is_empty() {
+                continue;
+            }
+            if let Some(changes) = self.changes.get(&self.subject(key, Some(target))) {
+                added.retain(|entry| changes.iter().flat_map(|it| &it.wrote.content).any(|it| entry.is_in(&it.spec)));
+                self.past.added.insert(key.clone(), added);
+            } else if now.applied == target.applied {
+                let names = some_of(added.into_iter().map(|it| it.name));
+                let why = format!("it keeps {names}, which a merge or a person has added; remove that by hand");
+                left.push(RemainingChange { key: key.clone(), why });
+            }
+        }
+        left
     }
 
     fn subject(&self, key: &Key, was: Option<&Object>) -> UndoSubject {

@@ -34,7 +34,7 @@ pub struct PastApply {
     pub is_unfinished: bool,
     /// Whether it has changed no declaration, and only brought objects back to theirs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_repair: bool,
+    pub is_repair: bool,
     /// How often the same repair was made, if more than once. The revision and the time are those of the last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     times: Option<u64>,

@@ -21,7 +21,9 @@ use crate::records::undo::{self, HistoryKey};
 use crate::snapshot::ServerSnapshot;
 use crate::{planning, state};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::PriorObjects;
+use seedbed_kinds::source::SourceKind;
 use seedbed_model::{ClusterState, Code, Finding, Key, Revision, Severity};
 use seedbed_plan::{Action, Plan, PlannedChange, effective};
 use seedbed_sync::{TargetError, TargetErrorKind};
@@ -83,6 +85,11 @@ async fn roll_back(
         for key in tried.all.iter().filter(is_undone) {
             inventory.failures.remove(&key.to_string());
             inventory.set_service(key, ServiceRecord { awaits_health: false, ..inventory.service(key) });
+        }
+        if let Some(source) = &failed.sync_policy.source {
+            let message = format!("it was rolled back: {}", without_values(&cause.message, None));
+            let failure = ApplyFailure { at: after.at, message, source: Some(source.clone()), generation: None };
+            inventory.failures.insert(SourceKind::key(source).to_string(), failure);
         }
         reply.notes.retain(|it| it.code == Code::NoRollback);
         link.store(&inventory.text()).await.map(|()| reply.notes)
@@ -250,7 +257,13 @@ async fn write_steps(
         let ending =
             if progress.failed.is_empty() && ended.is_ok() { ApplyEnding::Complete } else { ApplyEnding::Failed };
         inventory.journal.iter_mut().for_each(|journal| journal.apply.end(ending));
-        inventory.failures.retain(|key, failure| !is_superseded(key, failure, request));
+        // A repair restores the earlier set, so the newest one stays rejected.
+        let is_repair = trial.is_none() && inventory.journal.as_ref().is_some_and(|it| it.apply.is_repair);
+        let rejected =
+            request.sync_policy.source.as_deref().filter(|_| is_repair).map(|it| SourceKind::key(it).to_string());
+        inventory
+            .failures
+            .retain(|key, failure| rejected.as_ref() == Some(key) || !is_superseded(key, failure, request));
     }
     let after = link.snapshot_after(ServerSnapshot { inventory: stored, ..before }, &planning::keys(plan)).await;
     // Without an answer the journal stays open, and the next reader settles it.

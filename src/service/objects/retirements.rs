@@ -2,7 +2,9 @@
 
 use crate::replica::Replica;
 use seedbed_host::{DesiredVolume, HostError, Retirements};
-use seedbed_kinds::data::{KeptData, KeptRecord};
+use seedbed_kinds::data::{KeptData, KeptRecord, open_applies};
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::tables::level::RETIRING;
 use seedbed_model::{Key, MemberName, ReadSet, ReasonCode, Revision};
 
@@ -12,6 +14,13 @@ pub fn retires(replica: &Replica) -> bool {
 }
 
 impl Retirements for Replica {
+    fn is_on_trial(&self, key: &Key) -> bool {
+        let reads =
+            ReadSet { kinds: [Trial::KIND.into(), PendingConfirmation::KIND.into()].into(), ..ReadSet::default() };
+        retires(self)
+            && !self.store().part(&|_| reads.clone()).is_ok_and(|state| open_applies(&state, Some(key)).is_empty())
+    }
+
     fn place(&self, key: &Key, uid: Revision, request: Option<Revision>) -> Result<Option<DesiredVolume>, HostError> {
         let reads = ReadSet { keys: [key.clone()].into(), kinds: [KeptData::KIND.into()].into(), ..ReadSet::default() };
         let unreadable = |cause| HostError::transient("read whether its data is kept", ReasonCode::Unreadable, cause);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seedbed_plan::{Occasion, Plan, PlanPart, PlannedChange, TrialLosses};
 use tokio::time::Instant;
 
 use super::make::{self, PlanOptions};
@@ -19,7 +20,6 @@ use crate::telemetry::traces::TracedApply;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history;
 use seedbed_model::{ClusterState, Desired, Finding, Key, Revision, Timestamp, Write};
-use seedbed_plan::{Occasion, Plan, PlanPart, PlannedChange};
 
 /// The caller and the conditions of an apply.
 #[derive(Clone, Copy, Debug)]
@@ -69,7 +69,11 @@ pub async fn apply(
 ) -> Result<ApplyOutcome, ApiError> {
     let declared = desired.objects.get(&Key::server()).map(|declared| declared.of(&server.replica.node().name));
     let ports = MovedPorts::open_declared(server, declared.as_ref()).await?;
-    let plan = || make::planned(&server.replica, desired, plan, options.expect);
+    let plan = || {
+        let (mut plan, state) = make::planned(&server.replica, desired, plan, options.expect)?;
+        plan.notes.extend(options.trial.map(|it| plan.too_slow_for(it.time, desired)).unwrap_or_default());
+        Ok((plan, state))
+    };
     let outcome = commit_plan(server, &shown::first(shown, &plan), options).await;
     MovedPorts::finish(ports, outcome).await
 }
@@ -156,8 +160,8 @@ impl Decide for PlanCommit<'_> {
             self.parts = parts;
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
-        let mut warnings =
-            self.options.trial.map(|_| plan.rollback_warnings(retires(&self.server.replica))).unwrap_or_default();
+        let early = if retires(&self.server.replica) { TrialLosses::Nothing } else { TrialLosses::AsPlanned };
+        let mut warnings = self.options.trial.map(|_| plan.rollback_warnings(early)).unwrap_or_default();
         warnings.extend(trial::interruptions(&self.server.replica, &plan, self.options.trial.map(|it| it.source)));
         let losses = plan.losses(&state);
         plan.move_changes_into(&mut write);

@@ -108,10 +108,37 @@ fn a_file_that_was_too_large_to_save_is_not_called_rolled_back() {
     with_image(|lab| {
         let back = apply(lab, &site("/a: {content: a}"), &[]);
         lab.sh(0, "head -c 513K /dev/zero >large; seedbed file push large web/large", &[]);
+        submit(lab, (1, "apply --rollback"), &site("/large: {content: b}"), &["was rolled back", "replace /large"]);
+        lab.sh(0, "seedbed file pull web/large - | cmp large", &[]);
         apply(lab, &site("/a: {content: b}, /large: {content: b}"), &[]);
         lab.sh(4, &back, &["roll back /large", "512 KiB"]);
         assert_eq!(pull(lab, "web/a"), "a");
         apply(lab, &site("/large: {content: '', apply: if-not-present}"), &[]);
+    });
+}
+
+#[test]
+fn a_trial_that_is_shorter_than_min_healthy_gets_a_warning() {
+    with_image(|lab| {
+        let site = "instances: [{name: web, image: box, state: running, health: {tcp: 80, min_healthy: 1m30s}}]";
+        submit(lab, (1, "apply --rollback 1s"), site, &["cannot pass the trial", "takes 90 s"]);
+    });
+}
+
+#[test]
+fn a_rollback_removes_what_a_merge_has_added_or_says_that_it_stays() {
+    with_image(|lab| {
+        let back = apply(lab, &site("/a: {content: a}"), &[]);
+        let more = "instances: [{name: web, config: {user.merged: x}, devices: {merged: {type: none}}, files: {/merged: {content: x}}}]";
+        submit(lab, (0, "apply --merge --confirm 10m"), more, &[]);
+        let shown = lab.sh(
+            0,
+            "seedbed config set web user.own=1; seedbed confirm --revert >/dev/null 2>&1; seedbed export",
+            &["user.own"],
+        );
+        assert!(!shown.contains("merged"), "{shown}");
+        submit(lab, (0, "apply --merge"), more, &[]);
+        lab.sh(0, &back, &["it keeps user.merged"]);
     });
 }
 

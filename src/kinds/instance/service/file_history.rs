@@ -105,6 +105,11 @@ impl PathHistory {
         self.saved.push((self.control, content));
     }
 
+    /// Whether the last content was too large to be saved.
+    pub fn is_incomplete(&self) -> bool {
+        self.saved.last().is_some_and(|(_, it)| *it == SavedContent::TooLarge)
+    }
+
     /// The content that a rollback to this declaration restores.
     pub fn to_restore(&self, file: Option<&DeclaredFile>) -> Option<SavedContent> {
         let saved = match (self.control, file) {

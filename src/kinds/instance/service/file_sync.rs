@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seedbed_model::Config;
+use seedbed_model::{Config, ReasonCode};
 
 use tokio::time::{sleep, timeout};
 
@@ -163,6 +163,16 @@ impl FileSync<'_> {
             writes.extend(content.map(|it| (path, it)));
         }
         [&mut before.history, &mut next].into_iter().for_each(|all| trim(all, &saved));
+        if let Some(path) =
+            saved.iter().find(|path| writes.contains_key(*path) && before.history[*path].is_incomplete())
+            && stored.is_some_and(|it| !it.is_new)
+            && self.guest.is_on_trial()
+        {
+            let cause =
+                format!("a rollback could not restore it: an instance saves at most {} KiB", SAVED_BYTES_MAX >> 10);
+            let refusal = HostError::permanent(format!("replace {path}"), ReasonCode::SourceGone, cause);
+            return Err(refusal.hinting("delete the file first, or apply it without --rollback and --confirm"));
+        }
         before.record = before.record.before_writing(files, &Vec::from_iter(writes.keys().cloned()));
         Ok(FileWork { writes, after: SyncRecord { history: next, is_new: false, ..before.clone() }, before })
     }

@@ -41,6 +41,11 @@ pub trait Guest: Sync {
     /// Stores the record where the next attempt finds it.
     fn save<'a>(&'a self, record: &'a SyncRecord) -> HostFuture<'a, ()>;
 
+    /// Whether the change may still be rolled back automatically, from that record.
+    fn is_on_trial(&self) -> bool {
+        false
+    }
+
     /// The bits of a mode that it reports and sets.
     fn mode_bits(&self) -> u32 {
         0o7777

@@ -2,6 +2,10 @@
 
 use std::io::Cursor;
 
+use seedbed_host::{
+    FileAttributes, FoundContent, FoundFile, Host, HostError, HostFuture, MemberServices, MetadataFile, NewContent,
+    NewFile, Retirements, Stability, VolumeId,
+};
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt as _;
 
@@ -13,10 +17,6 @@ use super::output;
 use crate::Local;
 use crate::instance::{InstanceSpec, expand, machine_name};
 use seedbed_host::health::run_command;
-use seedbed_host::{
-    FileAttributes, FoundContent, FoundFile, Host, HostError, HostFuture, MetadataFile, NewContent, NewFile, Stability,
-    VolumeId,
-};
 use seedbed_model::{ReasonCode, Revision};
 
 /// The record as it is kept beside the root. A copy of the root has it too, and must not act on it.
@@ -33,11 +33,16 @@ pub struct MemberFiles<'a> {
     local: &'a Local<InstanceSpec>,
     root: &'a VolumeId,
     name: String,
+    retirements: &'a dyn Retirements,
 }
 
 impl<'a> MemberFiles<'a> {
-    pub fn new(host: &'a Host, local: &'a Local<InstanceSpec>, root: &'a VolumeId) -> Self {
-        Self { host, local, root, name: machine_name(&local.key) }
+    pub fn new(
+        MemberServices { host, cluster }: &'a MemberServices,
+        local: &'a Local<InstanceSpec>,
+        root: &'a VolumeId,
+    ) -> Self {
+        Self { host, local, root, name: machine_name(&local.key), retirements: cluster.retirements.as_ref() }
     }
 
     /// See [`FileSync::pending`]. An instance that waits for its turn has nothing to do.
@@ -118,6 +123,10 @@ impl<'a> MemberFiles<'a> {
 }
 
 impl Guest for MemberFiles<'_> {
+    fn is_on_trial(&self) -> bool {
+        self.retirements.is_on_trial(&self.local.key)
+    }
+
     fn read<'a>(&'a self, path: &'a str, bytes_max: usize) -> HostFuture<'a, Option<SavedContent>> {
         Box::pin(async move {
             let FoundFile { attributes: FileAttributes { uid, gid, mode, .. }, content } =

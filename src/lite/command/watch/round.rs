@@ -217,7 +217,7 @@ impl<'a> Watcher<'a> {
             }
         };
         plan.notes.extend_from_slice(&invocation.not_in_force);
-        plan.notes.extend(invocation.rollback.map(|_| plan.rollback_warnings(false)).unwrap_or_default());
+        plan.notes.extend(apply::rollback_warnings(&plan, &invocation, session));
         let is_worth_showing = !plan.is_empty() || apply::not_in_force::remark(&plan, session).is_some();
         if !screen.format.is_for_programs() && is_worth_showing && plan.digest != shown_plan {
             screen.write(&apply::text(&plan, &invocation.title, screen))?;
