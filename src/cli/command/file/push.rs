@@ -58,11 +58,16 @@ pub async fn run(args: &PushArgs, session: &Session) -> Result<(), Failure> {
     }
     for source in sources {
         let source = PathBuf::from(source);
-        let name = source.canonicalize().ok().and_then(|path| Some(path.file_name()?.to_string_lossy().into_owned()));
-        let to = if is_directory { to.join(&name.unwrap_or_default()) } else { to.clone() };
+        let to = if is_directory { to.join(&name_of(&source)) } else { to.clone() };
         push(args, session, source, to).await?;
     }
     Ok(())
+}
+
+/// The name that a source gets in a directory. A symlink keeps its own; only `.` and `..` are resolved.
+fn name_of(source: &Path) -> String {
+    let last = |path: &Path| path.file_name().map(|name| name.to_string_lossy().into_owned());
+    last(source).or_else(|| last(&source.canonicalize().ok()?)).unwrap_or_default()
 }
 
 async fn make_directories(args: &PushArgs, session: &Session, to: &Inside, is_whole: bool) -> Result<(), Failure> {
@@ -129,4 +134,18 @@ async fn send(
 
 fn here(path: &Path, cause: &std::io::Error) -> Failure {
     Failure::because(format!("read {}", path.display()), cause)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_symlink_is_pushed_under_its_own_name() {
+        let dir = tempfile::tempdir().expect("a directory");
+        fs::create_dir_all(dir.path().join("v3/below")).expect("directories");
+        std::os::unix::fs::symlink("v3", dir.path().join("current")).expect("a link");
+        assert_eq!(name_of(&dir.path().join("current")), "current");
+        assert_eq!(name_of(&dir.path().join("v3/below/..")), "v3");
+    }
 }
