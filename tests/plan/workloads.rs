@@ -169,6 +169,18 @@ fn a_removal_that_looks_like_a_rename_or_a_move_is_refused_with_a_hint() {
 }
 
 #[test]
+fn a_rename_with_other_changes_gets_a_note() {
+    let (mut world, sync_policy) = with_source();
+    applied(&mut world, &sync_policy, SITE);
+    for (to, expected) in [("name: other", 1), ("name: other, renamed_from: ''", 0)] {
+        let site = SITE.replace("name: db", to).replace("/, pool: data", "/, pool: fast");
+        let plan = world.plan_as(&sync_policy, &manifest(&site), Mode::Declarative).expect(to);
+        let notes = plan.notes.iter().filter(|it| it.code == "SB078" && it.message.ends_with("renamed_from: db"));
+        assert_eq!(notes.count(), expected, "{:?}", plan.notes);
+    }
+}
+
+#[test]
 fn every_deletion_of_data_is_named_and_counted() {
     let (mut world, sync_policy) = with_source();
     applied(&mut world, &sync_policy, SITE);

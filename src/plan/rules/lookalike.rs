@@ -9,7 +9,7 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::holds_data;
 use seedbed_kinds::directives::{REBUILD, RENAMED_FROM, RESTART, SECRETS};
 use seedbed_kinds::{self as kinds, Kind};
-use seedbed_model::{Change, Code, Finding, Key, Object, Put, Spec};
+use seedbed_model::{Change, Code, Finding, Key, Object, Put, Severity, Spec};
 
 /// Declared fields that say nothing of what an object is.
 const INCIDENTAL: [&str; 7] = ["description", "state", REBUILD, RESTART, SECRETS, APPLIED_HERE, APPLIED_MEMBERS];
@@ -36,6 +36,33 @@ pub fn check<'a>(
         Some(Finding { place: planned.at.clone(), ..finding })
     };
     undeclared.filter_map(finding).collect()
+}
+
+/// A note for each `pruned` object with data while one of its kind is created in its project. That may be a rename with other
+/// changes, which [`check`] cannot tell from a replacement.
+pub fn notes<'a>(
+    pruned: impl Iterator<Item = &'a Object>,
+    changes: &[(PlannedChange, Change)],
+    wanted: &WantedObjects<'_>,
+) -> Vec<Finding> {
+    let note = |old: &Object| {
+        let key = &old.key;
+        let (new, _) = changes.iter().find(|(new, _)| {
+            new.action == Action::Create
+                && new.kept_data().is_none()
+                && new.key.kind == key.kind
+                && new.key.project == key.project
+                && new.key.name != key.name
+                && wanted.get(&new.key).is_some_and(|it| !it.spec.0.contains_key(RENAMED_FROM))
+        })?;
+        let text = format!(
+            "{} does not get the data of {key}, which is pruned; if this is a rename, add: renamed_from: {}",
+            new.key,
+            earlier_name(key)
+        );
+        Some(Finding { severity: Severity::Note, place: new.at.clone(), ..Code::LikelyRename.warning(text) })
+    };
+    pruned.filter(|old| holds_data(old)).filter_map(note).collect()
 }
 
 fn resembles(old: &Object, new: &Put) -> bool {

@@ -83,6 +83,7 @@ pub fn prune(
     if pruned.len() > deletes_max {
         return Err(vec![too_many(source, &pruned, deletes_max, input.hosts)]);
     }
+    notes.extend(lookalike::notes(pruned.values().copied(), changes, input.wanted));
     let keys = reversed(&pruned);
     let with_companion = |key: &Key| {
         let companion = kinds::companion(key).and_then(|companion| input.state.get(&companion));
