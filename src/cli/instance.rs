@@ -136,11 +136,16 @@ pub async fn follow_operation(session: &Session, answer: &BufferedResponse, doin
     if is_live {
         session.screen.print_over("");
     }
+    say_warnings(session, &ended);
+    outcome(ended)
+}
+
+/// Shows the warnings in the result of an operation.
+pub fn say_warnings(session: &Session, ended: &Operation) {
     let warnings = ended.metadata.as_ref().and_then(|result| result.get("warnings")?.as_array());
     for warning in warnings.into_iter().flatten().filter_map(Value::as_str) {
         session.screen.say(&format!("warning: {warning}"));
     }
-    outcome(ended)
 }
 
 /// The operation, unless it has failed.

@@ -31,7 +31,7 @@ use seedbed_service::machine::failed;
 use seedbed_service::objects::change::{self, ObjectUpdate};
 use seedbed_service::objects::view::{self, Usage};
 use seedbed_service::operations::Subject;
-use seedbed_service::operations::handle::OperationHandle;
+use seedbed_service::operations::handle::{OperationHandle, with_warnings};
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
@@ -251,7 +251,7 @@ async fn rename((State(server), Extension(caller), Path(names), query): OneReque
     }
     let to = VolumeRequest { project, name, pool, target: server.replica.named_member(query.target()) };
     let work = async move |handle: OperationHandle| {
-        copy::relocate(&here, &caller, (&from, &to), &handle).await.map(|()| Map::new())
+        copy::relocate(&here, &caller, (&from, &to), &handle).await.map(with_warnings)
     };
     ApiResponse::operation(&server.operations.start(subject, work))
 }

@@ -18,6 +18,7 @@ use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::records::{self, typed};
 use seedbed_service::operations::handle::OperationHandle;
+use seedbed_service::plans::moves::stranded_backups;
 use seedbed_service::rng::SystemRng;
 use seedbed_service::server::ServerCore;
 
@@ -73,6 +74,7 @@ pub async fn rename(
 }
 
 /// Moves a volume with its snapshots: the members finish that also when nobody waits. A copy that fails is deleted.
+/// Returns warnings.
 ///
 /// # Errors
 /// See [`lxd::movable_volume`]; and why the copy cannot be made.
@@ -81,9 +83,13 @@ pub async fn relocate(
     caller: &Caller,
     (from, to): (&ObjectPath, &VolumeRequest),
     handle: &OperationHandle,
-) -> Result<(), ApiError> {
+) -> Result<Vec<String>, ApiError> {
     let store = server.replica.store();
     let of = from.object(&store)?;
+    let stranded = match (&of.key.location, &to.target) {
+        (Some(old), Some(new)) if old != new => stranded_backups(server, &of, old, new.as_str()).await,
+        _ => None,
+    };
     let spec = spec_of(&StorageVolumesPost::default(), &of.spec)?;
     let extent = |key: &Key, known: &PartialState| {
         let mut reads = read_set::of_request(key, &spec, true, known);
@@ -107,7 +113,8 @@ pub async fn relocate(
         let _its_member_may_be_first = delete_replaced(server, &copy, (&of.key, of.uid)).await;
     }
     change::wait_until_gone(server, &(of.key.clone(), Some(of.uid))).await?;
-    change::wait_until_done(server, &key, None).await
+    change::wait_until_done(server, &key, None).await?;
+    Ok(Vec::from_iter(stranded))
 }
 
 /// The free place of a copy, which is on the member of the original unless the request names one.

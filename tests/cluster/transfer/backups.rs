@@ -129,5 +129,8 @@ fn a_volume_is_exported_imported_copied_and_moved_between_members() {
                 "{name}"
             );
         }
+        run(lab, &[r#"query --wait -X POST -d '{"name": "staged"}' /1.0/storage-pools/data/volumes/custom/b/backups"#]);
+        let said = one.run_exit(&["storage", "volume", "move", "data/b", "data/b", "--destination-target", "node3"], 0);
+        assert!(said.contains("(staged) stay on node1"), "{said}");
     });
 }

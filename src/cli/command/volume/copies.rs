@@ -5,7 +5,8 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::{NamedVolume, VolumeScope};
-use crate::session::Session;
+use crate::instance::say_warnings;
+use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_terminal::failure::Failure;
 
@@ -90,7 +91,10 @@ pub async fn run(verb: &CopyVerb, session: &Session) -> Result<(), Failure> {
     {
         body["source"]["location"] = member;
     }
-    session.change(method, &path, &body, None).await?;
+    let answer = session.client.send(method, &path, bytes::Bytes::from(body.to_string())).await.map_err(failure)?;
+    if let Some(operation) = answer.operation() {
+        say_warnings(session, &session.client.wait(&operation).await.map_err(failure)?);
+    }
     session.screen.say(&format!("Storage volume {done}"));
     Ok(())
 }
