@@ -29,7 +29,7 @@ use seedbed_model::{Key, Object};
 use seedbed_service::machine::failed;
 use seedbed_service::objects::backup_records::BackupRecord;
 use seedbed_service::operations::Subject;
-use seedbed_service::operations::handle::Cancel;
+use seedbed_service::operations::handle::{Cancel, with_warnings};
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
@@ -140,7 +140,8 @@ async fn create(Here { workloads, query, object, .. }: Here, request: Request) -
         .resources
         .insert("backups".to_owned(), json!([format!("/1.0/backups/{}", paths::escape(&new.record.name))]));
     let here = Arc::clone(&workloads);
-    let operation = server.operations.start(subject, async move |_| new.write(&here).await.map(|()| Map::new()));
+    let shown = with_warnings(Vec::from_iter(new.warning.clone()));
+    let operation = server.operations.start(subject, async move |_| new.write(&here).await.map(|()| shown));
     Ok(ApiResponse::operation(&operation)?.into_response())
 }
 

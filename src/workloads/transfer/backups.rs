@@ -6,11 +6,12 @@ use std::io::Cursor;
 use serde_json::json;
 
 use super::export::{backup_of, compressor};
+use crate::instances::runtime::{self, RuntimeState};
 use crate::snapshots::moment;
 use crate::state::Workloads;
 use seedbed_api::{ApiError, BackupsPost};
 use seedbed_host::transfer::{BackupFiles, ExportMode, VolumeExport};
-use seedbed_host::{DesiredVolume, Held};
+use seedbed_host::{DesiredVolume, Held, Power, VolumeKind};
 use seedbed_model::Object;
 use seedbed_service::machine::failed;
 use seedbed_service::objects::backup_records::{self, BackupRecord, RECORD, identity_of, read};
@@ -20,6 +21,8 @@ use seedbed_service::objects::volume::volume_of;
 pub struct NewBackup {
     /// What it will be.
     pub record: BackupRecord,
+    /// Why its files may be inconsistent.
+    pub warning: Option<String>,
     volume: DesiredVolume,
     export: VolumeExport,
     /// Keeps others from taking its name.
@@ -45,7 +48,15 @@ impl NewBackup {
         let (file, created_at) = (uuid::Uuid::new_v4().to_string(), server.replica.now());
         let (of, uid, identity) = (object.key.clone(), object.uid, identity_of(object));
         let record = BackupRecord { name, file, of, uid, identity, expires_at, created_at, is_alone };
-        Ok(Self { record, volume, export, _name: held })
+        let is_running = volume.id.kind == VolumeKind::Container
+            && matches!(runtime::one(server, object).await, RuntimeState::Now(now) if now.power == Power::Running);
+        let warning = is_running.then(|| {
+            format!(
+                "{} is running, so its exported files may be inconsistent; stop it, or export a copy from `seedbed copy`",
+                object.key
+            )
+        });
+        Ok(Self { record, warning, volume, export, _name: held })
     }
 
     /// Writes it.

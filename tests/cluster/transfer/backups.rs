@@ -35,7 +35,8 @@ fn an_instance_comes_back_from_its_backup_and_from_its_image() {
         );
 
         let alone = format!("{dir}/alone.tar");
-        three.run_ok(&["backup", "export", "c1", &alone, "--no-snapshots", "--compression", "none"]);
+        let said = three.run_exit(&["backup", "export", "c1", &alone, "--no-snapshots", "--compression", "none"], 0);
+        assert!(said.contains("warning: instance/c1 is running"), "{said}");
         one.run_ok(&["backup", "import", &alone, "c3", "--target", "node3"]);
         assert_eq!((stored(three).as_str(), &described(root(three, "c3"))), ("containers/c3", &before));
         assert_eq!(files_left(lab), "");
