@@ -55,6 +55,9 @@ pub async fn restore(
     let mut keys = Vec::new();
     for object in objects.iter().rev() {
         let spec = object.spec(&volumes, state, (&chosen.backup.target, &post.pool));
+        if object.key.name != object.part.key.name {
+            warnings.extend(address_warnings(&object.key, &spec));
+        }
         let restore = request(
             &chosen.backup,
             object.part,
@@ -76,6 +79,24 @@ pub async fn restore(
     };
     commit_changes(server, AUTHOR, forget).await?;
     Ok((keys, warnings))
+}
+
+/// A warning for each static address that a copy has from its original.
+fn address_warnings(copy: &Key, spec: &Spec) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (name, device) in spec.0.get("devices").and_then(Value::as_object).into_iter().flatten() {
+        for key in ["hwaddr", "ipv4.address", "ipv6.address"] {
+            if let Some(address) = device[key].as_str().filter(|it| !matches!(*it, "" | "none")) {
+                warnings.push(format!(
+                    "{copy} has the address {address} of its original; before both run: \
+                     seedbed config device unset {} {name} {key}{}",
+                    copy.name,
+                    copy.project.option()
+                ));
+            }
+        }
+    }
+    warnings
 }
 
 /// The member of the request, or else that of a volume which still exists, or the one that wrote the backup, or this one.
@@ -172,5 +193,18 @@ impl NewObject<'_> {
             Ok(command)
         };
         change::begin(server, caller, &path, &extent, decide).await.map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Key, Spec, address_warnings, json};
+
+    #[test]
+    fn a_copy_with_a_static_address_gets_a_warning() {
+        let nic = json!({"type": "nic", "ipv4.address": "10.0.0.9", "ipv6.address": "none"});
+        let spec = Spec::of(&json!({"devices": {"eth0": nic}})).expect("a spec");
+        let warnings = address_warnings(&Key::new("instance", "copy"), &spec);
+        assert!(warnings.len() == 1 && warnings[0].contains("unset copy eth0 ipv4.address"), "{warnings:?}");
     }
 }
