@@ -15,6 +15,7 @@ pub mod remote_plan;
 pub mod saved;
 mod secrets;
 mod trial;
+pub(crate) mod unmigrated;
 
 pub use commit::{Done, commit, execute, report, wait_for};
 pub use invocation::{ApplySelection, How, Invocation};

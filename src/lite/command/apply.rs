@@ -104,6 +104,7 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     if !screen.format.is_for_programs() {
         screen.write(&apply::text(&plan, title, screen))?;
     }
+    apply::unmigrated::warnings(&plan).iter().for_each(|line| screen.say(line));
     let site = match &subject {
         Subject::New(invocation) if args.from_backups => Some(SiteRestore::of(invocation, &plan, &args.site)),
         Subject::New(_) | Subject::Saved(_) => None,

@@ -157,7 +157,7 @@ impl<'a> Copier<'a> {
         }
         let is_ours = self.directory.progress.sent.contains(key);
         images::describe((key, is_ours), self.origin, self.session).await?;
-        self.directory.record(|progress| progress.done.insert(key.clone()))?;
+        self.directory.record(|progress| progress.complete(key))?;
         Ok(if is_ours { CopyOutcome::Copied } else { CopyOutcome::Present })
     }
 
@@ -195,7 +195,11 @@ impl<'a> Copier<'a> {
                 "{key}: it has got {ID_COUNT_KEY}={count} for the owners of its files: declare that too"
             ));
         }
-        self.directory.record(|it| (it.done.insert(key.clone()), it.down.remove(original), it.started.remove(key)))?;
+        self.directory.record(|it| {
+            it.complete(key);
+            it.down.remove(original);
+            it.started.remove(key);
+        })?;
         Ok(CopyOutcome::Copied)
     }
 

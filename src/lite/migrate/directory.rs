@@ -10,14 +10,13 @@ use serde::{Deserialize, Serialize};
 
 use super::draft::{Arrival, MigrationDraft, Remarks, is_workload};
 use super::origin::SourceServer;
+use crate::apply::unmigrated::{PROGRESS, WORKLOADS};
 use seedbed_manifest::{EmitOptions, emit};
 use seedbed_model::{Desired, Key, MemberName, printable};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
-const PROGRESS: &str = "progress.json";
 const SITE: &str = "site.yaml";
-const WORKLOADS: &str = "workloads.yaml";
 /// Its name keeps it out of the manifests of the directory.
 const LEFT_BEHIND: &str = "left-behind.txt";
 
@@ -63,6 +62,8 @@ pub struct MigrationProgress {
     pub last_starts: BTreeMap<String, BTreeMap<String, String>>,
     /// The objects that are complete.
     pub done: BTreeSet<Key>,
+    /// The generated declarations that have no complete copy yet, without their members. `apply` reads this field by its name.
+    uncopied: BTreeSet<Key>,
 }
 
 impl MigrationProgress {
@@ -71,11 +72,18 @@ impl MigrationProgress {
         self.sent.contains(key) && !self.done.contains(key)
     }
 
+    /// Records that a copy is complete.
+    pub fn complete(&mut self, key: &Key) {
+        self.done.insert(key.clone());
+        self.uncopied.remove(&key.unlocated());
+    }
+
     /// Forgets a copy that is no longer there.
     pub fn forget_copy(&mut self, key: &Key) {
         for keys in [&mut self.sent, &mut self.started, &mut self.done] {
             keys.remove(key);
         }
+        self.uncopied.insert(key.unlocated());
         self.highest_ids.remove(&key.to_string());
         self.id_counts.remove(&key.to_string());
     }
@@ -118,6 +126,7 @@ impl MigrationDirectory {
 
     /// Writes the manifests.
     pub fn write_draft(&mut self, draft: MigrationDraft, arrival: &Arrival) -> Result<(), Failure> {
+        self.progress.uncopied.extend(draft.desired.objects.keys().filter(|key| is_workload(key)).map(Key::unlocated));
         let (workloads, site) = draft.desired.objects.into_iter().partition(|(key, _)| is_workload(key));
         let reasons = |key: &Key| {
             let all = draft.remarks.left_behind.get(&key.to_string()).into_iter().flatten();
