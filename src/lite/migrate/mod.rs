@@ -134,6 +134,7 @@ pub async fn run(args: &MigrateArgs, session: &Session) -> Result<Exit, Failure>
     }
     if args.dry_run {
         session.screen.say(&format!("The manifests are in {}. Nothing was applied or copied.", paths[0]));
+        report.warn_of_refusals(session.screen);
         return report.finish_dry_run(session.screen);
     }
     if !args.yes && !is_wanted() {

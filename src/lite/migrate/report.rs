@@ -146,6 +146,14 @@ impl MigrationReport {
         running.chain(stopped).fold(failure, Failure::detail)
     }
 
+    /// Says that a real run would fail, which the exit code of a dry run does not.
+    pub fn warn_of_refusals(&self, screen: Screen) {
+        if !self.refused.is_empty() {
+            let count = plural(self.refused.len(), "object");
+            screen.say(&format!("warning: the migration would refuse {count}; correct the listed causes first"));
+        }
+    }
+
     /// Ends a run that has copied nothing.
     pub fn finish_dry_run(&self, screen: Screen) -> Result<Exit, Failure> {
         if screen.format.is_for_programs() {

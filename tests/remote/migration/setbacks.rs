@@ -57,6 +57,7 @@ fn the_dry_run_finds_what_would_be_refused_and_nothing_is_stopped_for_it() {
         let (left, rest) = ahead.split_once("Refused until this is corrected:").expect(&ahead);
         let (refused, copied) = rest.split_once("To be copied:").expect(&ahead);
         assert_has(left, &["instance/app: it is an OCI container"]);
+        assert_has(&ahead, &["warning: the migration would refuse"]);
         assert_has(
             refused,
             &["instance/team:web: its project forbids backups", "project set team restricted.backups=allow"],
