@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use serde_json::Value;
+
 use super::directory::MigrationProgress;
 use super::holds::{self, CopyHold, CopyHolds};
 use super::ids::{ID_COUNT_KEY, IdCounts};
@@ -12,7 +14,7 @@ use super::report::MigrationReport;
 use super::workload::{self, MigratedWorkload};
 use super::{copies, images};
 use crate::session::Session;
-use seedbed_model::{Finding, Key};
+use seedbed_model::{Finding, Key, read_bool};
 use seedbed_terminal::failure::Failure;
 
 /// Why an object of this cluster is not taken for the copy.
@@ -150,6 +152,9 @@ impl<'a> CopyQueue<'a> {
                 }
             };
             report.plan(workload.key.to_string(), how);
+            if let Some(note) = autostart_note(&workload.original, self.origin.answer(&workload.original)) {
+                report.note(note);
+            }
         }
         if self.ids.keys().any(|key| !self.complete.contains(key)) {
             report.note(format!(
@@ -158,6 +163,19 @@ impl<'a> CopyQueue<'a> {
             ));
         }
     }
+}
+
+/// The note for an original that its server starts at every boot.
+fn autostart_note(original: &Key, answer: &Value) -> Option<String> {
+    let starts = answer["expanded_config"]["boot.autostart"].as_str().and_then(read_bool)?;
+    starts.then(|| {
+        format!(
+            "{original}: the original starts with its machine, and has the addresses of its copy; after the migration, \
+             run with lxc or incus on the source: config set {} boot.autostart=false{}",
+            original.name,
+            original.project.option()
+        )
+    })
 }
 
 /// When a container of the source was last started.
@@ -181,4 +199,19 @@ fn outdated(
         let who = if workload.is_instance() { "it".to_owned() } else { writer.to_string() };
         Some(format!("{who} has run since {} was copied: delete that copy to renew it, or add --live", copy.key))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Key, autostart_note};
+
+    #[test]
+    fn an_original_that_starts_at_boot_gets_a_note() {
+        let note = |value: &str| {
+            let answer = serde_json::json!({"expanded_config": {"boot.autostart": value}});
+            autostart_note(&Key::new("instance", "web"), &answer)
+        };
+        assert!(note("true").is_some_and(|it| it.contains("config set web boot.autostart=false")));
+        assert_eq!(note("false"), None);
+    }
 }
