@@ -50,7 +50,7 @@ section "the clone of a test has the data and no network"
 expect 0 'boots, and passes its health check' seedbed failover test $db --keep
 [ "$(inside $db-failover-test 'busybox wc -l </srv/count')" -gt 1 ]
 same "$(inside $db-failover-test 'ip -o link' | wc -l)" 1
-expect 1 'left from an earlier test' seedbed failover test instance/$db
+expect 1 'left from an earlier test.*delete --force .*storage volume delete three' seedbed failover test instance/$db
 expect 0 '' seedbed delete --force $db-failover-test
 expect 0 '' seedbed storage volume delete three $db-failover-test --target node3
 expect 0 'boots' seedbed failover test $db

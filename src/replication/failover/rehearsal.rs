@@ -50,8 +50,10 @@ pub async fn run(
     let objects = promotion::objects(&files, record, &set)?;
     let clones: Vec<CloneObject> = objects.iter().rev().map(|it| CloneObject::of(it, &files, &state)).collect();
     let name = clone_key(&record.instance, &record.standby);
-    if let Some(CloneObject { key, .. }) = clones.iter().rev().find(|it| state.get(&it.key).is_some()) {
-        return Err(ApiError::conflict(format!("{key} is left from an earlier test: delete it first")));
+    let left: Vec<Key> = clones.iter().map(|it| it.key.clone()).filter(|key| state.get(key).is_some()).collect();
+    if let Some(key) = left.last() {
+        let text = format!("{key} is left from an earlier test; delete it first: {}", deletion_commands(&left));
+        return Err(ApiError::conflict(text));
     }
     let boot = async {
         for clone in &clones {
@@ -91,6 +93,15 @@ pub async fn run(
         ("kept", json!(kept)),
     ];
     Ok(Map::from_iter(shown.map(|(name, value)| (name.to_owned(), value))))
+}
+
+/// The commands that do what [`remove`] does.
+fn deletion_commands(made: &[Key]) -> String {
+    let command = |key: &Key| {
+        let verb = if VolumeName::of(key).is_some() { "storage volume delete" } else { "delete --force" };
+        Some(format!("seedbed {verb} {}", seedbed_kinds::of(key)?.arguments(key)))
+    };
+    made.iter().rev().filter_map(command).collect::<Vec<_>>().join("; ")
 }
 
 /// Deletes the instance, then its volumes.
