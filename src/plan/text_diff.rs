@@ -12,12 +12,16 @@ const LINES_MAX: usize = 40;
 
 /// The lines that show the diffs of lists of entries, and of an existing object's values of several lines.
 pub fn of(change: &PlannedChange) -> Vec<(ChangeTag, String)> {
+    of_fields(&change.fields, change.precondition.is_some())
+}
+
+/// The same for the fields of an object, which is new unless it `exists`.
+pub fn of_fields(fields: &[FieldChange], exists: bool) -> Vec<(ChangeTag, String)> {
     let is_shown = |field: &&FieldChange| {
-        is_list_of_entries(&field.path)
-            || change.precondition.is_some() && (field.secret || !field.path.starts_with("config.environment."))
+        is_list_of_entries(&field.path) || exists && (field.secret || !field.path.starts_with("config.environment."))
     };
     let mut shown = Vec::new();
-    for field in change.fields.iter().filter(is_shown) {
+    for field in fields.iter().filter(is_shown) {
         let [before, after] = [&field.before, &field.after].map(|text| text.as_deref().unwrap_or_default());
         let lines = if is_list_of_entries(&field.path) {
             diff(before, after, true)

@@ -9,7 +9,7 @@ use super::history::{RENAMED, linked_key, renames};
 use super::prior_state::PriorState;
 use crate::change::{FieldChange, MemberRow};
 use crate::diff::fields;
-use crate::secrets;
+use crate::{secrets, text_diff};
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_model::{ClusterState, CollectMap as _, Key, Object};
@@ -27,6 +27,14 @@ pub struct AppliedChange {
     /// The changes of single members.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub members: Vec<MemberRow>,
+}
+
+impl AppliedChange {
+    /// The diffs of its values of several lines, masked and shortened as in a plan.
+    #[doc(hidden)]
+    pub fn diff_lines(&self) -> Vec<String> {
+        text_diff::of_fields(&self.fields, self.action == "update").into_iter().map(|(_, line)| line).collect()
+    }
 }
 
 /// The changes that an apply made. `later` holds the objects as they were before the applies after it, and `state` is

@@ -148,6 +148,7 @@ pub async fn apply(visit: &Visit, revision: u64) -> Result<Page, ApiError> {
                 article class="card" {
                     h2 { span class="verb" { (change.action) } " " (object_link(&change.key.to_string())) }
                     (differences("", &change.fields))
+                    (changed_lines(&change.diff_lines()))
                     @for row in &change.members { (differences(&format!("{} ", row.member), &row.fields)) }
                 }
             }
@@ -160,4 +161,17 @@ pub async fn apply(visit: &Visit, revision: u64) -> Result<Page, ApiError> {
 
 fn differences(prefix: &str, fields: &[FieldChange]) -> Markup {
     html! { div class="value" { @for field in fields { p { (prefix) (clipped(&field.shown())) } } } }
+}
+
+fn changed_lines(lines: &[String]) -> Markup {
+    html! { @if !lines.is_empty() { pre { @for line in lines { span class=[mark(line)] { (clipped(line)) "\n" } } } } }
+}
+
+/// The sign has a column of its own, because an unchanged line may begin with `-` too.
+fn mark(line: &str) -> Option<&'static str> {
+    match line.get(..3)? {
+        "  +" => Some("good"),
+        "  -" => Some("bad"),
+        _ => None,
+    }
 }

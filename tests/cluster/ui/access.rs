@@ -173,3 +173,28 @@ fn sessions_end(lab: &Lab, admin: &str) {
     assert_eq!(lab.nodes[0].request("DELETE", &format!("/1.0/certificates/{admin}"), None).0, 200);
     ask(lab, "-b jar", "/ui", 403);
 }
+
+#[test]
+fn a_commit_that_was_rolled_back_can_be_read_and_retried() {
+    with_site(|lab| {
+        trust(lab, "admin", "client", &[]);
+        sh(lab, &super::fixture("rolled_back.sh"));
+        let history = || body(&ask(lab, ADMIN, "/ui/sources/wiki?format=json", 200))["history"].clone();
+        let before = history();
+        assert_eq!(before["total"], 4, "three commits and a rollback: {before}");
+        let link = format!("/ui/history/{}", before["items"][1]["revision"]);
+        shows(lab, "/ui/sources/wiki", &[link.as_str(), "<td>Move to port 8080</td>", "<td>rolled back, because"]);
+        let diff = shows(lab, &link, &[r#""bad">  - port = 80"#, r#""good">  + port = 8080"#, "password: (secret)"]);
+        assert!(!diff.contains("hunter"), "{diff}");
+    });
+}
+
+/// A page for an administrator, which must have these parts.
+#[track_caller]
+fn shows(lab: &Lab, path: &str, parts: &[&str]) -> String {
+    let page = ask(lab, ADMIN, path, 200);
+    for part in parts {
+        assert!(page.contains(*part), "{path} lacks {part}: {page}");
+    }
+    page
+}

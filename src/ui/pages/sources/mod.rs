@@ -1,5 +1,6 @@
 //! The directories and repositories that the cluster applies by itself, each with its commit and the health of its objects.
 
+mod applies;
 mod rollout;
 
 use std::time::Duration;
@@ -15,7 +16,7 @@ use crate::links;
 use crate::parts::{Tone, action, badge, button, duration, empty, facts, heading, known, prose, text, time};
 use crate::visit::{Visit, typed};
 use seedbed_api::ApiError;
-use seedbed_api::paths::escape;
+use seedbed_api::paths::{HISTORY, escape};
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::{SourceSpec, SourceStatus};
 use seedbed_model::{Finding, Key, Timestamp};
@@ -74,6 +75,8 @@ pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
 
 pub async fn page(visit: &Visit, name: &str) -> Result<Page, ApiError> {
     let listed = visit.get::<Value>(&format!("/1.0/sources/{}", escape(name))).await?;
+    let history = visit.get::<Vec<Value>>(HISTORY).await?;
+    let history = applies::of_source(name, &history);
     let owned = owned(visit).await?;
     let (source, own) = (read(visit, listed, &owned).await?, owned.by(name));
     let rollouts = rollout::all(&own);
@@ -83,9 +86,10 @@ pub async fn page(visit: &Visit, name: &str) -> Result<Page, ApiError> {
         div class="bar" { (heading(&title, &source.health.sentence())) (badge(source.word())) }
         article class="card" { (summary(visit, &source)) }
         section { @for rollout in &rollouts { (rollout.html(visit)) } }
+        (applies::section(visit, &history, &source.commits))
         (table)
     };
-    Ok(Page::new(&title, json!({"source": source, "rollouts": rollouts, "objects": objects}), body))
+    Ok(Page::new(&title, json!({"source": source, "rollouts": rollouts, "history": history, "objects": objects}), body))
 }
 
 async fn read(visit: &Visit, listed: Value, owned: &SourceObjects) -> Result<Shown, ApiError> {
