@@ -25,7 +25,7 @@ const OBJECT: &str = "objects";
 const SOURCE: &str = "sources";
 
 /// Each action, the section that is shown after it, and what is said there.
-const OUTCOMES: [(&str, &str, &str); 17] = [
+const OUTCOMES: [(&str, &str, &str); 18] = [
     ("apply", "", "The plan is committed. The members are carrying it out."),
     ("drop", "plans", "The plan is dropped."),
     ("back", "", "The rollback is committed. The members are carrying it out."),
@@ -41,6 +41,7 @@ const OUTCOMES: [(&str, &str, &str); 17] = [
     ("snapshot", OBJECT, "The snapshot was taken."),
     ("release-here", OBJECT, "The hold has ended."),
     ("sync", SOURCE, "The source is being read."),
+    ("retry", SOURCE, "The manifests that were rolled back are being tried again."),
     ("suspend", SOURCE, "The source is suspended."),
     ("resume", SOURCE, "The source is resumed."),
 ];
@@ -75,7 +76,7 @@ pub async fn act(visit: &Visit) -> Result<String, ApiError> {
         "release" | "release-here" => visit.delete(&hold_path(&visit.fields.parsed::<Key>("key")?)).await?,
         "start" | "stop" | "restart" => set_power(visit, verb).await?,
         "snapshot" => take_snapshot(visit).await?,
-        "sync" | "resume" => visit.post(&source, Value::Null).await?,
+        "sync" | "retry" | "resume" => visit.post(&source, Value::Null).await?,
         "suspend" => {
             let until = until(visit)?;
             visit.post(&source, json!({"until": until})).await?

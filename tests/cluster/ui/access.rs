@@ -98,7 +98,8 @@ fn a_tenant_reads_its_project(lab: &Lab) {
     assert_eq!(keys, json!(["profile/shop:default", "profile/shop:till"]));
     let form = "-d 'name=database&key=profile/shop:till&generation=1&revision=1&digest=x&at=1&for=1h&reason=x'";
     for verb in
-        "apply drop back keep roll-back adopt put-back hold-until release sync suspend resume stop snapshot".split(' ')
+        "apply drop back keep roll-back adopt put-back hold-until release sync retry suspend resume stop snapshot"
+            .split(' ')
     {
         assert!(ask(lab, &format!("{TENANT} {OWN} {form}"), &format!("/ui/do/{verb}"), 403).contains("is restricted"));
     }
@@ -186,6 +187,12 @@ fn a_commit_that_was_rolled_back_can_be_read_and_retried() {
         shows(lab, "/ui/sources/wiki", &[link.as_str(), "<td>Move to port 8080</td>", "<td>rolled back, because"]);
         let diff = shows(lab, &link, &[r#""bad">  - port = 80"#, r#""good">  + port = 8080"#, "password: (secret)"]);
         assert!(!diff.contains("hunter"), "{diff}");
+
+        assert!(!shows(lab, "/ui/sources/fleet", &["Sync now"]).contains("/ui/do/retry"));
+        assert!(!shows(lab, "/ui/sources/wiki", &["/ui/do/retry"]).contains("Sync now"));
+        ask(lab, &format!("{ADMIN} {OWN} -d name=fleet"), "/ui/do/retry", 409);
+        ask(lab, &format!("{ADMIN} {OWN} -d name=wiki"), "/ui/do/retry", 303);
+        wait_for("another trial and its rollback", Duration::from_secs(90), || history()["total"] == 6);
     });
 }
 

@@ -18,7 +18,7 @@ use crate::visit::{Visit, typed};
 use seedbed_api::ApiError;
 use seedbed_api::paths::{HISTORY, escape};
 use seedbed_kinds::source::commits::CommitSummary;
-use seedbed_kinds::source::{SourceSpec, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceSpec, SourceStatus};
 use seedbed_model::{Finding, Key, Timestamp};
 use seedbed_status::source_health::{SourceHealth, SourceObjects};
 
@@ -42,6 +42,11 @@ impl Shown {
     /// The worse of its state and the health of its objects.
     fn word(&self) -> &str {
         if Tone::of(self.health.state) < Tone::of(&self.state) { self.health.state } else { &self.state }
+    }
+
+    /// Whether its newest set was rolled back, so that a sync skips it. Only the advice tells that from other refusals.
+    fn needs_retry(&self) -> bool {
+        self.status.reason == Reason::Refused && self.status.message.contains("seedbed source retry ")
     }
 }
 
@@ -123,6 +128,7 @@ fn summary(visit: &Visit, source: &Shown) -> Markup {
         ("Last applied", when(status.last_success)),
         ("Suspended until", when(source.suspended_until)),
     ]);
+    let sync = button(if source.needs_retry() { "Check for changes" } else { "Sync now" });
     let suspend = html! { (duration()) (button("Suspend")) };
     html! {
         p { (prose(&clipped(&status.message))) }
@@ -136,7 +142,11 @@ fn summary(visit: &Visit, source: &Shown) -> Markup {
         (details)
         div class="actions" {
             @if source.suspended_until.is_some() { (action(visit, "resume", &named, &button("Resume"))) }
-            @else { (action(visit, "sync", &named, &button("Sync now"))) (action(visit, "suspend", &named, &suspend)) }
+            @else {
+                (action(visit, "sync", &named, &sync))
+                (action(visit, "suspend", &named, &suspend))
+                @if source.needs_retry() { (action(visit, "retry", &named, &button("Retry"))) }
+            }
         }
     }
 }
