@@ -7,6 +7,7 @@ mod health;
 mod history;
 mod hosts;
 mod instance;
+mod kept;
 mod matrix;
 mod members;
 mod object;

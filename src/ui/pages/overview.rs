@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::health::{Concern, sentence};
 use super::matrix::matrix;
-use super::{backups, confirmation, members, replicas};
+use super::{backups, confirmation, kept, members, replicas};
 use crate::budget::Excerpt;
 use crate::layout::Page;
 use crate::visit::Visit;
@@ -67,6 +67,7 @@ fn render(
         (table)
         (replicas::section(visit, replicas))
         (backups::section(visit, backups))
+        (kept::section(visit, replicas))
     };
     let mut data = json!({
         "health": health,

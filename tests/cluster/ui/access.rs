@@ -187,6 +187,7 @@ fn a_commit_that_was_rolled_back_can_be_read_and_retried() {
         shows(lab, "/ui/sources/wiki", &[link.as_str(), "<td>Move to port 8080</td>", "<td>rolled back, because"]);
         let diff = shows(lab, &link, &[r#""bad">  - port = 80"#, r#""good">  + port = 8080"#, "password: (secret)"]);
         assert!(!diff.contains("hunter"), "{diff}");
+        kept_data_is_shown_to_administrators(lab);
 
         assert!(!shows(lab, "/ui/sources/fleet", &["Sync now"]).contains("/ui/do/retry"));
         assert!(!shows(lab, "/ui/sources/wiki", &["/ui/do/retry"]).contains("Sync now"));
@@ -204,4 +205,13 @@ fn shows(lab: &Lab, path: &str, parts: &[&str]) -> String {
         assert!(page.contains(*part), "{path} lacks {part}: {page}");
     }
     page
+}
+
+fn kept_data_is_shown_to_administrators(lab: &Lab) {
+    shows(lab, "/ui", &["<h2>Kept data</h2>", "<code>drafts-", "pruned at ", "<code>notes-"]);
+    assert!(!shows(lab, "/ui/objects/instance/notes", &["<code>notes-", "rebuilt at "]).contains("drafts"));
+    trust(lab, "tenant", "client", &["default"]);
+    for path in ["/ui", "/ui/objects/instance/notes"] {
+        assert!(!ask(lab, TENANT, path, 200).contains("Kept data"), "{path}");
+    }
 }

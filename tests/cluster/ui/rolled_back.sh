@@ -1,4 +1,4 @@
-# Adds a source whose second commit has pruned a volume, and whose third one was rolled back.
+# Rebuilds an instance, and adds a source whose second commit has pruned a volume, and whose third one was rolled back.
 set -e
 commit() {
     cat > wiki/site.yaml <<END
@@ -14,6 +14,10 @@ END
     git -C wiki -c user.name='Wiki team' -c user.email=wiki@example.org commit --quiet --message "$1"
 }
 seedbed config set storage.keep_deleted=7d
+seedbed launch base notes
+seedbed stop notes
+seedbed rebuild base notes
+seedbed start notes
 git init --quiet wiki
 commit 'Open the wiki' 80 true '{name: drafts, pool: data, delete: allow}'
 seedbed source add wiki --git "file://$PWD/wiki" --prune --rollback

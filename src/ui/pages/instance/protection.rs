@@ -1,10 +1,10 @@
-//! The copies of an instance's data: its snapshots, its backups and its replica.
+//! The copies of an instance's data: its snapshots, its backups, its replica and its kept data.
 
 use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::super::{backups, replicas};
+use super::super::{backups, kept, replicas};
 use crate::budget::Excerpt;
 use crate::parts::{action, button, prose, table, text, time, timestamp};
 use crate::visit::Visit;
@@ -42,10 +42,10 @@ impl Protection {
     ) -> Self {
         let mut backup_rows = BackupOverview::of(records.unwrap_or_default());
         backup_rows.rows.retain(|row| row.status.uid == object.uid);
+        let answered = super::answer(visit.may_act(), visit.get::<ReplicationOverview>(paths::FAILOVER)).await;
         let mut replication = match records.map(seedbed_status::replicas::is_in_use) {
-            Some(true) => super::answer(visit.may_act(), visit.get::<ReplicationOverview>(paths::FAILOVER)).await,
-            Some(false) => Some(ReplicationOverview::default()),
-            None => None,
+            Some(false) => Some(answered.unwrap_or_default()),
+            Some(true) | None => answered,
         };
         if let Some(overview) = &mut replication {
             let key = object.key.to_string();
@@ -71,7 +71,10 @@ impl Protection {
         html! {
             (self.snapshots(visit, object))
             (backups::section(visit, &self.backup_rows))
-            @if let Some(replication) = &self.replication { (replicas::section(visit, replication)) }
+            @if let Some(replication) = &self.replication {
+                (replicas::section(visit, replication))
+                (kept::section(visit, replication))
+            }
             section {
                 @for (problem, advice) in &problems {
                     div class="card note warning" { p { (prose(problem)) } p class="advice" { (prose(advice)) } }
