@@ -70,6 +70,31 @@ fn every_screen_is_pictured() {
     });
 }
 
+#[test]
+#[ignore = "makes pictures: make ui"]
+fn a_rollback_and_kept_data_are_pictured() {
+    with_site(|lab| {
+        sh(lab, &super::fixture("rolled_back.sh"));
+        let history = lab.nodes[0].get("/1.0/seedbed/history").expect("the history");
+        let commit = format!("/ui/history/{}", history[1]["revision"]);
+        let browser = &mut Browser::signed_in(lab, &lab.nodes[0]);
+        for (name, path, text) in [
+            ("retry", "/ui/sources/wiki", "Retry"),
+            ("diff", commit.as_str(), "+ port = 8080"),
+            ("kept", "/ui", "Kept data"),
+            ("rebuilt", "/ui/objects/instance/notes", "Kept data"),
+        ] {
+            browser.open(path);
+            browser.sees(text);
+            browser.audit();
+            let height = browser.value("document.documentElement.scrollHeight");
+            let whole = json!({"width": 1200, "height": height, "deviceScaleFactor": 1, "mobile": false});
+            browser.call("Emulation.setDeviceMetricsOverride", whole);
+            picture(browser, name);
+        }
+    });
+}
+
 /// Saves the screen, and its HTML for whoever works on the style.
 fn picture(browser: &mut Browser, name: &str) {
     browser.wait("!document.querySelector('[data-version]') || document.getElementById('live').textContent == 'Live'");

@@ -76,6 +76,9 @@ fn an_instance_is_stopped_and_started(lab: &Lab, browser: &mut Browser) {
     let status = || lab.nodes[0].get("/1.0/instances/web-1").expect("the instance")["status"].clone();
     browser.open("/ui/objects/instance/web-1");
     browser.sees("web-1 has started");
+    let flooded =
+        r"it => (it.firstChild.append('boot\n'.repeat(100)), it.offsetHeight < 300 && it.scrollHeight > 2000)";
+    browser.wait(&format!("({flooded})(document.querySelector('.console'))"));
     browser.click("Stop");
     browser.sees("The instance is stopped.");
     assert_eq!(status(), "Stopped");

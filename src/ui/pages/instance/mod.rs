@@ -81,7 +81,12 @@ impl InstancePart {
                 (controls::html(visit, object, self.hold.as_ref()))
             }
             (self.protection.html(visit, object))
-            section { @if !self.console.is_empty() { h2 { "Console" } pre class="card" { (self.console.join("\n")) } } }
+            section {
+                @if !self.console.is_empty() {
+                    h2 { "Console" }
+                    div class="card console" role="region" aria-label="Console" tabindex="0" { pre { (self.console.join("\n")) } }
+                }
+            }
         }
     }
 }
