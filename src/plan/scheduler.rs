@@ -196,8 +196,13 @@ fn misfit(candidate: &PlacementCandidate, requirements: &Requirements) -> Option
         return Some("does not have its volumes".to_owned());
     }
     let architecture = Some(&candidate.architecture).filter(|architecture| !architecture.is_empty())?;
-    let wanted = requirements.architecture.as_ref().filter(|wanted| *wanted != architecture)?;
+    let wanted = requirements.architecture.as_ref().filter(|wanted| !can_run(architecture, wanted))?;
     Some(format!("has the architecture {architecture}, not {wanted}"))
+}
+
+/// Whether the kernel of a member has a personality for the programs of an image.
+fn can_run(member: &str, image: &str) -> bool {
+    member == image || matches!((member, image), ("x86_64", "i686") | ("aarch64", "armv7l"))
 }
 
 fn explain(candidates: &[PlacementCandidate], requirements: &Requirements) -> String {
@@ -299,5 +304,16 @@ mod tests {
         let both = BTreeSet::from(["a".into(), "b".into()]);
         let refused = choose(&Request { named: both, ..request(PlacementPolicy::One, None) }, &members);
         assert_eq!(refused, Err("it can be on one member only, not on a and b".to_owned()));
+    }
+
+    #[test]
+    fn a_32_bit_image_goes_to_a_member_of_its_family() {
+        let members =
+            [PlacementCandidate { architecture: "aarch64".to_owned(), ..candidate("a", 0) }, candidate("b", 1)];
+        for (image, member) in [("i686", "b"), ("armv7l", "a")] {
+            let requirements = Requirements { architecture: Some(image.to_owned()), ..Requirements::default() };
+            assert_eq!(chosen(&Request { requirements, ..request(PlacementPolicy::One, None) }, &members), [member]);
+        }
+        assert!(!can_run("i686", "x86_64"));
     }
 }
