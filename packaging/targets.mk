@@ -3,7 +3,7 @@
 PREFIX ?= /usr/local
 PROGRAM ?= target/release/seedbed
 BUILT := $(if $(filter file,$(origin PROGRAM)),release)
-STATIC_TARGET ?= x86_64-unknown-linux-musl
+STATIC_TARGET ?= $(shell uname -m)-unknown-linux-musl
 DEB_VERSION := 3.8.0
 DEB := target/debian/seedbed.deb
 TEST_DEB := target/test-package/seedbed.deb

@@ -8,6 +8,7 @@ STORAGE_MODULES := test_volumes test_pools test_kept
 
 # QEMU's packages must be of one release, and the machine may have qemu-utils from the backports.
 machine-packages:
+	@[ "$$(uname -m)" = x86_64 ] || { echo "The guests are x86-64 and run the program built here: use an x86-64 machine." >&2; exit 1; }
 	@command -v qemu-system-x86_64 >/dev/null || ! dpkg-query -W -f='$${Version}' qemu-utils 2>/dev/null | grep -q '~bpo' || { \
 	    . /etc/os-release && apt-get update -qq && DEBIAN_FRONTEND=noninteractive \
 	        apt-get install -qq -y --no-install-recommends -t "$$VERSION_CODENAME-backports" qemu-system-x86; \

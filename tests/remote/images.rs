@@ -21,7 +21,7 @@ fn publish(server: &Server, aliases: [&str; 2]) -> [String; 2] {
         let fingerprint = data_encoding::HEXLOWER.encode(&Sha256::digest(&bytes));
         let item = |ftype: &str| json!({"ftype": ftype, "path": format!("{alias}.tar"), "size": bytes.len(), "sha256": fingerprint});
         let items = json!({"lxd": item("lxd_combined.tar.gz"), "incus": item("incus_combined.tar.gz")});
-        let architecture = std::env::consts::ARCH.replace("x86_64", "amd64");
+        let architecture = std::env::consts::ARCH.replace("x86_64", "amd64").replace("aarch64", "arm64");
         products[alias] = json!({"aliases": alias, "arch": architecture, "os": alias, "versions": {"20240101": {"items": items}}});
         fingerprint
     });

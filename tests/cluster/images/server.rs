@@ -108,7 +108,7 @@ impl ImageServer {
         items["lxd.tar.xz"]["combined_squashfs_sha256"] = json!(fingerprint);
         let product = &mut content.products[alias];
         product["aliases"] = json!(alias);
-        product["arch"] = json!(std::env::consts::ARCH.replace("x86_64", "amd64"));
+        product["arch"] = json!(std::env::consts::ARCH.replace("x86_64", "amd64").replace("aarch64", "arm64"));
         product["versions"][serial] = json!({ "items": items });
         fingerprint
     }
