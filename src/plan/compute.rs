@@ -17,7 +17,7 @@ use super::rollout::turns;
 use super::rules::order::order;
 use super::rules::preconditions::Preconditions;
 use super::rules::prune::{Pruned, prune};
-use super::rules::{addresses, adopted_image, grant, lost, overlap, ownership, references, start_order};
+use super::rules::{addresses, adopted_image, grant, lost, overlap, ownership, references, restricted, start_order};
 use super::secrets;
 use super::succession::{Completed, Successions};
 use crate::kept::returning::Returning;
@@ -186,6 +186,9 @@ fn check_changes(
     findings: &mut PlanFindings,
 ) {
     violations::check(all, (state, input), &|key| past.is_some_and(|it| it.object(key).is_some()), findings);
+    if !findings.has_error() {
+        findings.all.extend(restricted::after_pruning(changes, input));
+    }
     // A rollback may also delete the holder of an address, after this plan is made.
     if input.hosts == HostedBy::Seedbed && input.context.sync_policy.is_some() {
         findings.all.extend(addresses::clashes(changes, input.state));

@@ -529,3 +529,21 @@ fn the_drift_of_one_object_is_found_without_reading_the_others() {
     assert_eq!(drift(&part), drift(world.state()));
     assert_eq!(drift(&part).len(), 1);
 }
+
+#[test]
+fn a_new_restriction_spares_only_what_the_same_apply_prunes() {
+    let project = |restricted: bool| {
+        format!("projects: [{{name: shop, config: {{features.profiles: true, restricted: {restricted}}}}}]")
+    };
+    let with_profile = |protect: bool| {
+        let mut world = world();
+        let profile = format!("{{name: old, project: shop, protect: {protect}, config: {{security.nesting: true}}}}");
+        applied(&mut world, &by("site"), &format!("{}\nprofiles: [{profile}]", project(false)));
+        world
+    };
+    assert_eq!(deletions(&applied(&mut with_profile(false), &pruning("site"), &project(true))).len(), 1);
+    for (protect, policy) in [(true, pruning("site")), (false, by("site"))] {
+        let found = refusals(&mut with_profile(protect), &policy, &project(true));
+        assert!(found.iter().any(|it| it.starts_with("SB073")), "{found:?}");
+    }
+}

@@ -17,7 +17,7 @@ use crate::rollout::turns;
 use crate::rules::constraints::refuse;
 use crate::rules::grant;
 use crate::rules::ownership::{self, Ownership};
-use crate::rules::restricted::restrict;
+use crate::rules::restricted;
 use crate::secrets;
 use crate::succession::failover::forget_earlier_members;
 use seedbed_kinds::instance::{LAST_POWER, power};
@@ -161,7 +161,7 @@ impl ObjectDiff<'_> {
             problem.severity = Severity::Error;
         }
         if action != Action::Adopt {
-            problems.extend(restrict(self.key, spec, self.input.state, self.input.wanted));
+            problems.extend(restricted::before_pruning(self.key, spec, self.input));
         }
         let Some(stored) = self.stored.filter(|_| action != Action::Adopt) else { return problems };
         if is_created(stored) && stored.spec != *spec {
