@@ -17,7 +17,9 @@ use super::rollout::turns;
 use super::rules::order::order;
 use super::rules::preconditions::Preconditions;
 use super::rules::prune::{Pruned, prune};
-use super::rules::{addresses, adopted_image, grant, lost, overlap, ownership, references, restricted, start_order};
+use super::rules::{
+    addresses, adopted_image, grant, hazards, lost, overlap, ownership, references, restricted, start_order,
+};
 use super::secrets;
 use super::succession::{Completed, Successions};
 use crate::kept::returning::Returning;
@@ -193,6 +195,7 @@ fn check_changes(
     if input.hosts == HostedBy::Seedbed && input.context.sync_policy.is_some() {
         findings.all.extend(addresses::clashes(changes, input.state));
         findings.all.extend(addresses::shared_by_profiles(changes, input.state));
+        findings.all.extend(hazards::check(changes, input.state));
     }
 }
 

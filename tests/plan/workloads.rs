@@ -1,5 +1,6 @@
 //! Instances and volumes as desired state: where they go, what a change reaches, and when their data may be pruned.
 
+mod hazards;
 mod interfaces;
 mod reach;
 mod start_order;

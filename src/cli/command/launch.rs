@@ -10,6 +10,7 @@ use crate::instance::{InProject, image_source, naming_image, operate};
 use crate::session::Session;
 use seedbed_api::{Instance, InstanceSource, Operation, paths};
 use seedbed_client::ClientError;
+use seedbed_kinds::device::hazards;
 use seedbed_model::{CollectMap as _, Key, PlacementPhase, decode};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -74,6 +75,9 @@ pub async fn run(args: &LaunchArgs, session: &Session) -> Result<Exit, Failure> 
         return Ok(Exit::Done);
     }
     let instance: Instance = decode::value(&shown).map_err(|cause| Failure::because("read the instance", &cause))?;
+    if let Some(warning) = hazards::confined_systemd(&instance.expanded_config) {
+        session.screen.say(&format!("warning: {}", warning.message));
+    }
     let location = if instance.location == "none" { String::new() } else { format!(" on {}", instance.location) };
     session.screen.say(&format!("{name} is {}{location}", instance.status.to_lowercase()));
     Ok(Exit::Done)

@@ -1,5 +1,6 @@
 //! Devices of instances and profiles: the keys of each type, and the combinations that LXD refuses.
 
+pub mod hazards;
 mod lint;
 mod low_level;
 mod proxy;

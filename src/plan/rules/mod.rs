@@ -6,6 +6,7 @@ pub mod constraints;
 pub mod effective;
 pub mod failover;
 pub mod grant;
+pub mod hazards;
 pub mod lookalike;
 pub mod lost;
 pub mod order;

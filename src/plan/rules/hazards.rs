@@ -1,0 +1,50 @@
+//! Warnings for changes that are valid, but are unlikely to work as intended.
+
+use super::effective;
+use crate::change::PlannedChange;
+use crate::overlay::Overlay;
+use seedbed_kinds::device::hazards;
+use seedbed_kinds::instance::{InstanceSpec, expanded};
+use seedbed_model::{Change, ClusterState, Finding, Key, Put};
+
+/// The warnings of the changes.
+pub fn check(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec<Finding> {
+    let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
+    let puts: Vec<&Put> =
+        changes.iter().filter_map(|(_, it)| if let Change::Put(put) = it { Some(put) } else { None }).collect();
+    let mut warnings = Vec::new();
+    // Most plans are spared a copy of the state.
+    if puts.iter().map(|it| &it.spec).chain(state.objects.values().map(|it| &it.spec)).any(hazards::may_have) {
+        warnings.extend(of_instances(&all, state));
+    }
+    warnings
+}
+
+/// One warning for each hazard that instances gain, however many inherit it.
+fn of_instances(changes: &[&Change], state: &ClusterState) -> Vec<Finding> {
+    let after = Overlay::before_removals(state, changes.iter().copied());
+    let mut gained: Vec<(Finding, Key, usize)> = Vec::new();
+    for key in effective::reached(changes, state) {
+        let known = of_instance(&key, state);
+        for warning in of_instance(&key, after.state()).into_iter().filter(|it| !known.contains(it)) {
+            match gained.iter_mut().find(|(it, ..)| *it == warning) {
+                Some((.., others)) => *others += 1,
+                None => gained.push((warning, key.clone(), 0)),
+            }
+        }
+    }
+    let named = |(warning, first, others): (Finding, Key, usize)| {
+        let others = if others > 0 { format!(" and {others} more") } else { String::new() };
+        Finding { message: format!("{first}{others}: {}", warning.message), ..warning }
+    };
+    gained.into_iter().map(named).collect()
+}
+
+fn of_instance(key: &Key, state: &ClusterState) -> Vec<Finding> {
+    let Some(spec) = state.get(key).and_then(|it| it.spec.read::<InstanceSpec>().ok()) else { return Vec::new() };
+    let all = expanded(key, &spec, state);
+    let mut warnings = hazards::captured_ports(&all.devices, state);
+    warnings.extend(hazards::confined_systemd(&all.config).filter(|_| !spec.image.is_empty()));
+    warnings.extend(hazards::startup_snapshots(&all.config));
+    warnings
+}

@@ -1,0 +1,48 @@
+//! Warnings for valid changes that are unlikely to work as intended.
+
+use seedbed::model::{Key, PlacementPolicy, SyncPolicy};
+use serde_json::json;
+
+use super::{POOL, ROOT, applied};
+use crate::world::World;
+
+/// Applies a manifest, and counts the notes with these words.
+fn warnings(world: &mut World, text: &str, words: &str) -> usize {
+    applied(world, &SyncPolicy::default(), text).notes.iter().filter(|it| it.message.contains(words)).count()
+}
+
+#[test]
+fn instances_get_one_warning_when_they_inherit_a_hazard() {
+    let image = "a".repeat(64);
+    let site = |config: &str| {
+        format!(
+            "{POOL}profiles: [{{name: default, config: {{{config}}}, devices: {{{ROOT}}}}}]
+instances: [{{name: a, image: {image}}}, {{name: b, image: {image}}}]"
+        )
+    };
+    for (config, expected) in [
+        ("security.privileged: true", 1),
+        ("security.privileged: true, security.nesting: true", 0),
+        ("snapshots.schedule: '@startup'", 1),
+        ("snapshots.schedule: '@daily'", 0),
+    ] {
+        let mut world = World::with_members(1);
+        world.put(&Key::new("image", &image), PlacementPolicy::Record, json!({"architecture": ""}));
+        for (config, expected) in [("", 0), (config, expected), (format!("{config}, user.a: b").as_str(), 0)] {
+            assert_eq!(warnings(&mut world, &site(config), "instance/a and 1 more: "), expected, "{config}");
+        }
+    }
+}
+
+#[test]
+fn a_nat_proxy_on_a_port_of_a_member_gets_a_warning() {
+    for (listen, expected) in [("10.93.0.1:8443", 1), ("10.93.0.1:20-25", 1), ("10.93.0.1:80", 0), ("10.93.0.9:22", 0)]
+    {
+        let text = format!(
+            "{POOL}networks: [{{name: br0, config: {{ipv4.address: 10.9.0.1/24}}}}]
+instances: [{{name: a, devices: {{{ROOT}, eth0: {{type: nic, network: br0, ipv4.address: 10.9.0.5}},
+  www: {{type: proxy, nat: true, listen: 'tcp:{listen}', connect: 'tcp:10.9.0.5:80'}}}}}}]"
+        );
+        assert_eq!(warnings(&mut World::with_members(1), &text, "`www` takes"), expected, "{listen}");
+    }
+}
