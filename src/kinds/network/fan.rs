@@ -99,6 +99,11 @@ fn subnet(overlay: Cidr, underlay: Cidr) -> Cidr {
     Cidr { address: address.into(), prefix: 24 }
 }
 
+/// The part of a fan that a member has; `None` for another network, and until the member has reported its address.
+pub fn fan_subnet_of(network: &Object, member: &MemberName) -> Option<Cidr> {
+    Some(subnet(overlay(&network.spec.config())?, network.placements.get(member)?.config.value(ADDRESS)?.parse().ok()?))
+}
+
 fn v4(address: IpAddr) -> Ipv4Addr {
     if let IpAddr::V4(address) = address { address } else { Ipv4Addr::UNSPECIFIED }
 }

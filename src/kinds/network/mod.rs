@@ -32,7 +32,7 @@ use super::registry::{
     Problem, Rename, Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
 };
 use super::tables::restricted;
-pub use fan::{UNDERLAY as FAN_UNDERLAY, foreign_names, is_fan, name_space};
+pub use fan::{UNDERLAY as FAN_UNDERLAY, fan_subnet_of, foreign_names, is_fan, name_space};
 pub use seedbed_host::{Cidr, Family};
 use seedbed_model::{Code, Config, Finding, Key, MemberName, PlacementPolicy, Spec};
 pub use settings::is_domain;

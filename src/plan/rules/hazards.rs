@@ -3,9 +3,12 @@
 use super::effective;
 use crate::change::PlannedChange;
 use crate::overlay::Overlay;
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::device::hazards;
 use seedbed_kinds::instance::{InstanceSpec, expanded};
-use seedbed_model::{Change, ClusterState, Finding, Key, Put};
+use seedbed_kinds::network::{Network, fan_subnet_of};
+use seedbed_kinds::network_forward::{NetworkForward, NetworkForwardSpec};
+use seedbed_model::{Change, ClusterState, Code, Finding, Key, Put};
 
 /// The warnings of the changes.
 pub fn check(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec<Finding> {
@@ -13,6 +16,9 @@ pub fn check(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec<F
     let puts: Vec<&Put> =
         changes.iter().filter_map(|(_, it)| if let Change::Put(put) = it { Some(put) } else { None }).collect();
     let mut warnings = Vec::new();
+    for put in puts.iter().filter(|it| it.key.kind.as_str() == NetworkForward::KIND) {
+        warnings.extend(distant_target(put, state));
+    }
     // Most plans are spared a copy of the state.
     if puts.iter().map(|it| &it.spec).chain(state.objects.values().map(|it| &it.spec)).any(hazards::may_have) {
         warnings.extend(of_instances(&all, state));
@@ -47,4 +53,16 @@ fn of_instance(key: &Key, state: &ClusterState) -> Vec<Finding> {
     warnings.extend(hazards::confined_systemd(&all.config).filter(|_| !spec.image.is_empty()));
     warnings.extend(hazards::startup_snapshots(&all.config));
     warnings
+}
+
+/// The replies of a target on another member of a fan do not pass the forward.
+fn distant_target(forward: &Put, state: &ClusterState) -> Option<Finding> {
+    let (key, member) = (&forward.key, forward.placements.keys().next()?);
+    let (name, _) = NetworkForward::split(key)?;
+    let subnet = fan_subnet_of(state.get(&Key::in_project(Network::KIND, &key.project, name))?, member)?;
+    let spec: NetworkForwardSpec = forward.spec.read().ok()?;
+    let mut targets = spec.ports.iter().map(|it| it.target_address.as_str()).chain(spec.config.value("target_address"));
+    let target = targets.find(|it| it.parse().is_ok_and(|address| !subnet.contains(address)))?;
+    let text = format!("{key}: the target {target} is not in {subnet}, the part of the fan on {member}");
+    Some(Code::InvalidForward.warning(text).helping("name the member of the target under `members`"))
 }

@@ -1,10 +1,11 @@
 //! Warnings for valid changes that are unlikely to work as intended.
 
-use seedbed::model::{Key, PlacementPolicy, SyncPolicy};
+use seedbed::model::{Config, Key, PlacementPolicy, SyncPolicy};
+use seedbed::plan::Mode;
 use serde_json::json;
 
 use super::{POOL, ROOT, applied};
-use crate::world::World;
+use crate::world::{World, manifest};
 
 /// Applies a manifest, and counts the notes with these words.
 fn warnings(world: &mut World, text: &str, words: &str) -> usize {
@@ -44,5 +45,21 @@ instances: [{{name: a, devices: {{{ROOT}, eth0: {{type: nic, network: br0, ipv4.
   www: {{type: proxy, nat: true, listen: 'tcp:{listen}', connect: 'tcp:10.9.0.5:80'}}}}}}]"
         );
         assert_eq!(warnings(&mut World::with_members(1), &text, "`www` takes"), expected, "{listen}");
+    }
+}
+
+#[test]
+fn a_forward_to_another_member_of_a_fan_gets_a_warning() {
+    let fan = "networks: [{name: fan0, config: {bridge.mode: fan, fan.underlay_subnet: 10.93.0.0/24}}]";
+    let mut world = World::with_members(2);
+    world.apply(&manifest(fan), Mode::Declarative);
+    world.learn("network/fan0", "node1", Config::from([("volatile.network.ipv4.address", "10.93.0.1/24")]));
+    world.settle();
+    for (target, expected) in [("240.1.0.5", 0), ("240.2.0.5", 1)] {
+        let text = format!(
+            "{fan}
+network_forwards: [{{network: fan0, name: 192.0.2.1, members: {{node1: {{}}}}, config: {{target_address: {target}}}}}]"
+        );
+        assert_eq!(warnings(&mut world, &text, "is not in 240.1.0.0/24"), expected, "{target}");
     }
 }
