@@ -63,3 +63,12 @@ network_forwards: [{{network: fan0, name: 192.0.2.1, members: {{node1: {{}}}}, c
         assert_eq!(warnings(&mut world, &text, "is not in 240.1.0.0/24"), expected, "{target}");
     }
 }
+
+#[test]
+fn a_disk_filter_gets_a_warning_until_the_named_disks_are_taken() {
+    let named = "storage_pools:\n- {name: b, driver: btrfs, members: {node1: {source: /dev/sdb}}}\n";
+    let both = format!("{named}- {{name: a, driver: btrfs, members: {{node1: {{source: 'find:size > 1GiB'}}}}}}");
+    assert_eq!(warnings(&mut World::with_members(1), &both, "may take that disk"), 1);
+    let mut world = World::with_members(1);
+    assert_eq!([named, both.as_str()].map(|text| warnings(&mut world, text, "may take that disk")), [0, 0]);
+}
