@@ -12,6 +12,7 @@ use crate::records::inventory::declarations;
 use crate::snapshot::access::CLUSTER_TARGET;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
+use seedbed_host::RemoteImage;
 use seedbed_kinds::certificate::{Certificate, is_for_plans};
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{Instance, OciImage, PowerState, power};
@@ -157,7 +158,8 @@ pub(crate) fn of_changes(
             _ => unsupported(change, state, snapshot)
                 .or_else(|| renames::refusal(change, state, snapshot))
                 .or_else(|| dangling(change, desired, state))
-                .or_else(|| blocked_target(change, state, snapshot)),
+                .or_else(|| blocked_target(change, state, snapshot))
+                .or_else(|| pull_by_address(change, desired, snapshot)),
         };
         Some(Finding { place: change.at.clone(), ..finding? })
     };
@@ -247,6 +249,24 @@ fn blocked_target(change: &PlannedChange, state: &ClusterState, snapshot: &Serve
             ))
             .helping(format!("an administrator can allow it: {client} project set {project} {CLUSTER_TARGET}=allow"))
     })
+}
+
+/// A server with image registries expects the name of one, and may ignore or refuse the address in a request.
+fn pull_by_address(change: &PlannedChange, desired: &Desired, snapshot: &ServerSnapshot) -> Option<Finding> {
+    let (key, is_instance) = (&change.key, effective::is_instance(&change.key));
+    let may_pull = !is_instance || change.action == Action::Create || change.is_rebuild();
+    if !may_pull || !snapshot.info.extensions.contains("image_registries") {
+        return None;
+    }
+    let image: RemoteImage =
+        desired.objects.get(key)?.spec.text(if is_instance { IMAGE } else { "source" }).parse().ok()?;
+    let text = format!(
+        "{key}: {} uses image registries, and may not pull from {}",
+        snapshot.info.display_name(),
+        image.server
+    );
+    let help = format!("if it fails, use a local alias: lxc image copy REGISTRY:{} REMOTE: --alias NAME", image.alias);
+    Some(Code::ServerCannotCreate.warning(text).helping(help))
 }
 
 fn resizes_pool(change: &PlannedChange) -> bool {

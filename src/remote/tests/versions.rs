@@ -172,3 +172,15 @@ fn a_release_is_newer_than_the_last_known_one_of_its_series() {
         assert_eq!((known.map(is_newer), newer.map(is_newer)), ([false; 4], [true; 4]), "{product}");
     }
 }
+
+#[test]
+fn a_pull_gets_a_warning_on_a_server_with_image_registries() {
+    let warns = |server: &ServerSnapshot| {
+        let notes = plan("images: [{name: base, source: 'images:debian/13'}]", server).notes;
+        notes.iter().any(|it| it.message.contains("uses image registries"))
+    };
+    let mut server = as_version(snapshot(&[], None), "lxd", "6.9");
+    assert!(!warns(&server));
+    server.info.extensions.insert("image_registries".to_owned());
+    assert!(warns(&server));
+}
