@@ -3,17 +3,19 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use seedbed_manifest::{Source, read_paths};
+use seedbed_manifest::{Options, Source, read_paths};
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::Input;
 use seedbed_terminal::layers::LayerArgs;
 
-/// Checks the file of an option, such as `--out`, against the manifests, the overlays and the files of variables.
+/// Checks the file of an option, such as `--out`, against the manifests, the files that they name, and those of variables.
 ///
 /// # Errors
 /// A usage error when the command reads that file, under any name.
 pub fn check(option: &str, file: &Path, paths: &[String], layers: &LayerArgs) -> Result<(), Failure> {
     let Some(output) = identity(file) else { return Ok(()) };
-    match inputs(paths, layers, may_be_in_directory(file)).iter().find(|input| identity(input) == Some(output)) {
+    let all = [inputs(paths, layers, may_be_in_directory(file)), included(file, paths, layers)].concat();
+    match all.iter().find(|input| identity(input) == Some(output)) {
         Some(input) => Err(Failure::usage(format!("{option} would write to the input {}", input.display()))
             .hint(format!("give {option} another file"))),
         None => Ok(()),
@@ -51,6 +53,21 @@ fn inputs(paths: &[String], layers: &LayerArgs, with_directories: bool) -> Vec<P
         }
     }
     inputs
+}
+
+/// The files that the manifests name. They are parsed only if they mention the name of `file`, and never from a stream,
+/// which can be read only once.
+fn included(file: &Path, paths: &[String], layers: &LayerArgs) -> Vec<PathBuf> {
+    let is_stream = |path: &PathBuf| path.starts_with("/dev/stdin") || !(path.is_file() || path.is_dir());
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    let mentions = |paths: &[String]| read_paths(paths, None).sources.iter().any(|it| it.text.contains(&*name));
+    if inputs(paths, layers, false).iter().any(is_stream)
+        || !paths.chunks(1).chain(layers.overlays.chunks(1)).any(mentions)
+    {
+        return Vec::new();
+    }
+    let options = Options { only_findings: true, ..Options::default() };
+    Input::gather(paths, layers, &options).map(|input| input.reading.included).unwrap_or_default()
 }
 
 /// The device and the inode of a regular file.

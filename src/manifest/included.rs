@@ -117,6 +117,11 @@ impl FileStamps {
         self.0.entry(path).or_insert(stamp);
     }
 
+    /// The files that were added.
+    pub fn into_paths(self) -> Vec<PathBuf> {
+        self.0.into_keys().collect()
+    }
+
     /// Whether a file has changed since it was added, or since the last call.
     pub fn refresh(&mut self) -> bool {
         let before = std::mem::take(&mut self.0);

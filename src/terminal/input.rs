@@ -1,5 +1,7 @@
 //! Manifests as the user names them: files, directories, `-`.
 
+use std::path::PathBuf;
+
 use super::exit::Exit;
 use super::failure::Failure;
 use super::layers::LayerArgs;
@@ -30,15 +32,19 @@ pub struct Reading {
     has_unreadable: bool,
     /// Where the files are that the manifests name; `None` when the caller reads them.
     scope: Option<IncludeScope>,
+    /// The files that the manifests have named to [`Input::gather`].
+    pub included: Vec<PathBuf>,
 }
 
 impl Reading {
-    /// Reads the files that the manifests name into their declarations.
-    pub fn include(&self, loaded: &mut Loaded) {
+    /// Reads the files that the manifests name into their declarations, and returns their paths.
+    pub fn include(&self, loaded: &mut Loaded) -> Vec<PathBuf> {
+        let mut stamps = FileStamps::default();
         if let Some(scope) = &self.scope {
-            loaded.findings.extend(scope.inline(&mut loaded.desired, &mut FileStamps::default()).findings);
+            loaded.findings.extend(scope.inline(&mut loaded.desired, &mut stamps).findings);
             loaded.findings.extend(included::check_encrypted(&mut loaded.desired));
         }
+        stamps.into_paths()
     }
 }
 
@@ -76,8 +82,9 @@ impl Input {
         let mut loaded = manifest::load_layers(&Layers { layers: &all, variables: variables.as_ref() }, &options);
         loaded.findings.splice(0..0, findings);
         let scope = Some(IncludeScope::of_paths(paths.iter().chain(&layers.overlays)));
-        let reading = Reading { layers: all.iter().map(Vec::len).collect(), variables, has_unreadable, scope };
-        reading.include(&mut loaded);
+        let layers = all.iter().map(Vec::len).collect();
+        let mut reading = Reading { layers, variables, has_unreadable, scope, included: Vec::new() };
+        reading.included = reading.include(&mut loaded);
         Ok(Self { sources: all.into_iter().flatten().collect(), loaded, reading })
     }
 
