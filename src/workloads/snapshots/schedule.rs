@@ -3,7 +3,11 @@
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::Write as _;
 use std::ops::RangeInclusive;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,7 +25,7 @@ use seedbed_kinds::instance::Instance;
 use seedbed_kinds::snapshots::WithSnapshots;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_kinds::tables::cron::Cron;
-use seedbed_model::{Config, Key, Object, Phase, Timestamp, read_bool};
+use seedbed_model::{Config, Key, Object, Phase, Timestamp, decode, read_bool};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::blocking::block_in_place;
 use seedbed_service::error::store_failed;
@@ -33,6 +37,8 @@ const MINUTE_MS: i64 = 60_000;
 const AT_ONCE: usize = 4;
 /// So far it looks back when the clock has jumped.
 const LATE_MAX_MINUTES: i64 = 24 * 60;
+/// The file in the state directory that keeps the failures over a restart.
+const FAILURES_FILE: &str = "failed-snapshots.json";
 
 /// The loop.
 pub struct ScheduledSnapshots {
@@ -48,6 +54,7 @@ pub struct ScheduledSnapshots {
 impl ScheduledSnapshots {
     /// A loop that begins with this minute.
     pub fn new(context: LoopContext) -> Self {
+        context.server.failed_snapshots.lock().extend(load_failures(&context.server.host.dirs.state));
         let (next, slots) = (context.server.replica.now().0 / MINUTE_MS, Arc::new(Semaphore::new(AT_ONCE)));
         Self { context, next, tasks: JoinSet::new(), running: BTreeMap::new(), slots }
     }
@@ -97,19 +104,40 @@ fn due(server: &ServerCore, minutes: &RangeInclusive<i64>) -> Result<Vec<(Object
     objects.extend(node.store.list(StorageVolume::KIND).map_err(store_failed)?);
     objects.retain(|it| it.phase != Phase::Deleting && member_of(it) == Some(&node.name));
     let due = objects.into_iter().filter_map(if_due).collect();
-    server.failed_snapshots.lock().retain(|key, _| scheduled.contains(key));
+    edit_failures(server, &|all| all.retain(|key, _| scheduled.contains(key)));
     Ok(due)
 }
 
 /// Keeps a failure for `status` until the next snapshot succeeds.
 fn record(server: &ServerCore, key: &Key, outcome: Result<(), ApiError>) {
     match outcome {
-        Ok(()) => drop(server.failed_snapshots.lock().remove(key)),
+        Ok(()) => edit_failures(server, &|all| drop(all.remove(key))),
         Err(error) => {
             tracing::warn!(object = %key, error = error.message, "a scheduled snapshot has failed");
-            server.failed_snapshots.lock().insert(key.clone(), error.message);
+            edit_failures(server, &|all| drop(all.insert(key.clone(), error.message.clone())));
         }
     }
+}
+
+fn edit_failures(server: &ServerCore, edit: &dyn Fn(&mut BTreeMap<Key, String>)) {
+    let mut failures = server.failed_snapshots.lock();
+    let before = failures.clone();
+    edit(&mut failures);
+    if *failures != before
+        && let Err(error) = save_failures(&server.host.dirs.state, &failures)
+    {
+        tracing::warn!(%error, "cannot write {FAILURES_FILE}");
+    }
+}
+
+fn save_failures(dir: &Path, failures: &BTreeMap<Key, String>) -> std::io::Result<()> {
+    let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(dir.join(FAILURES_FILE))?;
+    file.write_all(&serde_json::to_vec(&Vec::from_iter(failures))?)
+}
+
+fn load_failures(dir: &Path) -> Vec<(Key, String)> {
+    let text = fs::read_to_string(dir.join(FAILURES_FILE)).unwrap_or_default();
+    decode::text(&text).unwrap_or_default()
 }
 
 fn is_instance(key: &Key) -> bool {
@@ -122,4 +150,19 @@ async fn take(server: &ServerCore, Object { key, .. }: &Object, config: &Config)
         return Ok(());
     }
     snapshot(server, key).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failures_are_read_back_until_they_are_cleared() {
+        let dir = tempfile::tempdir().expect("a directory");
+        assert!(load_failures(dir.path()).is_empty());
+        for failures in [vec![(Key::new(Instance::KIND, "c1"), "no space".to_owned())], Vec::new()] {
+            save_failures(dir.path(), &failures.iter().cloned().collect()).expect("written");
+            assert_eq!(load_failures(dir.path()), failures);
+        }
+    }
 }
