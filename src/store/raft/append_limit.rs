@@ -25,6 +25,11 @@ impl AppendLimit {
         BASE + (2 * self.last_per_byte).clamp(PER_BYTE_MIN, PER_BYTE_MAX) * bytes
     }
 
+    /// Whether a large append has used up the longest limit, so that another attempt gets no more time.
+    pub fn is_exhausted(bytes: u32, elapsed: Duration) -> bool {
+        bytes >= MEASURED_BYTES_MIN && elapsed >= BASE + PER_BYTE_MAX * bytes
+    }
+
     /// Records how long an append took, until its answer or its failure.
     pub fn record(&mut self, bytes: u32, elapsed: Duration) {
         if bytes >= MEASURED_BYTES_MIN {
@@ -64,7 +69,9 @@ mod tests {
         let (mut limit, bytes) = (AppendLimit::default(), 1_000_000);
         assert_eq!(attempts(&mut limit, bytes, 1), None);
         assert_eq!(limit.of(bytes), Duration::from_secs(21));
+        assert!(AppendLimit::is_exhausted(bytes, limit.of(bytes)));
         limit.record(bytes, Duration::from_millis(10));
         assert_eq!(limit.of(bytes), Duration::from_secs(2));
+        assert!(!AppendLimit::is_exhausted(bytes, limit.of(bytes)));
     }
 }

@@ -166,6 +166,9 @@ impl RaftNetworkV2<Config> for PeerClient {
         let begun = Instant::now();
         let answer = self.call(Rpc::Append, body, limit).await;
         self.append_limit.record(bytes, begun.elapsed());
+        if answer.is_err() && AppendLimit::is_exhausted(bytes, begun.elapsed()) {
+            tracing::warn!(member = %id, bytes, "a member receives less than 50 kB/s, which can block writes");
+        }
         let response = wire::read(&answer?).map_err(network_error)?;
         replicas.answered(id, &request, &response);
         Ok(response)
