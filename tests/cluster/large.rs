@@ -25,6 +25,9 @@ fn a_manifest_of_32_mib_is_applied_in_parts() {
             let last = lab.nodes[2].get("/1.0/profiles/p99");
             last.is_some_and(|last| last["config"]["user.note"].as_str().map(str::len) == Some(256 << 10))
         });
+        let half = "x".repeat(5 << 19);
+        let two = format!("profiles: [{{name: a, description: {half}}}, {{name: b, description: {half}}}]");
+        assert!(node.run_exit(&["plan", &lab.write("two.yaml", &two), "--rollback"], 1).contains("SB082"));
         let one = format!("profiles: [{{name: big, description: {}}}]", "x".repeat(5 << 20));
         assert!(node.run_exit(&["plan", &lab.write("one.yaml", &one)], 1).contains("SB082"));
     });

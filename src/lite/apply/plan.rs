@@ -55,6 +55,13 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
                 plan.notes.extend_from_slice(&invocation.reference_notes);
                 plan.notes.extend_from_slice(&invocation.not_in_force);
                 plan.notes.extend(rollback_warnings(&plan, invocation, session));
+                if invocation.rollback.or(invocation.confirm).is_some()
+                    && plan.notes.iter().any(|it| it.code == Code::ApplyTooLarge)
+                {
+                    plan.notes.retain(|it| it.code != Code::ApplyTooLarge);
+                    let text = "this apply needs several log entries, and --rollback and --confirm allow one";
+                    plan.barred.push(Code::ApplyTooLarge.error(text).helping("apply a part with --only"));
+                }
                 return Ok(plan);
             }
         }
