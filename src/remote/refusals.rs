@@ -258,15 +258,12 @@ fn pull_by_address(change: &PlannedChange, desired: &Desired, snapshot: &ServerS
     if !may_pull || !snapshot.info.extensions.contains("image_registries") {
         return None;
     }
-    let image: RemoteImage =
-        desired.objects.get(key)?.spec.text(if is_instance { IMAGE } else { "source" }).parse().ok()?;
-    let text = format!(
-        "{key}: {} uses image registries, and may not pull from {}",
-        snapshot.info.display_name(),
-        image.server
-    );
-    let help = format!("if it fails, use a local alias: lxc image copy REGISTRY:{} REMOTE: --alias NAME", image.alias);
-    Some(Code::ServerCannotCreate.warning(text).helping(help))
+    let spec = &desired.objects.get(key)?.spec;
+    let name = if is_instance { spec.text(IMAGE) } else { spec.text("source") };
+    let RemoteImage { server, alias, .. } = name.parse::<RemoteImage>().ok()?;
+    Some(Code::ServerCannotCreate.warning(format!(
+        "{key}: the server uses image registries, and may not pull from {server}; if it fails, use a local alias: lxc image copy REGISTRY:{alias} REMOTE: --alias NAME"
+    )))
 }
 
 fn resizes_pool(change: &PlannedChange) -> bool {

@@ -8,7 +8,7 @@ use seedbed_kinds::device::hazards;
 use seedbed_kinds::instance::{InstanceSpec, expanded};
 use seedbed_kinds::network::{Network, fan_subnet_of};
 use seedbed_kinds::network_forward::{NetworkForward, NetworkForwardSpec};
-use seedbed_kinds::storage_pool::{FIND, StoragePool};
+use seedbed_kinds::storage_pool::FIND;
 use seedbed_model::{Change, ClusterState, Code, Finding, Key, Put};
 
 /// The warnings of the changes.
@@ -17,9 +17,7 @@ pub fn check(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec<F
     let puts: Vec<&Put> =
         changes.iter().filter_map(|(_, it)| if let Change::Put(put) = it { Some(put) } else { None }).collect();
     let mut warnings = Vec::from_iter(contested_disk(&puts, state));
-    for put in puts.iter().filter(|it| it.key.kind.as_str() == NetworkForward::KIND) {
-        warnings.extend(distant_target(put, state));
-    }
+    warnings.extend(puts.iter().filter_map(|put| distant_target(put, state)));
     // Most plans are spared a copy of the state.
     if puts.iter().map(|it| &it.spec).chain(state.objects.values().map(|it| &it.spec)).any(hazards::may_have) {
         warnings.extend(of_instances(&all, state));
@@ -64,24 +62,23 @@ fn distant_target(forward: &Put, state: &ClusterState) -> Option<Finding> {
     let spec: NetworkForwardSpec = forward.spec.read().ok()?;
     let mut targets = spec.ports.iter().map(|it| it.target_address.as_str()).chain(spec.config.value("target_address"));
     let target = targets.find(|it| it.parse().is_ok_and(|address| !subnet.contains(address)))?;
-    let text = format!("{key}: the target {target} is not in {subnet}, the part of the fan on {member}");
-    Some(Code::InvalidForward.warning(text).helping("name the member of the target under `members`"))
+    let text = format!(
+        "{key}: the target {target} is not in {subnet}, the part of the fan on {member}; place the forward on the member of the target"
+    );
+    Some(Code::InvalidForward.warning(text))
 }
 
 /// A filter takes any empty disk, even one that another new pool names.
 fn contested_disk(puts: &[&Put], state: &ClusterState) -> Option<Finding> {
     let mut sources = Vec::new();
-    for put in puts.iter().filter(|it| it.key.kind.as_str() == StoragePool::KIND && state.get(&it.key).is_none()) {
+    for put in puts.iter().filter(|it| state.get(&it.key).is_none()) {
         sources
             .extend(put.placements.iter().filter_map(|(member, own)| Some((&put.key, member, own.value("source")?))));
     }
     sources.iter().filter(|(.., source)| source.starts_with(FIND)).find_map(|(pool, member, _)| {
         let (other, _, disk) = sources.iter().find(|(_, on, source)| on == member && source.starts_with("/dev/"))?;
-        let text = format!("{pool}: if its filter matches {disk} on {member}, it may take that disk from {other}");
-        Some(
-            Code::InvalidSource
-                .warning(text)
-                .helping(format!("exclude the disk in the filter, or apply with --only {other} first")),
-        )
+        let text =
+            format!("{pool}: {other} needs {disk} on {member}, and the filter may take that disk; apply {other} first");
+        Some(Code::InvalidSource.warning(text))
     })
 }
