@@ -13,7 +13,7 @@ use seedbed_kinds::image::Image;
 use seedbed_kinds::instance::service::file_record::FileRecord;
 use seedbed_kinds::instance::service::files::DeclaredFile;
 use seedbed_kinds::secrets::SecretValues;
-use seedbed_kinds::{self as kinds, Resource as _, secrets};
+use seedbed_kinds::{Resource as _, secrets};
 use seedbed_model::{
     Assignment, CollectMap as _, Condition, ConditionState, Config, Desired, Generation, Key, Object, Phase, Placement,
     PlacementPhase, Policy, ProjectName, ReasonCode, Spec, Timestamp,

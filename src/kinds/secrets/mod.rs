@@ -5,7 +5,7 @@ mod secret_values;
 
 use std::collections::BTreeSet;
 
-use seedbed_model::{Code, Finding, Object, Revision, SecretReference, Severity, Spec};
+use seedbed_model::{Code, Finding, Object, SecretReference, Severity, Spec};
 use serde_json::{Map, Value};
 
 use super::declared_object::DeclaredObject;

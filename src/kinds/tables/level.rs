@@ -13,7 +13,7 @@ use crate::source::{ROLLBACK, STRICT_SYNC};
 use crate::webhook::OptInEvent;
 use crate::{backups, certificate};
 use seedbed_model::{Key, Level, Spec, is_compound_duration};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// The first level that has services, backups, replication and trials.
 pub const NEEDED: Level = Level(2);

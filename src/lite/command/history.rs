@@ -126,6 +126,7 @@ fn lines(change: &AppliedChange, screen: Screen) -> String {
         let space = if member.is_empty() { "" } else { " " };
         text.push_str(&format!("      {member}{space}{}\n", field.shown()));
     }
+    text.extend(change.diff_lines().iter().map(|line| format!("      {}\n", seedbed_model::printable(line))));
     text
 }
 

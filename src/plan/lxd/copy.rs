@@ -4,7 +4,7 @@ use super::create::create_on;
 use super::snapshots::{must_be_allowed, stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
 use seedbed_kinds::instance::{InstanceSpec, OtherInstance, RootOrigin, machine_name};
-use seedbed_kinds::{RemoteVolume, Rng, Transfer, VolumePart, secrets};
+use seedbed_kinds::{RemoteVolume, Rng, Transfer, VolumePart};
 use seedbed_model::{Change, Command, MemberName, Object, Spec};
 
 /// What is copied of an instance.

@@ -7,7 +7,7 @@ use crate::rules::{references, start_order};
 use crate::succession::Succession;
 use seedbed_kinds::data::holds_data;
 use seedbed_kinds::records::maintenance::Evacuation;
-use seedbed_kinds::{self as kinds, Rename, secrets};
+use seedbed_kinds::{self as kinds, Rename};
 use seedbed_model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
 
 /// Renames an object.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_kinds::{Resource as _, secrets};
+use seedbed_kinds::Resource as _;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

@@ -152,8 +152,8 @@ fn joined(all: Vec<Expect>) -> Vec<Expect> {
 
 fn removal(key: &Key, after: &ClusterState, context: &Context<'_>) -> Result<Write, lxd::Refusal> {
     if after.get(key).is_some_and(holds_data) {
-        let refusal = lxd::Refusal::new(409, "it may contain data: delete it by hand");
-        return Err(refusal.hinting("that destroys its data; to keep it, apply the earlier manifests instead"));
+        let hint = Some("that destroys its data; to keep it, apply the earlier manifests instead".to_owned());
+        return Err(lxd::Refusal { hint, ..lxd::Refusal::new(409, "it may contain data: delete it by hand") });
     }
     let stamp = Stamp { request: String::new(), at: Timestamp(0), by: String::new() };
     let request = ApiRequest { state: after, liveness: context.liveness, here: context.here, key, stamp };

@@ -9,7 +9,7 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
 use seedbed_kinds::instance::{InstanceIdentity, RootOrigin};
 use seedbed_kinds::storage_volume::{OtherVolume, VolumeOrigin};
-use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, data, secrets};
+use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, data};
 use seedbed_model::{Change, CollectMap as _, Key, Management, Object, PlacementPolicy, Put};
 
 use super::failover::forget_earlier_members;

@@ -9,10 +9,8 @@ use crate::state::ReplicationService;
 use seedbed_api::ApiError;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{PowerState, StopRequest, service::HEALTH};
-use seedbed_kinds::profile::Profile;
 use seedbed_kinds::replication::{self, Replication, TAKEOVER, Takeover};
 use seedbed_kinds::standby::{InstanceFiles, attached};
-use seedbed_kinds::{Resource as _, effective_key_of, secrets};
 use seedbed_model::{
     Change, ClusterState, CollectMap as _, Command, Config, Key, MemberName, Object, PartialState, Spec,
 };
