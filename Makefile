@@ -145,7 +145,7 @@ monitoring: packages toolchain
 .PHONY: debian
 debian: PACKAGES += mmdebstrap
 debian: packages toolchain
-	test -f target/debian-12.squashfs || tests/cluster/images/debian-root target/debian-12.squashfs
+	test -f target/debian-12.squashfs || examples/debian-root target/debian-12.squashfs
 	tests/cargo test --test cluster images::debian -- --ignored
 
 # The tutorial with real nginx and PostgreSQL, and the tests that need the program `sops`. Some minutes.
@@ -163,7 +163,7 @@ sops: packages
 	test -x target/sops/bin/sops || command -v sops || micromamba create -y -p target/sops -c conda-forge go-sops
 
 service-image: sops toolchain
-	test -f target/service.squashfs || tests/cluster/images/debian-root target/service.squashfs nginx-light,postgresql,fcgiwrap,systemd-resolved
+	test -f target/service.squashfs || examples/debian-root target/service.squashfs nginx-light,postgresql,fcgiwrap,systemd-resolved
 
 # The play of examples/ansible forms a cluster.
 .PHONY: ansible

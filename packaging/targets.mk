@@ -53,7 +53,7 @@ deb-test: PACKAGES += mmdebstrap
 deb-test: test-package
 	depends="$$(dpkg-deb --field $(TEST_DEB) Depends | sed -E 's/ [(|][^,]*//g; s/ //g'),apt"; \
 	[ -f target/debian-clean.squashfs ] && grep -sqxF "$$depends" target/debian-clean.txt || { \
-	    tests/cluster/images/debian-root target/debian-clean.squashfs "$$depends" && echo "$$depends" >target/debian-clean.txt; \
+	    examples/debian-root target/debian-clean.squashfs "$$depends" && echo "$$depends" >target/debian-clean.txt; \
 	}
 	tests/cargo test --test cluster images::package -- --ignored
 
