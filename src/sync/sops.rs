@@ -25,6 +25,8 @@ const USER_VARIABLES: [&str; 8] = [
     "SOPS_AGE_SSH_PRIVATE_KEY_FILE",
 ];
 const KEY_FILE: &str = "SOPS_AGE_KEY_FILE";
+/// How a file names a key service. Its author chooses that server, so `sops` gets no tokens to send there.
+const KEY_SERVICES: [&str; 4] = ["vault_address", "vault_url", "arn:aws", "resource_id"];
 
 /// The keys that `sops` may use.
 #[derive(Clone, Copy, Debug)]
@@ -95,7 +97,7 @@ impl<'a> Decryptor<'a> {
         program.run().await.map_err(|error| match error {
             ProgramError::Start(..) | ProgramError::Late(..) => error.to_string(),
             ProgramError::Failed(..) | ProgramError::Silent(..) => {
-                "`sops` cannot decrypt it: the key does not fit, or the file is damaged; run `sops --decrypt` on it to see why".to_owned()
+                format!("`sops` cannot decrypt it: {}", likely_cause(&value.text))
             }
         })
     }
@@ -109,6 +111,14 @@ impl<'a> Decryptor<'a> {
     }
 }
 
+fn likely_cause(file: &str) -> &'static str {
+    if KEY_SERVICES.iter().any(|field| file.contains(field)) {
+        "it gets no tokens of Vault or a cloud from the environment; encrypt the file for an age key too"
+    } else {
+        "the key does not fit, or the file is damaged; run `sops --decrypt` on it to see why"
+    }
+}
+
 /// The scalar at a path. Keys may contain dots.
 fn select(tree: &Value, path: &str) -> Option<String> {
     tree.as_object()?.iter().find_map(|(key, value)| match (path.strip_prefix(key.as_str())?, value) {
@@ -116,4 +126,15 @@ fn select(tree: &Value, path: &str) -> Option<String> {
         ("", Value::Number(_) | Value::Bool(_)) => Some(value.to_string()),
         (rest, _) => select(value, rest.strip_prefix('.')?),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::likely_cause;
+
+    #[test]
+    fn a_file_for_a_key_service_is_not_called_damaged() {
+        assert!(likely_cause("sops_hc_vault__list_0__map_vault_address=https://vault.example").contains("no tokens"));
+        assert!(likely_cause("sops: {kms: [], hc_vault: [], age: [{recipient: age1}]}").contains("does not fit"));
+    }
 }
