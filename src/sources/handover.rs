@@ -45,7 +45,7 @@ impl PruningSource<'_> {
             }
             // Without its manifests, a source that was refused any object may need every one.
             let may_need = self.is_beside(&spec) || self.is_refused(name)?;
-            let declared = if may_need || spec.git.is_empty() { self.declared_by(&spec).await } else { None };
+            let declared = self.declared_by(&spec).await;
             let declared = declared.map(|desired| self.claimed(name, &desired, &dropped)).transpose()?;
             let is_theirs = |it: &Object| declared.as_ref().map_or(may_need, |all| all.contains(&it.key.unlocated()));
             if declared.is_some() && self.is_beside(&spec) {

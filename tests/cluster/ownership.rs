@@ -122,6 +122,22 @@ fn a_second_owner_is_refused_until_the_object_is_handed_over() {
 }
 
 #[test]
+fn data_that_another_repository_declares_is_not_pruned_before_that_is_synced() {
+    alone(|lab| {
+        let (pool, volume) =
+            ("storage_pools: [{name: p, driver: dir}]", "storage_volumes: [{name: v, pool: p, delete: allow}]");
+        let commit = "git -C two add -A; git -C two -c user.name=a -c user.email=a@example.org commit -qm a";
+        add(&lab.nodes[0], "one", &site(lab, "one", &format!("{pool}\n{volume}")), &["--prune"]);
+        site(lab, "two", &profiles(&["web"]));
+        lab.sh(0, &format!("git init -q two; {commit}; seedbed source add two --git file://$PWD/two"), &[]);
+        lab.sh(0, "seedbed source sync one; seedbed source sync two; seedbed source suspend two --for 1h", &[]);
+        lab.sh(0, &format!("echo '{volume}' >two/b.yaml; {commit}; echo '{pool}' >one/a.yaml"), &[]);
+        wait_message(&lab.nodes[0], "one", "Stalled", "the source `two` declares it");
+        lab.sh(0, "seedbed storage volume show p v", &[]);
+    });
+}
+
+#[test]
 fn a_removed_source_releases_its_objects_and_another_of_its_name_prunes_none_of_them() {
     alone(|lab| {
         let node = &lab.nodes[0];
