@@ -1,11 +1,14 @@
 //! Recognises the three formats of backups on a disk, so that each command reads one or names the command that does.
 
 use std::fs::File;
+use std::io::Read as _;
 use std::path::Path;
 
 use seedbed_host::archive::{self, ArchiveError};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+
+const DATABASE_HEAD: &[u8] = b"backup.json\0";
 
 /// A format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,12 +27,14 @@ impl BackupFormat {
         if !path.is_file() {
             return ["config", "keys", "snapshots"].iter().all(|it| path.join(it).exists()).then_some(Self::Repository);
         }
-        let first = archive::open(File::open(path).ok()?).ok()?.next_entry().ok()??.path;
-        match first.iter().next()?.to_str()? {
-            "backup.json" => Some(Self::Database),
-            "backup" => Some(Self::Export),
-            _ => None,
+        // A tar archive begins with the name of its first file.
+        let mut head = [0; DATABASE_HEAD.len()];
+        File::open(path).ok()?.read_exact(&mut head).ok()?;
+        if head == DATABASE_HEAD {
+            return Some(Self::Database);
         }
+        let first = archive::open(File::open(path).ok()?).ok()?.next_entry().ok()??.path;
+        first.starts_with("backup").then_some(Self::Export)
     }
 
     /// Refuses a backup of another format than the `readable` one.

@@ -14,7 +14,7 @@ pub fn parse(text: &str) -> Result<Duration, String> {
         None if text.bytes().all(|it| it.is_ascii_digit()) => format!("{text}s"),
         None => text.to_owned(),
     };
-    read_duration(&with_unit).ok_or_else(|| format!("`{text}` is not a duration: write 500ms, 60s, 2m or 1h"))
+    read_duration(&with_unit).ok_or_else(|| format!("`{text}` is not a duration: write 500ms, 60s, 1h30m or 1d"))
 }
 
 /// `40 ms`, `0.4 s`.
@@ -47,7 +47,7 @@ mod tests {
     #[test]
     fn a_wrong_duration_says_how_to_write_one() {
         for text in ["", "s", "-1s", "1.5s", "5 weeks", "1h30", "99999999999999999999"] {
-            assert_eq!(parse(text), Err(format!("`{text}` is not a duration: write 500ms, 60s, 2m or 1h")));
+            assert_eq!(parse(text), Err(format!("`{text}` is not a duration: write 500ms, 60s, 1h30m or 1d")));
         }
     }
 }
