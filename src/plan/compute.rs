@@ -115,7 +115,8 @@ fn with_returning(
     let successions = Successions::find(&input(desired, &wanted, state, context, hosts), state, &mut findings);
     successions.take_users_along(&mut wanted);
     let assumed = successions.assumed(&wanted);
-    let input = PlanInput { unchecked: goal.unchecked.clone(), ..input(desired, &wanted, &assumed, context, hosts) };
+    let (unchecked, undone) = (goal.unchecked.clone(), past.map(|it| &it.added));
+    let input = PlanInput { unchecked, undone, ..input(desired, &wanted, &assumed, context, hosts) };
     check_declarations(desired, &input, &mut findings);
 
     let Compared { mut changes, unchanged, mut refused } = compare(&input, &mut findings, rng);
@@ -220,6 +221,7 @@ fn input<'a>(
     let joined = state.members();
     let members = if joined.is_empty() { vec![context.here.clone()] } else { joined };
     PlanInput {
+        undone: None,
         state,
         wanted,
         explicit: explicit(desired, state, context.mode, hosts),

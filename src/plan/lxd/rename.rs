@@ -112,7 +112,7 @@ pub fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), R
         let hint = "rename it in the manifest, and give the earlier name as `renamed_from`";
         return Err(Refusal::new(409, format!("The source {source} declares it under this name")).hinting(hint));
     }
-    if stored.applied.is_some() || stored.management.source.is_some() {
+    if kinds::secrets::declaration(stored).is_some() || stored.management.source.is_some() {
         return Err(Refusal::new(409, "A manifest declares it under this name")
             .hinting("rename it there, and give the earlier name as `renamed_from`"));
     }

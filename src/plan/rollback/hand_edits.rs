@@ -10,6 +10,7 @@ use seedbed_kinds::Rng;
 use seedbed_kinds::data::{holds_data, predecessors};
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
+use seedbed_kinds::secrets::declaration;
 use seedbed_model::{ClusterState, Code, Finding, Key, Phase, Severity};
 
 /// How many objects are listed by name.
@@ -34,7 +35,8 @@ impl Plan {
     ) -> Self {
         let planned: BTreeSet<Key> = self.changes.iter().map(|change| change.key.clone()).collect();
         let is_planned = |key: &Key| planned.contains(key);
-        let declared = state.objects.values().filter(|object| object.applied.is_some() && !is_planned(&object.key));
+        let declared =
+            state.objects.values().filter(|object| declaration(object).is_some() && !is_planned(&object.key));
         let changed = drift(declared, state, context, rng).into_iter().map(|change| change.key);
         let changed: BTreeSet<Key> = changed.filter(|key| !is_planned(key) && state.get(key).is_some()).collect();
         let deleted = deleted(applies, past, state).into_iter().filter(|key| !is_planned(key)).collect();

@@ -1,6 +1,5 @@
 //! The history of applies, and plans that revert them.
 
-mod added_entries;
 pub mod applied_changes;
 pub mod commit_confirm;
 mod follow_data;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::added_entries::AddedEntry;
 use super::history::renames;
+use crate::context::AddedEntry;
 use crate::export::declare;
 use crate::kept::roots::replacing_declaration;
 use crate::rules::order::order;
@@ -12,7 +12,7 @@ use seedbed_kinds::data::{DataId, holds_data};
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{ClusterState, CollectMap as _, Declared, Desired, Key, Object, Phase};
+use seedbed_model::{ApplyMode, ClusterState, CollectMap as _, Declared, Desired, Key, Object, Phase};
 
 /// The objects as they were before the first of some applies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub struct PriorState {
     /// For each key that the applies have renamed an object to, the key that it had before them.
     pub(super) earlier_keys: BTreeMap<Key, Key>,
     /// What the applies are known to have added to each object.
-    pub(super) added: BTreeMap<Key, Vec<AddedEntry>>,
+    pub(crate) added: BTreeMap<Key, Vec<AddedEntry>>,
 }
 
 impl PriorState {
@@ -121,7 +121,11 @@ impl PriorState {
         let declared = previous.map(|(key, object)| {
             let mut declared: Declared = declare(object);
             declared.members.retain(|member, _| member.is_every() || members.contains(member));
-            self.added.get(&key).into_iter().flatten().for_each(|it| it.unset(&mut declared.spec));
+            // These policies would make the rollback skip the object. They return with its management.
+            let is_changed = state
+                .get(&key)
+                .is_some_and(|now| now.management.apply != object.management.apply && now.spec != object.spec);
+            declared.policy.apply.take_if(|it| is_changed && matches!(it, ApplyMode::IfNotPresent | ApplyMode::Ignore));
             let kept = [RESTART, SECRETS, SPREAD].into_iter().filter(|directive| directives::has(&key, directive));
             declared
                 .spec

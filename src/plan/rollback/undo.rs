@@ -5,14 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::added_entries::AddedEntry;
 use super::history::renames;
 use super::prior_state::PriorState;
 use super::remainder::Rollback;
 use super::revert::revert_with_subjects;
 use super::three_way::merged;
 use super::{follow_data, refusals, remainder};
-use crate::context::{Context, HostedBy};
+use crate::context::{AddedEntry, Context, HostedBy};
 use crate::headline::some_of;
 use crate::kept::restore::reattached;
 use seedbed_kinds::data::{DataId, KeptRecord, LossCause};
@@ -172,15 +171,14 @@ impl Undo {
         let mut left = Vec::new();
         for target in self.past.objects.values().flatten() {
             let (key, Some(now)) = (&target.key, state.get(self.past.last_key(&target.key))) else { continue };
-            let mut added = AddedEntry::all(target, now);
-            if added.is_empty() {
-                continue;
-            }
-            if let Some(changes) = self.changes.get(&self.subject(key, Some(target))) {
-                added.retain(|entry| changes.iter().flat_map(|it| &it.wrote.content).any(|it| entry.is_in(&it.spec)));
-                self.past.added.insert(key.clone(), added);
-            } else if now.applied == target.applied {
-                let names = some_of(added.into_iter().map(|it| it.name));
+            let changes = self.changes.get(&self.subject(key, Some(target)));
+            let written = || changes.into_iter().flatten().flat_map(|it| &it.wrote.content).map(|it| &it.spec);
+            let mut others = AddedEntry::all(&target.spec, &now.spec);
+            let added =
+                Vec::from_iter(others.extract_if(.., |it| written().chain(&now.applied).any(|spec| it.is_in(spec))));
+            self.past.added.extend((!added.is_empty()).then(|| (key.clone(), added)));
+            if changes.is_none() && !others.is_empty() && now.applied == target.applied {
+                let names = some_of(others.iter().map(AddedEntry::path));
                 let why = format!("it keeps {names}, which a merge or a person has added; remove that by hand");
                 left.push(RemainingChange { key: key.clone(), why });
             }

@@ -128,17 +128,16 @@ fn a_trial_that_is_shorter_than_min_healthy_gets_a_warning() {
 #[test]
 fn a_rollback_removes_what_a_merge_has_added_or_says_that_it_stays() {
     with_image(|lab| {
-        let back = apply(lab, &site("/a: {content: a}"), &[]);
-        let more = "instances: [{name: web, config: {user.merged: x}, devices: {merged: {type: none}}, files: {/merged: {content: x}}}]";
-        submit(lab, (0, "apply --merge --confirm 10m"), more, &[]);
-        let shown = lab.sh(
-            0,
-            "seedbed config set web user.own=1; seedbed confirm --revert >/dev/null 2>&1; seedbed export",
-            &["user.own"],
-        );
-        assert!(!shown.contains("merged"), "{shown}");
+        let more = "instances: [{name: web, description: merged, config: {user.merged: x}, devices: {merged: {type: none}}, files: {/merged: {content: x}}}]";
+        for (policy, option) in [("merge", ""), ("if-not-present", ""), ("override", "--merge")] {
+            apply(lab, &format!("instances: [{{name: web, image: box, apply: {policy}}}]"), &[]);
+            submit(lab, (0, &format!("apply --confirm 10m {option}")), more, &[]);
+            lab.sh(0, &format!("seedbed config set web user.{policy}=own-{policy}; seedbed confirm --revert"), &[]);
+            let shown = lab.sh(0, "seedbed export", &[&format!("own-{policy}")]);
+            assert!(!shown.contains("merged"), "{policy}: {shown}");
+        }
         submit(lab, (0, "apply --merge"), more, &[]);
-        lab.sh(0, &back, &["it keeps user.merged"]);
+        lab.sh(0, "seedbed rollback", &["it keeps description, config.user.merged"]);
     });
 }
 

@@ -27,6 +27,9 @@ impl ObjectDiff<'_> {
         if self.mode == Mode::Merge {
             keep_chosen(self.kind, &mut merged, &self.declared.spec, stored);
         }
+        for added in self.input.undone.and_then(|all| all.get(self.key)).into_iter().flatten() {
+            added.remove_from(&mut merged);
+        }
         // Every export of an LXD or Incus lists the secrets that it leaves out.
         if self.input.hosts == HostedBy::Lxd {
             for (name, _) in undeclared_secrets(stored, &self.declared.spec, self.mode) {

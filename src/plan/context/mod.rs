@@ -1,9 +1,12 @@
 //! The input of a plan, as values.
 
+mod added_entries;
+
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::report::OfflineMember;
+pub(crate) use added_entries::AddedEntry;
 use seedbed_kinds::hold::HoldSpec;
 use seedbed_model::{ClusterState, Code, Declared, Key, Liveness, MemberName, Revision, SyncPolicy};
 
@@ -53,6 +56,8 @@ pub(super) struct PlanInput<'a> {
     pub hosts: HostedBy,
     /// The objects that are not checked against others, because the state does not have those in full.
     pub unchecked: BTreeSet<Key>,
+    /// What a rollback removes from each object.
+    pub undone: Option<&'a BTreeMap<Key, Vec<AddedEntry>>>,
 }
 
 /// Whose hosts realise the objects.
