@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use data_encoding::HEXLOWER;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use seedbed_kinds::replication::Takeover;
+use seedbed_model::{Config, Key, Object, OrderBy as _, Revision, Spec, Timestamp};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -13,7 +14,6 @@ use seedbed_host::backups::StoredBackup;
 use seedbed_kinds::backups::BackupRestore;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data;
-use seedbed_model::{Config, Key, Object, Revision, Spec, Timestamp};
 use seedbed_service::rfc3339;
 
 /// The file with the [`BackupDescription`].
@@ -185,7 +185,7 @@ impl ListedBackup {
             })
         };
         let mut parts: Vec<BackupPart> = tags.iter().filter_map(part).collect();
-        parts.sort_by_key(|part| part.series != value("series="));
+        parts.order_by(|part| part.series != value("series="));
         let image = value("image=").to_owned();
         let (writer, rewound_at) = (value("cluster=").to_owned(), value("rewound=").parse().unwrap_or_default());
         (!parts.is_empty()).then(|| Self {

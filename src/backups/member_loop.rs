@@ -17,7 +17,7 @@ use seedbed_api::backup_targets::{BackupSelector, BackupVerifyPost};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::backup_target::BackupTarget;
 use seedbed_kinds::backups::{BackupActivity, BackupStatus, SCHEDULE, SCHEDULE_DEFAULT, VERIFY, next_time};
-use seedbed_model::{ClusterState, Key, ReasonCode, Timestamp};
+use seedbed_model::{ClusterState, Key, OrderBy as _, ReasonCode, Timestamp};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::{commit_once, store_failed};
 use seedbed_store::TopicSubscription;
@@ -133,7 +133,7 @@ fn examine(
     let is_ready = !is_starting && ready_set(&subject.key, state).is_ok();
     let mut activities = [(BackupActivity::Backup, status.due), (BackupActivity::Verification, verification)];
     // A backup that is always due must not keep the verification waiting.
-    activities.sort_by_key(|(_, due)| *due);
+    activities.order_by(|(_, due)| *due);
     let activity = activities.into_iter().find(|it| is_ready && may_begin(&status, *it, changed_at, now));
     Some((status, activity.map(|(activity, _)| activity)))
 }

@@ -12,7 +12,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::backup_target::BackupTarget;
 use seedbed_kinds::backups::BackupStatus;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_model::{ClusterState, Key, Object};
+use seedbed_model::{ClusterState, Key, Object, OrderBy as _};
 use seedbed_service::ServerCore;
 use seedbed_service::machine::failed;
 
@@ -203,7 +203,7 @@ pub async fn list(host: &Host, repositories: &[BackupRepository]) -> Result<Targ
         all.backups
             .extend(stored.backups.into_iter().filter_map(|backup| ListedBackup::read(&repository.target, backup)));
     }
-    all.backups.sort_by_key(|backup| backup.taken_at);
+    all.backups.order_by(|backup| backup.taken_at);
     Ok(all)
 }
 

@@ -30,7 +30,7 @@ mod waves;
 pub use audit::{AuditCheck, AuditEntry, AuditedAction, AuditedChange, BrokenEntry, ChainedEntry, Origin};
 pub use codes::{Code, ReasonCode};
 pub use command::{Change, Command, Expect, FailedPrecondition, PlacementReport, Put, Reply, Report, Stage, Write};
-pub use compile_once::{CollectMap, decode};
+pub use compile_once::{CollectMap, OrderBy, decode};
 pub use condition::{Condition, ConditionState};
 pub use config::Config;
 pub use desired::{Declared, Desired, Selection, own_of};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seedbed_kinds::replication::{Replication, ReplicationPhase, Takeover};
-use seedbed_model::{ClusterState, CollectMap as _, Key, millis};
+use seedbed_model::{ClusterState, CollectMap as _, Key, OrderBy as _, millis};
 use serde::{Deserialize, Serialize};
 
 use crate::kept;
@@ -192,7 +192,7 @@ fn advice_after_loss(record: &Replication) -> String {
 fn kept_statuses(service: &ReplicationService) -> Result<(Vec<KeptStatus>, Vec<KeptStatus>), ApiError> {
     let state = records::read(&service.server.replica, &[KeptData::KIND, Trial::KIND, PendingConfirmation::KIND])?;
     let (open, mut all) = (data::open_applies(&state, None), Vec::from_iter(KeptRecord::all(&state)));
-    all.sort_by_key(|it| it.record.uid);
+    all.order_by(|it| it.record.uid);
     let has_lost_nothing = |kept: &KeptData| {
         let instance = service.server.replica.store().get(&kept.object).ok().flatten();
         instance.is_some_and(|it| {

@@ -4,7 +4,7 @@ use super::unread::Unread;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
-use seedbed_model::{Code, Finding, Timestamp};
+use seedbed_model::{Code, Finding, OrderBy as _, Timestamp};
 use seedbed_service::rfc3339;
 use seedbed_sync::{TargetError, Verdict};
 
@@ -74,7 +74,7 @@ pub fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> Source
     // The status is stored, and must not say where secrets are kept.
     findings.retain(|finding| finding.code != Code::ReferenceRead);
     // Errors come first, because they prevent the apply.
-    findings.sort_by_key(|finding| !finding.is_error());
+    findings.order_by(|finding| !finding.is_error());
     findings.truncate(FINDINGS_MAX);
     SourceStatus { findings, ..status }
 }

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use super::replicas::CAN_FAIL_OVER;
 use super::{Cell, DisplayTime, Row, State, StatusView};
-use seedbed_model::{FirewallBlock, MemberName, Phase, ReasonCode, Revision, natural_order, plural, some_members};
+use seedbed_model::{
+    FirewallBlock, MemberName, OrderBy as _, Phase, ReasonCode, Revision, natural_order, plural, some_members,
+};
 
 /// When more members than this report one reason for an object, only the message of the first is shown.
 const ALIKE_MAX: usize = 5;
@@ -81,7 +83,7 @@ impl StatusView {
         }
         let is_reporting = |cell: &Cell| !cell.message.is_empty() && cell.state != State::Offline && counts(cell);
         let mut reporting: Vec<_> = row.cells.iter().filter(|(_, cell)| is_reporting(cell)).collect();
-        reporting.sort_by_cached_key(|(member, _)| natural_order(member.as_str()));
+        reporting.order_by(|(member, _)| natural_order(member.as_str()));
         let mut lines = Vec::new();
         for (at, (member, cell)) in reporting.iter().enumerate() {
             let is_alike = |(_, other): &&(&MemberName, &Cell)| other.reason == cell.reason;

@@ -15,8 +15,8 @@ use seedbed_api::{ObjectsReply, RunningStep};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::{self as kinds, Export};
 use seedbed_model::{
-    CollectMap as _, Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase,
-    PlacementPolicy, ReasonCode, Revision, Timestamp, natural_order,
+    CollectMap as _, Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, OrderBy as _, Outdated,
+    Phase, PlacementPolicy, ReasonCode, Revision, Timestamp, natural_order,
 };
 use seedbed_plan::RolloutProgress;
 
@@ -129,7 +129,7 @@ impl StatusView {
         members.extend(rows.iter().flat_map(|row| row.cells.keys().cloned()));
         members.sort();
         members.dedup();
-        members.sort_by_cached_key(|member| natural_order(member.as_str()));
+        members.order_by(|member| natural_order(member.as_str()));
         notices.retain(|it| keys.is_empty() || keys.iter().any(|key| it.stalls(key)));
         let log_faults = reply.log_faults.clone();
         let conditions = if keys.is_empty() { reply.conditions.clone() } else { MemberConditions::new() };

@@ -9,7 +9,7 @@ use crate::duration;
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
 use seedbed_api::{AuditOfMember, AuditRecord, AuditVerdict, paths};
-use seedbed_model::{AuditedChange, Key, decode, is_sha256_hex};
+use seedbed_model::{AuditedChange, Key, OrderBy as _, decode, is_sha256_hex};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -123,7 +123,7 @@ fn line(change: &AuditedChange) -> String {
 
 async fn verify(session: &Session) -> Result<Exit, Failure> {
     let mut verdict: AuditVerdict = session.client.get(paths::AUDIT_VERIFY).await.map_err(failure)?;
-    verdict.members.sort_by_cached_key(|it| seedbed_model::natural_order(it.member.as_str()));
+    verdict.members.order_by(|it| seedbed_model::natural_order(it.member.as_str()));
     let screen = session.screen;
     let mut table = Table::new(["MEMBER", "ENTRIES", "FIRST", "LAST", "HEAD", "VERDICT"]);
     for member in &verdict.members {

@@ -22,7 +22,7 @@ use super::cluster_group::{self, GroupVerb};
 use crate::session::{Session, failure};
 use seedbed_api::{ClusterCertificatePut, ClusterMember, ClusterPut, JoinToken, Operation, paths};
 use seedbed_client::Force;
-use seedbed_model::{MemberName, Secret, decode, printable};
+use seedbed_model::{MemberName, OrderBy as _, Secret, decode, printable};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -124,7 +124,7 @@ pub async fn run(args: &ClusterArgs, session: &Session) -> Result<Exit, Failure>
 pub async fn list(session: &Session) -> Result<(), Failure> {
     clustered(session).await?;
     let mut members: Vec<ClusterMember> = session.client.members().await.map_err(failure)?;
-    members.sort_by_cached_key(|member| seedbed_model::natural_order(&member.server_name));
+    members.order_by(|member| seedbed_model::natural_order(&member.server_name));
     let mut table =
         Table::new(["NAME", "URL", "ROLES", "ARCHITECTURE", "FAILURE DOMAIN", "DESCRIPTION", "STATE", "MESSAGE"]);
     for member in &members {

@@ -10,7 +10,7 @@ use crate::duration;
 use crate::session::{Session, failure};
 use crate::status_view::{DisplayTime, Skew, rfc3339};
 use seedbed_api::{LogLevel, LogRecord, MemberLog, paths};
-use seedbed_model::{MemberName, Timestamp, printable_json};
+use seedbed_model::{MemberName, OrderBy as _, Timestamp, printable_json};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Format, Screen, Table};
@@ -115,7 +115,7 @@ impl Reader<'_> {
         self.cursors.extend(logs.iter().filter(|log| log.error.is_none()).map(|log| (log.member.clone(), log.cursor)));
         let mut records: Vec<(&MemberName, &LogRecord)> =
             logs.iter().flat_map(|log| log.records.iter().map(move |record| (&log.member, record))).collect();
-        records.sort_by_key(|(_, record)| record.at);
+        records.order_by(|(_, record)| record.at);
         let (first, display_time) =
             (limit.map_or(0, |limit| records.len().saturating_sub(limit)), self.skew.display_time());
         for (member, record) in &records[first..] {

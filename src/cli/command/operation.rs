@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::instance::InProjects;
 use crate::session::{Session, failure};
 use seedbed_api::{Operation, paths};
+use seedbed_model::OrderBy as _;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -72,7 +73,7 @@ pub async fn all(place: &InProjects, session: &Session) -> Result<Vec<Operation>
     let by_status: BTreeMap<String, Vec<Operation>> =
         session.client.get(&place.path(paths::OPERATIONS, "recursion=1")).await.map_err(failure)?;
     let mut all: Vec<Operation> = by_status.into_values().flatten().collect();
-    all.sort_by_cached_key(|operation| operation.created_at.parse::<jiff::Timestamp>().ok());
+    all.order_by(|operation| operation.created_at.parse::<jiff::Timestamp>().ok());
     Ok(all)
 }
 

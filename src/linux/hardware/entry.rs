@@ -1,6 +1,7 @@
 //! The small files in which the kernel describes the machine. A file that is missing or may not be read counts as
 //! empty, because machines differ in what they tell.
 
+use seedbed_model::OrderBy as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -64,7 +65,7 @@ impl KernelFile {
     pub fn numbered(&self, name: &str) -> Vec<(u64, Self)> {
         let number = |(found, entry): (String, Self)| Some((found.strip_prefix(name)?.parse().ok()?, entry));
         let mut entries: Vec<(u64, Self)> = self.entries().into_iter().filter_map(number).collect();
-        entries.sort_by_key(|(number, _)| *number);
+        entries.order_by(|(number, _)| *number);
         entries
     }
 

@@ -7,7 +7,7 @@ use super::draft::{is_of, is_workload};
 use super::origin::SourceServer;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
-use seedbed_model::{Declared, Desired, Key, MemberName};
+use seedbed_model::{Declared, Desired, Key, MemberName, OrderBy as _};
 use seedbed_remote::below_object;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -66,7 +66,7 @@ pub fn all(
             }
         }
     }
-    workloads.sort_by_cached_key(|it| (it.writers.first().unwrap_or(&it.original).clone(), it.is_instance()));
+    workloads.order_by(|it| (it.writers.first().unwrap_or(&it.original).clone(), it.is_instance()));
     Ok(workloads)
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seedbed_host::StepContext;
 use seedbed_kinds::{self as kinds, ActOutcome as Done, Intent, Local, MemberActuator, Work};
-use seedbed_model::Object;
+use seedbed_model::{Object, OrderBy as _};
 use seedbed_service::server::ServerCore;
 
 /// The limit for a linearizable read, shorter than the caller's own: a later response would come in vain.
@@ -13,7 +13,7 @@ pub const CURRENT_LIMIT: Duration = Duration::from_millis(800);
 pub async fn take_down(server: &ServerCore, mut held: Vec<Object>) -> Vec<String> {
     let me = server.replica.node().name.clone();
     // Objects are removed before those that they need.
-    held.sort_by_key(|object| std::cmp::Reverse(kinds::rank(object.key.kind.as_str())));
+    held.order_by(|object| std::cmp::Reverse(kinds::rank(object.key.kind.as_str())));
     let mut faults = Vec::new();
     for object in held {
         let Some(kind) = kinds::of(&object.key).and_then(|kind| kind.actuator()) else { continue };

@@ -13,7 +13,7 @@ use seedbed_kinds::data::{KeptData, KeptStage};
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_kinds::replication::{MEMBERS, Replication, ReplicationPhase};
-use seedbed_model::{Change, Key, MemberId, MemberName, Object, PlacementPolicy, ReadSet, Spec};
+use seedbed_model::{Change, Key, MemberId, MemberName, Object, OrderBy as _, PlacementPolicy, ReadSet, Spec};
 use seedbed_plan::AcceptedLosses;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::commit_once_losing;
@@ -212,7 +212,7 @@ pub async fn hand_over(replica: &Replica) -> Result<(), ApiError> {
     let answers = |silent_ms: Option<u64>| silent_ms.is_some_and(|silent_ms| silent_ms <= SILENT_MS_MAX);
     others.retain(|peer| peer.peer.id != node.id && answers(peer.silent_ms));
     others.retain(|peer| !node.store.stopping().contains(peer.peer.id));
-    others.sort_by_key(|peer| (peer.role != Role::Voter, peer.silent_ms));
+    others.order_by(|peer| (peer.role != Role::Voter, peer.silent_ms));
     let Some(first) = others.first() else {
         return Err(ApiError::bad_request("no other member can lead: add one, or remove the others from this one"));
     };

@@ -17,7 +17,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::token::Token;
-use seedbed_model::{Change, Key, Object, Spec};
+use seedbed_model::{Change, Key, Object, OrderBy as _, Spec};
 use seedbed_service::access::caller::Validity;
 use seedbed_service::access::credentials::Pair;
 use seedbed_service::access::trust::CLUSTER_CERTIFICATE;
@@ -134,7 +134,7 @@ async fn fetch_from_members(server: &ServerCore, wanted: &str) -> Result<Option<
     let (mut others, liveness) = (server.replica.members()?, server.replica.liveness());
     others.retain(|member| member.key.name != me.as_str());
     let leader = server.replica.store().leadership().borrow().leader.as_ref().map(|leader| leader.id);
-    others.sort_by_key(|it| (Some(id_of(it)) != leader, !liveness.is_reachable(&it.key.name.as_str().into())));
+    others.order_by(|it| (Some(id_of(it)) != leader, !liveness.is_reachable(&it.key.name.as_str().into())));
     let requests: Vec<_> = others.into_iter().map(|member| fetch_from(server, member)).collect();
     let mut requests = stream::iter(requests).buffer_unordered(QUERIES_MAX);
     while let Some(answer) = requests.next().await {

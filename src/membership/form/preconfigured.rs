@@ -10,7 +10,7 @@ use super::part::FormationRequest;
 use super::{apply, join, part, preflight};
 use seedbed_api::{ApiError, ClusterSection};
 use seedbed_kinds::{self as kinds, Scope};
-use seedbed_model::{Desired, Key};
+use seedbed_model::{Desired, Key, OrderBy as _};
 use seedbed_plan as plan;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::objects::path::ObjectPath;
@@ -72,7 +72,7 @@ pub async fn remove(server: &ServerCore, objects: &Desired) -> Result<(), ApiErr
     let caller = Caller::Member(server.replica.node().name.clone());
     let mut keys: Vec<&Key> = objects.objects.keys().collect();
     // Kinds are registered after those that they use.
-    keys.sort_by_key(|key| Reverse(kinds::all().iter().position(|kind| kind.words().kind == key.kind.as_str())));
+    keys.order_by(|key| Reverse(kinds::all().iter().position(|kind| kind.words().kind == key.kind.as_str())));
     for key in keys {
         let Some(path) = ObjectPath::of(key) else { continue };
         if is_default_profile(key) {

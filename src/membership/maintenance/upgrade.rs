@@ -9,7 +9,7 @@ use seedbed_api::ApiError;
 use seedbed_api::maintenance::{MemberRelease, RestartStatus, UpgradePost, UpgradeStatus};
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::{Evacuation, Finalization, RollingRestart, TurnStage};
-use seedbed_model::{Expect, Key, Level, MemberId, MemberName, Object};
+use seedbed_model::{Expect, Key, Level, MemberId, MemberName, Object, OrderBy as _};
 use seedbed_plan::maintenance::{RestartStep, Situation, evacuate};
 use seedbed_service::cluster::release::Release;
 use seedbed_service::commit::{Changes, commit_changes};
@@ -107,7 +107,7 @@ fn order(replica: &Replica, now: &Situation, named: &[MemberName]) -> Result<Vec
         }
     }
     let leader = replica.store().leadership().borrow().leader.as_ref().map(|leader| leader.id);
-    ids.sort_by_key(|id| named.is_empty() && Some(*id) == leader);
+    ids.order_by(|id| named.is_empty() && Some(*id) == leader);
     Ok(ids)
 }
 

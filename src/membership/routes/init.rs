@@ -14,7 +14,7 @@ use seedbed_api::joining::{CHOICES, InitChoices, PREFLIGHT};
 use seedbed_api::{InitRequest, paths};
 use seedbed_host::Reach;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
-use seedbed_model::CollectMap as _;
+use seedbed_model::{CollectMap as _, OrderBy as _};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::machine::failed;
 use seedbed_service::server::ServerCore;
@@ -51,7 +51,7 @@ async fn choices(State(server): State<Arc<ServerCore>>, Extension(caller): Exten
     let drivers = server.host.storage.drivers().await.map_err(failed)?;
     let mut links = server.host.network.links().await.map_err(failed)?;
     // The machine's own interfaces are older than the bridges of containers.
-    links.sort_by_key(|link| link.index);
+    links.order_by(|link| link.index);
     let global = links.iter().flat_map(|link| &link.addresses).filter(|address| matches!(address.scope, Reach::Global));
     ApiResponse::of(&InitChoices {
         addresses: global.map(|address| address.cidr.address.to_string()).collect(),

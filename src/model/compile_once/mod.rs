@@ -2,5 +2,7 @@
 
 mod collect;
 pub mod decode;
+mod sort;
 
 pub use collect::CollectMap;
+pub use sort::OrderBy;

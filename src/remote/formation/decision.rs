@@ -15,8 +15,8 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_manifest::MEMBER_REMOTE;
 use seedbed_model::{
-    Code, CollectMap as _, Config, Declared, Desired, Finding, Key, ProjectName, address_covers, is_same_address,
-    is_wildcard, split_address, with_port,
+    Code, CollectMap as _, Config, Declared, Desired, Finding, Key, OrderBy as _, ProjectName, address_covers,
+    is_same_address, is_wildcard, split_address, with_port,
 };
 use seedbed_sync::TargetError;
 
@@ -34,7 +34,7 @@ pub fn decide(
     }
     let is_first =
         |it: &FutureMember| !target.info.is_clustered && it.snapshot.info.fingerprint == target.info.fingerprint;
-    servers.sort_by_key(|server| !is_first(server));
+    servers.order_by(|server| !is_first(server));
     let (mut steps, mut findings) = (Vec::<FormationStep>::new(), Vec::new());
     if let Some(first) = servers.first().filter(|_| !target.info.is_clustered) {
         findings.extend(of_bootstrap(first, is_first(first), desired));

@@ -13,7 +13,7 @@ use crate::snapshot::access::ClientAccess;
 use crate::snapshot::{ReadExtent, ServerSnapshot};
 use seedbed_client::{Client, ClientError};
 use seedbed_manifest::MEMBER_REMOTE;
-use seedbed_model::{Code, Declared, Desired, Finding, Key, MemberName, Place, with_port};
+use seedbed_model::{Code, Declared, Desired, Finding, Key, MemberName, OrderBy as _, Place, with_port};
 use seedbed_sync::TargetError;
 
 /// How the remotes of members are reached.
@@ -87,7 +87,7 @@ pub async fn read(
     for (key, declared) in members {
         servers.push(read_one(remotes, &key.name, declared, target).await?);
     }
-    servers.sort_by_key(|server| server.at.start);
+    servers.order_by(|server| server.at.start);
     Ok(servers)
 }
 

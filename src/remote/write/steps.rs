@@ -21,7 +21,7 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{Instance, PowerState, power};
 use seedbed_kinds::secrets::is_of_file;
-use seedbed_model::{Change, ClusterState, CollectMap as _, Config, Key, Object, Phase, Put};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Config, Key, Object, OrderBy as _, Phase, Put};
 use seedbed_plan::{Action, Overlay, Plan, PlannedChange, effective};
 
 /// The key with the address at which a server listens.
@@ -146,7 +146,7 @@ pub fn of<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteSte
             });
         }
     }
-    steps.sort_by_key(|step| step.stage);
+    steps.order_by(|step| step.stage);
     steps
 }
 

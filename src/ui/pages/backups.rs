@@ -5,13 +5,14 @@ use maud::{Markup, html};
 use crate::budget::{Excerpt, ROWS_MAX};
 use crate::parts::{badge, known, table};
 use crate::visit::Visit;
+use seedbed_model::OrderBy as _;
 use seedbed_status::backups::{BackupOverview, BackupRow};
 
 /// The table, with the problems first; nothing without a target.
 pub fn section(visit: &Visit, backups: &BackupOverview) -> Markup {
     let time = &visit.display_time;
     let mut rows: Vec<&BackupRow> = backups.rows.iter().collect();
-    rows.sort_by_key(|row| row.state(time) == "Ready");
+    rows.order_by(|row| row.state(time) == "Ready");
     let rows = Excerpt::first(rows, ROWS_MAX);
     let cells = html! {
         @for row in &rows.items {

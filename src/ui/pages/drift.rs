@@ -12,7 +12,7 @@ use crate::parts::{action, badge, button, empty, heading, hold_controls, object_
 use crate::visit::{Visit, typed};
 use seedbed_api::{ApiError, DriftItem, DriftReport, paths};
 use seedbed_kinds::hold::{self, HoldSpec};
-use seedbed_model::{Generation, Key, Object, Timestamp, plural};
+use seedbed_model::{Generation, Key, Object, OrderBy as _, Timestamp, plural};
 
 const OBJECTS_MAX: usize = 25;
 /// Each reading makes every member inspect its host, so an open page waits this long for the next one.
@@ -44,7 +44,7 @@ fn render(visit: &Visit, objects: &[Object], report: DriftReport) -> Page {
     let mut drifted = by_object(objects, report.drift, &holds);
     let lead = format!("{} drifted at revision {}.", plural(drifted.len(), "object"), report.revision);
     filter(&mut drifted, &visit.fields, |it| it.key.clone());
-    drifted.sort_by_key(|it| it.is_held);
+    drifted.order_by(|it| it.is_held);
     let drifted = Excerpt::paged(drifted, &visit.fields, OBJECTS_MAX);
     let holds: Excerpt<HoldSpec> = Excerpt::first(holds.into_values().collect(), ROWS_MAX);
     let body = html! {

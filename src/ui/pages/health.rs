@@ -7,7 +7,7 @@ use crate::budget::clipped;
 use crate::parts::{Tone, prose};
 use seedbed_api::ClusterMember;
 use seedbed_api::maintenance::RestartStatus;
-use seedbed_model::plural;
+use seedbed_model::{OrderBy as _, plural};
 use seedbed_status::{DisplayTime, StatusNotice, StatusView};
 
 /// Something that is wrong, in the words of `seedbed status`.
@@ -33,7 +33,7 @@ impl Concern {
                 _ => concerns.push(Self { text: clipped(&line), advice: Vec::new() }),
             }
         }
-        concerns.sort_by_key(|concern| concern.advice.is_empty());
+        concerns.order_by(|concern| concern.advice.is_empty());
         concerns
     }
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::budget::{Excerpt, ROWS_MAX, filter};
 use crate::parts::{Tone, badge, empty, object_link, search, table};
 use crate::visit::Visit;
-use seedbed_model::MemberName;
+use seedbed_model::{MemberName, OrderBy as _};
 use seedbed_status::Row;
 
 /// With more members than this, one column counts their states.
@@ -17,7 +17,7 @@ const COLUMNS_MAX: usize = 8;
 /// The table of the rows that the query asks for, and the same for programs.
 pub fn matrix(visit: &Visit, mut rows: Vec<&Row>, members: &[MemberName]) -> (Markup, Value) {
     filter(&mut rows, &visit.fields, |row| words(row));
-    rows.sort_by_cached_key(|row| (worst(row), row.is_record, std::cmp::Reverse(row.cells.len())));
+    rows.order_by(|row| (worst(row), row.is_record, std::cmp::Reverse(row.cells.len())));
     let rows = Excerpt::paged(rows, &visit.fields, ROWS_MAX);
     let is_wide = members.len() <= COLUMNS_MAX;
     let mut columns = vec!["Object", "Status"];

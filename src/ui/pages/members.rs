@@ -9,7 +9,7 @@ use crate::links;
 use crate::parts::{Tone, badge, facts, heading, known};
 use crate::visit::Visit;
 use seedbed_api::{ApiError, ClusterMember, paths};
-use seedbed_model::MemberName;
+use seedbed_model::{MemberName, OrderBy as _};
 use seedbed_status::{Row, State, StatusView};
 
 /// The members, the worst first; none for a restricted visitor.
@@ -21,7 +21,7 @@ pub async fn all(visit: &Visit, view: &StatusView) -> Result<Vec<ClusterMember>,
     for member in &mut members {
         member.status = status(visit, view, member);
     }
-    members.sort_by_cached_key(|member| (Tone::of(&member.status), seedbed_model::natural_order(&member.server_name)));
+    members.order_by(|member| (Tone::of(&member.status), seedbed_model::natural_order(&member.server_name)));
     Ok(members)
 }
 

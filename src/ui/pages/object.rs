@@ -15,7 +15,7 @@ use crate::visit::Visit;
 use seedbed_api::paths::escape;
 use seedbed_api::{ApiError, DriftReport};
 use seedbed_kinds::follow_up::InstanceTurn;
-use seedbed_model::{Key, MemberName, Object, Timestamp};
+use seedbed_model::{Key, MemberName, Object, OrderBy as _, Timestamp};
 use seedbed_plan::{ComparedField, compared_fields};
 use seedbed_status::{Cell, Row, State, StatusView};
 
@@ -51,7 +51,7 @@ pub async fn page(visit: &Visit, key: &str) -> Result<Page, ApiError> {
     let (object, row) = found.ok_or_else(|| ApiError::not_found(format!("there is no {key}")))?;
     let report = hosts::drift(visit, &key).await;
     let mut cells: Vec<(&MemberName, &Cell)> = row.cells.iter().collect();
-    cells.sort_by_key(|(_, cell)| Tone::of(cell.state.label()));
+    cells.order_by(|(_, cell)| Tone::of(cell.state.label()));
     let mut members = Excerpt::paged(cells, &visit.fields, MEMBERS_MAX).map(|(member, cell)| OnMember {
         member: member.clone(),
         state: cell.state.word(),
@@ -86,7 +86,7 @@ fn render(
     let key = object.key.to_string();
     let has_drifted = |field: &ComparedField| report.drift.iter().any(|item| item.field == field.path);
     let mut fields = compared_fields(object, None);
-    fields.sort_by_key(|field| !has_drifted(field));
+    fields.order_by(|field| !has_drifted(field));
     let fields = Excerpt::first(fields, ROWS_MAX);
     let shared = html! {
         @for field in &fields.items {

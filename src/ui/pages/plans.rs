@@ -12,7 +12,7 @@ use crate::visit::{Visit, typed};
 use seedbed_api::{ApiError, PlanRequest, paths};
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::history::REASON_CHARS_MAX;
-use seedbed_model::Revision;
+use seedbed_model::{OrderBy as _, Revision};
 use seedbed_plan::{Plan, RenderOptions};
 use seedbed_status::StatusView;
 
@@ -20,7 +20,7 @@ const LINES_MAX: usize = 500;
 
 pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
     let mut plans: Vec<Value> = visit.get(paths::PLANS).await?;
-    plans.sort_by_key(|plan| text(plan, "state") != "good");
+    plans.order_by(|plan| text(plan, "state") != "good");
     let view = StatusView::of(&visit.backend.objects(vec![PendingConfirmation::key()]).await?, &[]);
     let pending = confirmation::pending(&view);
     let rows = html! {

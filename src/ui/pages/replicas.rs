@@ -6,12 +6,13 @@ use crate::budget::{Excerpt, ROWS_MAX};
 use crate::parts::{badge, known, table};
 use crate::visit::Visit;
 use seedbed_api::replication::{ReplicaStatus, ReplicationOverview};
+use seedbed_model::OrderBy as _;
 use seedbed_status::replicas::age;
 
 /// The table, with the problems first; nothing without a replica.
 pub fn section(visit: &Visit, overview: &ReplicationOverview) -> Markup {
     let mut rows: Vec<&ReplicaStatus> = overview.replicas.iter().collect();
-    rows.sort_by_key(|row| row.problem.is_empty());
+    rows.order_by(|row| row.problem.is_empty());
     let rows = Excerpt::first(rows, ROWS_MAX);
     let cells = html! {
         @for row in &rows.items {

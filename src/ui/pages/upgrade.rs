@@ -10,12 +10,13 @@ use crate::parts::{badge, heading, known, table};
 use crate::visit::Visit;
 use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
 use seedbed_api::{ApiError, paths};
+use seedbed_model::OrderBy as _;
 use seedbed_status::upgrade::{downgrade_hint, rank, state};
 
 pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
     let status: UpgradeStatus = visit.get(paths::UPGRADE).await?;
     let mut members = status.members.clone();
-    members.sort_by_key(rank);
+    members.order_by(rank);
     let newest = members.last().cloned().ok_or_else(|| ApiError::unavailable("no member is known yet"))?;
     let members = Excerpt::paged(members, &visit.fields, ROWS_MAX);
     let advice = downgrade_hint(&status).filter(|_| newest.level > status.level);

@@ -16,7 +16,7 @@ use seedbed_api::{ApiError, ObjectsReply, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_model::{CollectMap as _, Key, Object, ProjectName, plural};
+use seedbed_model::{CollectMap as _, Key, Object, OrderBy as _, ProjectName, plural};
 use seedbed_status::{DEGRADED, ObjectVerdict, StatusView};
 
 /// An instance or a volume.
@@ -120,7 +120,7 @@ fn render(visit: &Visit, (title, noun, command): (&str, &str, &str), details: &[
         let health = it.health.unwrap_or_default();
         format!("{} {} {} {health} {} {}", it.key.name, it.key.project, it.status, it.location, details.join(" "))
     });
-    all.sort_by_cached_key(|it| Tone::of(it.health.unwrap_or(&it.status)));
+    all.order_by(|it| Tone::of(it.health.unwrap_or(&it.status)));
     let shown = Excerpt::paged(all, &visit.fields, ROWS_MAX);
     let mut columns = vec!["Name", "Status", "Project", "Member"];
     columns.extend_from_slice(details);

@@ -12,7 +12,7 @@ use seedbed_client::{self as client, BodyReader, Client, ClientError};
 use seedbed_host::{ByteStream, Fingerprint, HostError, HostFuture, ImageFiles, ImagePart, ImageSource};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::Image;
-use seedbed_model::{Key, MemberName, Object, ReasonCode};
+use seedbed_model::{Key, MemberName, Object, OrderBy as _, ReasonCode};
 use seedbed_service::{Channel, Peers, Replica, store_failed};
 
 /// The time limit until a member begins to answer.
@@ -36,7 +36,7 @@ impl OtherMembers {
         let keys = node.store.keys(Image::KIND, None).map_err(store_failed)?;
         let named = keys.iter().filter(|key| key.name == image.as_str());
         let images: Vec<Object> = named.filter_map(|key: &Key| node.store.get(key).ok().flatten()).collect();
-        members.sort_by_cached_key(|member| order(&member.key.name, node.name.as_str(), &images));
+        members.order_by(|member| order(&member.key.name, node.name.as_str(), &images));
         let client = |member: Object| {
             let client = self.peers.client(member.spec.text("address"), Channel::Calls).ok()?;
             Some((MemberName(member.key.name), client))

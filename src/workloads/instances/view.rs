@@ -12,7 +12,9 @@ use seedbed_api::{
 use seedbed_host::{ContainerState, Counters, Link, LinkAddress, Power};
 use seedbed_kinds::instance::{Expanded, InstanceSpec, Snapshot, cloud_init_id, expand};
 use seedbed_kinds::{Inputs, Local, local_of};
-use seedbed_model::{CollectMap as _, Config, Key, MemberName, Object, PlacementPhase, Spec, Timestamp, read_bool};
+use seedbed_model::{
+    CollectMap as _, Config, Key, MemberName, Object, OrderBy as _, PlacementPhase, Spec, Timestamp, read_bool,
+};
 use seedbed_service::error::store_failed;
 use seedbed_service::events::rfc3339;
 use seedbed_service::objects::records::{spec_of, typed};
@@ -72,7 +74,7 @@ impl View {
     pub fn snapshots(&self, object: &Object) -> Result<Vec<InstanceSnapshot>, ApiError> {
         let spec: InstanceSpec = typed(object)?;
         let mut all: Vec<(&String, &Snapshot)> = spec.snapshots.iter().collect();
-        all.sort_by_key(|(_, snapshot)| snapshot.request);
+        all.order_by(|(_, snapshot)| snapshot.request);
         all.into_iter().map(|(name, snapshot)| self.snapshot(object, name, snapshot)).collect()
     }
 

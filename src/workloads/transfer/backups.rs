@@ -12,7 +12,7 @@ use crate::state::Workloads;
 use seedbed_api::{ApiError, BackupsPost};
 use seedbed_host::transfer::{BackupFiles, ExportMode, VolumeExport};
 use seedbed_host::{DesiredVolume, Held, Power, VolumeKind};
-use seedbed_model::Object;
+use seedbed_model::{Object, OrderBy as _};
 use seedbed_service::machine::failed;
 use seedbed_service::objects::backup_records::{self, BackupRecord, RECORD, identity_of, read};
 use seedbed_service::objects::volume::volume_of;
@@ -111,7 +111,7 @@ pub async fn revise(workloads: &Workloads, file: &str, change: impl FnOnce(&mut 
 pub async fn list(workloads: &Workloads, object: &Object) -> Result<Vec<BackupRecord>, ApiError> {
     let mut own = all(workloads).await?;
     own.retain(|record| record.is_of(object));
-    own.sort_by_key(|record| record.created_at);
+    own.order_by(|record| record.created_at);
     Ok(own)
 }
 

@@ -12,7 +12,7 @@ use seedbed_kinds::instance::power::is_up;
 use seedbed_kinds::instance::{Instance, RootVolume};
 use seedbed_kinds::snapshots::{SnapshotRecord, WithSnapshots};
 use seedbed_kinds::{Resource as _, effective_key_of};
-use seedbed_model::{Key, Object};
+use seedbed_model::{Key, Object, OrderBy as _};
 use seedbed_plan::lxd::SnapshotChange;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
@@ -28,7 +28,7 @@ use seedbed_service::server::ServerCore;
 /// When the volume cannot be read.
 pub fn list(volume: &Object) -> Result<Vec<StorageVolumeSnapshot>, ApiError> {
     let mut all: Vec<(String, SnapshotRecord)> = typed::<WithSnapshots>(volume)?.snapshots.into_iter().collect();
-    all.sort_by_key(|(_, snapshot)| snapshot.request);
+    all.order_by(|(_, snapshot)| snapshot.request);
     Ok(all.into_iter().map(show).collect())
 }
 

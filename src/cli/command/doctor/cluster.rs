@@ -8,7 +8,7 @@ use crate::status_view::{DisplayTime, Row, Skew, State, StatusNotice, StatusView
 use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
 use seedbed_api::{ClusterMember, ClusterTime, paths};
 use seedbed_client::{Client, ClientError};
-use seedbed_model::{FirewallBlock, MemberName, Outdated, Phase, StaleReason};
+use seedbed_model::{FirewallBlock, MemberName, OrderBy as _, Outdated, Phase, StaleReason};
 use seedbed_status::replicas;
 use seedbed_terminal::input::plural;
 
@@ -30,7 +30,7 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     }
     let display_time = Skew::of(client.get::<ClusterTime>(paths::CLOCK).await?.now).display_time();
     let mut members = client.members().await?;
-    members.sort_by_cached_key(|member| seedbed_model::natural_order(&member.server_name));
+    members.order_by(|member| seedbed_model::natural_order(&member.server_name));
     let answers = |member: &&ClusterMember| !view.silent.contains_key(&MemberName(member.server_name.clone()));
     let voters = members.iter().filter(|member| member.roles.iter().any(|role| role == "database"));
     let cluster = client.cluster().await?;

@@ -11,6 +11,7 @@ use serde_json::json;
 use self::diagnosis::{CheckSeverity, Diagnosis};
 use super::check::{self, Prerequisite};
 use crate::session::{Session, failure};
+use seedbed_model::OrderBy as _;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
@@ -45,7 +46,7 @@ pub async fn run(session: &Session) -> Result<Exit, Failure> {
         }
     }
     // The worst comes last, where it does not scroll away.
-    all.sort_by_key(|it| it.severity);
+    all.order_by(|it| it.severity);
     show(&all, session.screen)?;
     let count = |severity: CheckSeverity| all.iter().filter(|it| it.severity == severity).count();
     let (errors, warnings) = (count(CheckSeverity::Error), count(CheckSeverity::Warning));

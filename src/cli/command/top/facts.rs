@@ -11,6 +11,7 @@ use crate::status_view::{Row, Skew, State, StatusView};
 use crate::time_left::StepTimer;
 use seedbed_api::{ClusterMember, ClusterTime, Instance, ObjectsReply, paths};
 use seedbed_client::{Client, Waited};
+use seedbed_model::OrderBy as _;
 use seedbed_terminal::failure::Failure;
 
 /// The pause between two polls.
@@ -66,11 +67,11 @@ impl Poller {
     pub async fn poll(&mut self, with_instances: bool) -> Result<Facts, Failure> {
         let reply = self.objects().await?;
         let mut view = StatusView::of(&reply, &[]);
-        view.rows.sort_by_cached_key(|row| Reverse(urgency(row)));
+        view.rows.order_by(|row| Reverse(urgency(row)));
         let steps = if view.is_in_progress() { self.client.steps().await.unwrap_or_default() } else { Vec::new() };
         self.steps.observe(steps, Instant::now());
         let mut members = self.client.members().await.map_err(failure)?;
-        members.sort_by_cached_key(|member| seedbed_model::natural_order(&member.server_name));
+        members.order_by(|member| seedbed_model::natural_order(&member.server_name));
         let instances = if with_instances { Some(self.instances().await?) } else { None };
         let time: ClusterTime = self.client.get(paths::CLOCK).await.map_err(failure)?;
         // Only after a success: a daemon that was away may have another database.
@@ -104,7 +105,7 @@ impl Poller {
             self.used.extend(used.map(|used| (name, (now, used))));
             loads.push((instance, load));
         }
-        loads.sort_by_key(|(_, load)| Reverse(*load));
+        loads.order_by(|(_, load)| Reverse(*load));
         Ok(loads)
     }
 }

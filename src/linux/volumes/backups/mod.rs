@@ -14,12 +14,12 @@ use seedbed_host::backups::{
     BackupRepository, BackupTree, BackupUpload, Backups, CapturedVolumes, RepositoryListing, RepositoryTask,
     RestoredVolume, StoredBackup, UploadSummary,
 };
+use seedbed_model::{OrderBy as _, ReasonCode, Revision, Timestamp, decode};
 use serde::Deserialize;
 
 use super::LinuxVolumes;
 use restic::{Restic, ResticCall};
 use seedbed_host::{ByteStream, DesiredVolume, HostError, HostFuture, StepContext, VolumeId};
-use seedbed_model::{ReasonCode, Revision, Timestamp, decode};
 
 pub use readers::BackupReaders;
 
@@ -83,7 +83,7 @@ async fn list(restic: &Restic<'_>, tag: &str) -> Result<RepositoryListing, HostE
             tags,
         });
     }
-    backups.sort_by_key(|backup| backup.taken_at);
+    backups.order_by(|backup| backup.taken_at);
     Ok(RepositoryListing { backups, unreadable: unread })
 }
 
@@ -144,7 +144,7 @@ impl Backups for LinuxBackups {
             let detached = StepContext::detached();
             let (mut parts, mut sites) = (Vec::from_iter(parts), Vec::new());
             // The actuator of each part makes this call, so all take the locks in one order.
-            parts.sort_by_key(|part| &part.volume.id);
+            parts.order_by(|part| &part.volume.id);
             for part in parts {
                 let (restic, site) = (self.restic(&part.from.repository)?, self.0.site(&part.volume, &detached).await?);
                 sites.push(restore::LockedPart { part, site, restic });

@@ -14,7 +14,7 @@ use crate::session::{self, Session, socket};
 use seedbed_api::{ObjectsReply, PlanRequest};
 use seedbed_client::{Client, ClientError};
 use seedbed_manifest::locate;
-use seedbed_model::{Code, Finding, Key, Object, Severity, SyncPolicy};
+use seedbed_model::{Code, Finding, Key, Object, OrderBy as _, Severity, SyncPolicy};
 use seedbed_remote::extensions::{extensions_of_members, lacking};
 use seedbed_remote::info::Info;
 use seedbed_remote::{LxdTarget, product};
@@ -195,7 +195,7 @@ fn merge_findings(input: &mut Input, compared: Vec<Finding>) {
     let n_refused =
         compared.iter().filter(|finding| finding.is_error()).filter_map(subject).collect::<BTreeSet<_>>().len();
     let mut findings: Vec<Finding> = loaded.findings.drain(..).filter(|it| !is_name(it)).chain(compared).collect();
-    findings.sort_by_key(|finding| finding.place.as_ref().map(|place| (place.file.clone(), place.start)));
+    findings.order_by(|finding| finding.place.as_ref().map(|place| (place.file.clone(), place.start)));
     loaded.findings = findings;
     loaded.counts.valid = loaded.counts.valid.saturating_sub(n_refused);
 }

@@ -10,7 +10,7 @@ use crate::parts::{action, button, prose, table, text, time, timestamp};
 use crate::visit::Visit;
 use seedbed_api::paths;
 use seedbed_api::replication::ReplicationOverview;
-use seedbed_model::{Object, Timestamp};
+use seedbed_model::{Object, OrderBy as _, Timestamp};
 use seedbed_status::backups::BackupOverview;
 
 const SNAPSHOTS_MAX: usize = 10;
@@ -121,6 +121,6 @@ fn newest_first(listed: &[Value]) -> Excerpt<ListedSnapshot> {
         expires_at: Some(timestamp(text(it, "expires_at"))).filter(|at| at.0 > 0),
     };
     let mut all: Vec<ListedSnapshot> = listed.iter().map(snapshot).collect();
-    all.sort_by_key(|it| std::cmp::Reverse(it.created_at));
+    all.order_by(|it| std::cmp::Reverse(it.created_at));
     Excerpt::first(all, SNAPSHOTS_MAX)
 }

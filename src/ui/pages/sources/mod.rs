@@ -19,7 +19,7 @@ use seedbed_api::ApiError;
 use seedbed_api::paths::{HISTORY, escape};
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceStatus};
-use seedbed_model::{Finding, Key, Timestamp};
+use seedbed_model::{Finding, Key, OrderBy as _, Timestamp};
 use seedbed_status::source_health::{SourceHealth, SourceObjects};
 
 const SOURCES_MAX: usize = 25;
@@ -60,7 +60,7 @@ pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
     for listed in listed {
         sources.push(read(visit, listed, &owned).await?);
     }
-    sources.sort_by_key(|source| Tone::of(source.word()));
+    sources.order_by(|source| Tone::of(source.word()));
     let sources = Excerpt::paged(sources, &visit.fields, SOURCES_MAX);
     let body = html! {
         (heading("Sources", "Directories and repositories that the cluster applies by itself."))

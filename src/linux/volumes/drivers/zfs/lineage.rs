@@ -4,6 +4,7 @@
 //! data sets that are never mounted. An increment can only be appended to the last snapshot of a data set, so one from an
 //! earlier snapshot begins a clone.
 
+use seedbed_model::OrderBy as _;
 use std::collections::BTreeSet;
 
 use super::datasets::{Datasets, NAMING};
@@ -76,7 +77,7 @@ pub fn increments<'a>(
     let line = BTreeSet::from_iter(ancestors(all, head));
     let missing = others.iter().copied().chain([head]).filter(|name| !common.contains(name));
     let mut missing: Vec<_> = missing.map(|name| (name, ancestors(all, name))).collect();
-    missing.sort_by_key(|(name, earlier)| (*name != head && !line.contains(*name), earlier.len()));
+    missing.order_by(|(name, earlier)| (*name != head && !line.contains(*name), earlier.len()));
     let with_base = |(name, earlier): (&'a str, Vec<String>)| {
         let base = earlier.iter().find_map(|it| common.get(it.as_str()).copied());
         common.insert(name);
