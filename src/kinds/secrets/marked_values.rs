@@ -1,5 +1,7 @@
 //! A mark belongs to its value: wherever a request puts a marked value under the same name, it is marked there too. Pure.
 
+use std::collections::BTreeSet;
+
 use seedbed_model::{Object, Put, Secret, Spec};
 
 use super::{edit_snapshots, mark, marked, take, values};
@@ -22,17 +24,24 @@ impl MarkedValues {
             .extend(marked(marks).filter_map(|name| Some((name.to_owned(), Secret::new(take(spec, name)?.as_str()?)))));
     }
 
-    /// Marks these values in the snapshots of a change, and in its own settings where they differ from the `stored` ones.
-    pub fn mark_in(all: &[&Self], put: &mut Put, stored: Option<Object>) {
+    /// Whether it has this value under this name.
+    pub fn has(&self, name: &str, value: &str) -> bool {
+        self.0.iter().any(|it| it.0 == name && it.1.reveal() == value)
+    }
+
+    /// The names, for an archive with the values.
+    pub fn names(self) -> BTreeSet<String> {
+        self.0.into_iter().map(|(name, _)| name).collect()
+    }
+
+    /// Marks the selected values in the snapshots of a change, and in its own settings where they differ from the `stored` ones.
+    pub fn mark_in(put: &mut Put, stored: Option<Object>, is_marked: &dyn Fn(&str, &str) -> bool) {
         let (mut earlier, declaration) = stored.map(|it| (it.spec, it.applied)).unwrap_or_default();
         let earlier = values(&mut earlier);
         let found = |spec: &mut Spec, except: &[(String, &mut String)]| -> Vec<String> {
-            let is_marked = |name: &str, value: &str| {
-                all.iter().flat_map(|it| &it.0).any(|it| it.0 == name && it.1.reveal() == value)
-            };
             values(spec)
                 .into_iter()
-                .filter(|it| is_marked(&it.0, it.1) && !except.contains(it))
+                .filter(|it| !except.contains(it) && is_marked(&it.0, it.1))
                 .map(|(name, _)| name)
                 .collect()
         };

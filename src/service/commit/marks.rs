@@ -28,7 +28,7 @@ struct KnownMarks {
 }
 
 impl MarkIndex {
-    /// A new object may have its values from any other, and a stored one only from its snapshots. Manifests bring their own marks.
+    /// Marks the values that a request has copied from any object or snapshot. Manifests bring their own marks.
     pub(super) fn carry(&self, member: &Arc<LocalMember>, write: &mut Write) -> Result<(), StoreError> {
         let mut forgotten = Vec::new();
         for change in &mut write.changes {
@@ -43,8 +43,7 @@ impl MarkIndex {
             known.refresh(member)?;
             if !known.holders.is_empty() {
                 let stored = member.store.get(&put.key)?.filter(|it| !forgotten.contains(&it.key));
-                let holders = known.holders.iter().filter(|(key, _)| stored.is_none() || **key == put.key);
-                MarkedValues::mark_in(&Vec::from_iter(holders.map(|(_, it)| it)), put, stored);
+                MarkedValues::mark_in(put, stored, &|name, value| known.holders.values().any(|it| it.has(name, value)));
             }
         }
         Ok(())

@@ -1,5 +1,6 @@
 //! What goes into the backup of an instance or a volume.
 
+use seedbed_kinds::secrets::MarkedValues;
 use serde_json::{Value, json};
 
 use super::index::{BackupType, DESCRIPTION, INDEX};
@@ -16,7 +17,7 @@ use seedbed_kinds::instance::InstanceSpec;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::snapshots::WithSnapshots;
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::{Config, Object, ProjectName};
+use seedbed_model::{Config, Object, OrderBy as _, ProjectName};
 use seedbed_service::cluster::configuration::configuration;
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::stored;
@@ -56,7 +57,7 @@ pub async fn backup_of(
     spec.snapshots.retain(|_, _| !is_alone);
     let object = &Object { spec: spec_of(&spec)?, ..object.clone() };
     let mut snapshots = Vec::from_iter(spec.snapshots.iter().map(|(name, snapshot)| (name, snapshot.request)));
-    snapshots.sort_by_key(|(_, request)| *request);
+    snapshots.order_by(|(_, request)| *request);
     let pool = stored(&server.replica.store(), &StoragePool::key(&volume.pool), "Storage pool not found")?;
     let (kind, name, config) = match VolumeName::of(&object.key) {
         Some(volume) => (BackupType::Custom, volume.name, describe_volume(object)?),
@@ -100,6 +101,9 @@ async fn describe_instance(server: &ServerCore, instance: &Object, pool: &Object
         })
     };
     let (root, of_snapshots) = (typed::<InstanceSpec>(instance)?.root_volume, volumes::snapshots::list(instance)?);
+    let mut shown = json!(shown);
+    // LXD and Incus ignore this field.
+    MarkedValues::of(instance.clone()).into_iter().for_each(|it| shown["secrets"] = json!(it.names()));
     Ok(json!({
         "container": shown,
         "snapshots": snapshots,

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_kinds::secrets::MarkedValues;
+use seedbed_model::{Change, Command, Config, Key, PartialState, ProjectName, Report, Revision, Spec};
 use serde_json::json;
 use tokio::io::AsyncReadExt as _;
 
@@ -25,7 +27,6 @@ use seedbed_kinds::snapshots::SnapshotRecord;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_kinds::tables::value::read_size;
-use seedbed_model::{Command, Config, Key, PartialState, ProjectName, Report, Revision, Spec};
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
@@ -147,8 +148,15 @@ impl ImportRequest {
         advance_log(server, Revision(snapshots.len() as u64)).await?;
         let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
         let decide = |api_request: &lxd::ApiRequest<'_>| {
-            lxd::import(api_request, &spec, (&transfer, &snapshots), &mut SystemRng)
-                .map(|command| lxd::with_fields(command, &carried))
+            let mut command = lxd::import(api_request, &spec, (&transfer, &snapshots), &mut SystemRng)?;
+            if let Command::Write(write) = &mut command
+                && let Some(Change::Put(put)) = write.changes.first_mut()
+            {
+                MarkedValues::mark_in(put, None, &|name, _| {
+                    self.kind == BackupType::Container && own.secrets.iter().any(|it| it == name)
+                });
+            }
+            Ok(lxd::with_fields(command, &carried))
         };
         Ok((change::begin(server, caller, &path, &extent, decide).await?, path))
     }

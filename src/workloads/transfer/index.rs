@@ -69,6 +69,8 @@ pub struct Described {
     pub expanded_devices: BTreeMap<String, Config>,
     #[serde(deserialize_with = "lenient")]
     pub profiles: Vec<String>,
+    /// The keys that are marked as secret in an instance or its snapshots. Only Seedbed writes them.
+    pub secrets: Vec<String>,
     pub ephemeral: bool,
     pub created_at: Option<String>,
     pub expires_at: Option<String>,

@@ -103,8 +103,23 @@ fn a_copy_that_a_client_makes_keeps_the_marks() {
             "seedbed profile set twin user.licence=hush-2; seedbed profile create third user.licence=hush-2",
             &[],
         );
+        lab.sh(0, "seedbed profile set default user.licence=hush-1", &[]);
         let shown = lab.sh(0, "seedbed export", &["open-1", "open-2", "twin", "third"]);
         assert!(!shown.contains("hush-"), "{shown}");
+    });
+}
+
+#[test]
+fn an_export_keeps_the_marks_when_its_instance_is_gone() {
+    with_image(|lab| {
+        apply(
+            lab,
+            "instances: [{name: web, image: box, secrets: [user.licence], config: {user.licence: hush-1}}]",
+            &[],
+        );
+        let script =
+            "seedbed backup export web web.tgz; seedbed delete web; seedbed backup import web.tgz; seedbed export";
+        assert!(!lab.sh(0, script, &["user.licence"]).contains("hush-"));
     });
 }
 
