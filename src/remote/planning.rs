@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use crate::checks::obstacles;
+use crate::checks::{cautions, obstacles};
 use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
 use crate::link::ServerLink;
@@ -21,8 +21,8 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
 use seedbed_model::{
-    Change, ClusterState, Code, CollectMap as _, Command, Desired, Finding, Key, Severity, SyncPolicy, Timestamp,
-    printable,
+    Change, ClusterState, Code, CollectMap as _, Command, Desired, Finding, Key, OrderBy as _, Severity, SyncPolicy,
+    Timestamp, printable,
 };
 use seedbed_plan::{
     Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd,
@@ -184,6 +184,7 @@ pub fn plan(
     findings.extend(obstacles::of_instances(&plan, &writes(&plan), &state));
     findings.extend(product::changes::refused(&plan, desired, &state, &snapshot.info));
     findings.extend(product::keys::unknown(&plan, desired, &state, &snapshot.info));
+    findings.extend(cautions::of_plan(&plan, request, &inventory, snapshot));
     plan.notes.extend(findings.extract_if(.., |finding| !finding.is_error()));
     let is_new = |it: &Finding| findings.iter().all(|known| known.message != it.message);
     let retyped: Vec<Finding> = refusals::retyped(&request.desired, &state).into_iter().filter(is_new).collect();
@@ -271,7 +272,7 @@ fn add_virtual_features(state: &mut ClusterState, info: &Info) {
 fn order_networks(plan: &mut Plan) {
     let group = |it: &PlannedChange| (it.key.kind.clone(), it.action == Action::Delete);
     for changes in plan.changes.chunk_by_mut(|one, next| group(one) == group(next)) {
-        changes.sort_by_key(|change| {
+        changes.order_by(|change| {
             let layer = i8::from(change.variant != "bridge") + i8::from(change.variant == mapping::OVN);
             if change.action == Action::Delete { -layer } else { layer }
         });

@@ -71,6 +71,8 @@ pub struct ServerSnapshot {
     pub interfaces: BTreeSet<String>,
     /// The text of the inventory, if there is one.
     pub inventory: Option<String>,
+    /// Another project that has an inventory.
+    pub other_inventory: Option<ProjectName>,
     /// The entry of the trust store by which the server knows this client.
     pub own_certificate: Option<Key>,
     pub(crate) access: ClientAccess,
@@ -271,6 +273,8 @@ impl ServerSnapshot {
             self.interfaces.insert(key.name);
         } else if Some(&key) == self.access.home().map(|home| paths::profile(&home, records::INVENTORY)).as_ref() {
             self.inventory = Some(records::text(&item).to_owned());
+        } else if key == paths::profile(&key.project, records::INVENTORY) {
+            self.other_inventory = Some(key.project);
         } else if key.name.contains(Key::SEPARATORS) {
             self.unnamed.push(key);
         } else if !records::is_record(&key) {

@@ -37,6 +37,26 @@ fn a_rollback_restores_values_names_and_secrets_and_keeps_data() {
 }
 
 #[test]
+fn a_client_warns_of_what_it_cannot_guarantee() {
+    with(|server| {
+        let site = |text: &str| {
+            format!("storage_pools: [{{name: data, driver: dir}}]\nprofiles: [{{name: p, description: {text}}}]")
+        };
+        server.sh("lxc project create shop; lxc profile create seedbed-inventory --project shop");
+        let first = site("one") + "\nstorage_volumes: [{name: v, pool: data, delete: allow}]";
+        assert_has(&server.apply(&first, "--source site"), &["recorded in the project shop"]);
+        server.apply(&site("two"), "--source site");
+        assert_has(&server.seedbed(0, "rollback"), &["a controller of the source `site`"]);
+        let has_identity = server.sh("lxc storage volume show data v").contains("created_at: 2");
+        server.write("last.yaml", &site("one"));
+        let shown =
+            server.sh("SEEDBED_CONF=$PWD/elsewhere seedbed --remote local apply last.yaml --source site --prune 2>&1");
+        assert_has(&shown, &["one history.key"]);
+        assert_eq!(shown.contains("gives volumes no identity"), !has_identity, "{shown}");
+    });
+}
+
+#[test]
 fn a_renamed_volume_keeps_its_name_in_a_rollback_while_another_volume_has_the_earlier_name() {
     with(|server| {
         let site =

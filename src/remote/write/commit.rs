@@ -240,10 +240,12 @@ async fn write_steps(
     let revision = Revision(inventory.revision.0 + 1);
     inventory.bind(&before);
     let mut apply = PastApply::begin(revision, at, (&link.holder, reason));
-    let record = undo::UndoRecord { objects: prior.objects, commands: earlier_files::commands(&request.desired) };
-    apply.undo =
-        link.history_key.as_deref().and_then(HistoryKey::read_or_create).and_then(|it| it.encrypt(revision, &record));
-    drop(record);
+    apply.undo = encrypted(
+        (link, control),
+        &inventory,
+        revision,
+        &undo::UndoRecord { objects: prior.objects, commands: earlier_files::commands(&request.desired) },
+    );
     inventory.journal = Some(ApplyJournal { apply, ..ApplyJournal::default() });
     progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
     let trial = if control.is_on_trial() {
@@ -298,6 +300,23 @@ async fn write_steps(
         revision,
         ServerSnapshot { inventory: Some(text), ..ended.and(refused).and(after).and_then(|it| stored.map(|()| it))? },
     ))
+}
+
+/// The record for the rollback of an apply. A rollback needs one key for all later applies, so another one gets a warning.
+fn encrypted(
+    (link, control): (&ServerLink, &ApplyControl),
+    inventory: &Inventory,
+    revision: Revision,
+    record: &undo::UndoRecord,
+) -> Option<String> {
+    let key = HistoryKey::read_or_create(link.history_key.as_deref()?)?;
+    let last = inventory.history.iter().find_map(|it| Some((it.revision, it.undo.as_ref()?)));
+    if last.is_some_and(|(revision, text)| key.decrypt(revision, text).is_none()) {
+        control.report(
+            "warning: no rollback can undo this apply together with the last one: give all clients one history.key",
+        );
+    }
+    key.encrypt(revision, record)
 }
 
 /// A server accepts some values and ignores them. Then the plan after the apply is not empty.

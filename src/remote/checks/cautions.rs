@@ -1,0 +1,36 @@
+//! Warnings for what a client cannot guarantee on a server. Pure.
+
+use seedbed_api::PlanRequest;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_model::{Code, Finding};
+use seedbed_plan::{Action, Plan};
+
+use crate::records::inventory::Inventory;
+use crate::snapshot::ServerSnapshot;
+
+/// Those of a plan.
+pub fn of_plan(plan: &Plan, request: &PlanRequest, inventory: &Inventory, snapshot: &ServerSnapshot) -> Vec<Finding> {
+    let mut warnings = Vec::from_iter(request.back_to.and_then(|_| of_rollback(plan, inventory)));
+    for key in plan.changes.iter().filter(|it| it.action == Action::Delete).map(|it| &it.key) {
+        if VolumeName::of(key).is_some()
+            && inventory.get(key).is_some_and(|it| it.uuid.is_none() && it.created_at.is_none())
+        {
+            let text =
+                format!("{key}: the server gives volumes no identity, so one that was recreated by hand is pruned too");
+            warnings.push(Code::HandEdits.warning(text));
+        }
+    }
+    if let Some(project) = snapshot.other_inventory.as_ref().filter(|_| snapshot.inventory.is_none()) {
+        let text =
+            format!("this client starts a new inventory, and prunes nothing that is recorded in the project {project}");
+        warnings.push(Code::NotPruned.warning(text));
+    }
+    warnings
+}
+
+fn of_rollback(plan: &Plan, inventory: &Inventory) -> Option<Finding> {
+    let source = plan.changes.iter().find_map(|it| inventory.get(&it.stored_key())?.management.source.as_ref())?;
+    let text =
+        format!("a controller of the source `{source}` would undo this rollback: stop it, or revert its manifests");
+    Some(Code::OtherSource.warning(text))
+}
