@@ -1,14 +1,14 @@
 //! Inputs that are made to exhaust the machine: the program refuses them in little memory and time.
 //!
-//! Each runs in a process of its own under limits of the shell: address space, which is more than memory ever used,
+//! Each runs in a process of its own under limits of the shell: writable memory, whether it is used or not,
 //! and processor time. A process that goes beyond either is killed, and has no exit code then.
 
 use std::fs;
 use std::process::{Command, Output};
 use std::time::Instant;
 
-/// 256 MiB for the work, and what an unoptimised program and its libraries map besides.
-const ADDRESS_KIB: u32 = (256 + 96) << 10;
+/// Writable memory. A limit on addresses would also count the program's code, and what the allocator only reserves.
+const DATA_KIB: u32 = 256 << 10;
 
 /// Optimised, each input takes a second or two. The largest take minutes in an unoptimised program, and machines differ: this
 /// limit only ends what has no bound at all.
@@ -34,7 +34,7 @@ fn refuses(name: &str, bytes: &[u8], code: &str) {
 }
 
 fn bounded(arguments: &[&str], paths: &[String]) -> Output {
-    let script = format!("ulimit -v {ADDRESS_KIB} && ulimit -t {PROCESSOR_S} && exec \"$@\"");
+    let script = format!("ulimit -d {DATA_KIB} && ulimit -t {PROCESSOR_S} && exec \"$@\"");
     let program = env!("CARGO_BIN_EXE_seedbed");
     let shell = ["-c", &script, "sh", program];
     Command::new("sh").args(shell).args(arguments).args(paths).output().expect("a shell")
