@@ -175,6 +175,17 @@ impl Cgroups {
         let _it_may_have_ended = std::fs::write(group.join(file), value);
     }
 
+    /// Removes the groups that the engine leaves on version 1 when a start fails. It creates them in those of process 1.
+    pub fn remove_monitor_groups(&self, container: &str) {
+        for line in self.read("proc/1/cgroup").lines() {
+            let [_, controllers, path] = Vec::from_iter(line.splitn(3, ':'))[..] else { continue };
+            let hierarchy = if controllers.is_empty() { "unified" } else { controllers.trim_start_matches("name=") };
+            let path = path.trim_end_matches("/init.scope");
+            let group = self.root.join(format!("sys/fs/cgroup/{hierarchy}/{path}/lxc.monitor.{container}"));
+            let _it_is_absent_or_in_use = std::fs::remove_dir(group);
+        }
+    }
+
     /// The ids of all processes of a container.
     pub fn processes_in(&self, pid: i32) -> Vec<i32> {
         let (mut found, mut groups) = (Vec::new(), Vec::from_iter(self.freezer_of(pid)));

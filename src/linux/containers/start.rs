@@ -43,6 +43,7 @@ impl LinuxContainers {
                 match self.launch(folder, desired, disks, doing).await {
                     Ok(running) => running,
                     Err(error) => {
+                        self.cgroups.remove_monitor_groups(&folder.name);
                         folder.set_ending_record(&ending)?;
                         return self.detach_interfaces(folder, None).await.and(Err(error));
                     }

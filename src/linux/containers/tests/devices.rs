@@ -195,8 +195,8 @@ async fn a_failed_start_is_no_ending() {
     let Some(lab) = Lab::with_engine() else { return };
     lab.pool("data", "dir").await;
     let file = DiskSource::Path { path: "/etc/passwd".into(), shift: false, refuses_links: false };
-    let unmountable = with(desired("c1"), [("d", Device::Disk(disk(file, "/etc/passwd/below")))]);
-    let without_init = desired("c2");
+    let unmountable = with(desired("unstartable1"), [("d", Device::Disk(disk(file, "/etc/passwd/below")))]);
+    let without_init = desired("unstartable2");
     lab.make(&unmountable).await;
     lab.make(&without_init).await;
     std::fs::remove_file(files_of(&lab.state(), &without_init.root).expect("a place").join("sbin/init")).expect("gone");
@@ -206,4 +206,6 @@ async fn a_failed_start_is_no_ending() {
         let now = observed(&lab, &desired).await;
         assert_eq!((now.power, now.ended), (Power::Stopped, None), "{cause}");
     }
+    let groups = std::process::Command::new("find").args(["/sys/fs/cgroup", "-name", "lxc.*unstartable?"]).output();
+    assert_eq!(String::from_utf8_lossy(&groups.expect("find runs").stdout), "");
 }
