@@ -55,6 +55,15 @@ fn a_controller_follows_its_directory_repairs_drift_and_prunes() {
 }
 
 #[test]
+fn a_controller_that_starts_with_invalid_manifests_says_that_it_repairs_nothing() {
+    with(|server| {
+        server.sh("mkdir site; echo 'profils: []' >site/a.yaml");
+        let _watch = server.spawn("watch.log", "watch site");
+        eventually("the warning", || server.read("watch.log").contains("drift is not repaired"));
+    });
+}
+
+#[test]
 fn a_controller_reads_the_profiles_that_events_name_and_all_of_them_at_its_interval() {
     with(|server| {
         let others: String = (10..30).map(|n| format!("- {{name: p{n}, config: {{user.n: n{n}}}}}\n")).collect();

@@ -179,7 +179,12 @@ async fn follow(
             }
         };
         hints.iter_mut().for_each(DriftHints::catch_up);
-        match watch.round(event, &feed.commit(), feed.loader()).await? {
+        let outcome = watch.round(event, &feed.commit(), feed.loader()).await?;
+        let is_refused = matches!(outcome, RoundOutcome::Round(Verdict::Bad, _) | RoundOutcome::NoSet(_));
+        if is_refused && hints.is_some() && !watch.args.once && watch.rounds.in_force().is_none() {
+            watch.line("drift is not repaired: this controller has applied no set yet; correct the manifests");
+        }
+        match outcome {
             RoundOutcome::Ended => return Ok(None),
             RoundOutcome::Round(_, exit) | RoundOutcome::NoSet(exit) if watch.args.once => return Ok(Some(exit)),
             // The repairs of a controller finish the set, with a backoff for each object.
