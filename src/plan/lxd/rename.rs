@@ -113,8 +113,11 @@ pub fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), R
         return Err(Refusal::new(409, format!("The source {source} declares it under this name")).hinting(hint));
     }
     if kinds::secrets::declaration(stored).is_some() || stored.management.source.is_some() {
-        return Err(Refusal::new(409, "A manifest declares it under this name")
-            .hinting("rename it there, and give the earlier name as `renamed_from`"));
+        let hint = match kinds::directives::has(&stored.key, kinds::directives::RENAMED_FROM) {
+            true => "rename it there, and give the earlier name as `renamed_from`",
+            false => "declare the new name there, and then delete this one",
+        };
+        return Err(Refusal::new(409, "A manifest declares it under this name").hinting(hint));
     }
     Ok(())
 }
