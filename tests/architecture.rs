@@ -57,6 +57,7 @@ const CIRCLES: &[(&[&str], &str)] = &[(
 const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/lite/apply/invocation.rs", 1, "an option"),
     ("src/lite/command/adopt.rs", 1, "an option"),
+    ("src/terminal/usage.rs", 1, "a command"),
     ("src/lite/command/against/lxd.rs", 1, "a word for people"),
     ("src/lite/command/against/mod.rs", 1, "a word for people"),
     ("src/remote/product.rs", 2, "fields of preseed files"),

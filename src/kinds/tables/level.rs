@@ -101,6 +101,7 @@ fn of_level_2(key: &Key, spec: &Spec) -> Vec<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
 
     use super::*;
 

@@ -38,7 +38,7 @@ pub fn entry(replica: &Replica, by: &str, (expect, changes): Changes) -> Write {
 pub async fn submit(server: &ServerCore, mut write: Write, losses: &AcceptedLosses) -> Result<Submitted, ApiError> {
     super::level_check::admit(&server.replica, &write)?;
     super::ciphertext_check::admit(&server.replica.store(), &write)?;
-    server.marks.carry(&server.replica.node(), &mut write).map_err(store_failed)?;
+    server.marks.mark_copies(&server.replica.node(), &mut write).map_err(store_failed)?;
     super::loss_check::admit(&server.replica.store(), &mut write, losses)?;
     write
         .expect

@@ -29,7 +29,7 @@ struct KnownMarks {
 
 impl MarkIndex {
     /// Marks the values that a request has copied from any object or snapshot. Manifests bring their own marks.
-    pub(super) fn carry(&self, member: &Arc<LocalMember>, write: &mut Write) -> Result<(), StoreError> {
+    pub(super) fn mark_copies(&self, member: &Arc<LocalMember>, write: &mut Write) -> Result<(), StoreError> {
         let mut forgotten = Vec::new();
         for change in &mut write.changes {
             if let Change::Forget { key } = change {

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Rebuilds an instance, and adds a source whose second commit has pruned a volume, and whose third one was rolled back.
 set -e
 commit() {
