@@ -190,7 +190,7 @@ ui: packages toolchain
 REMOTE_TARGETS := $(addprefix test-remote-,standalone lxd-3 incus-2 incus7)
 .PHONY: test-remote $(REMOTE_TARGETS) bench-remote lxd incus incus7
 test-remote:
-	$(MAKE) --keep-going $(REMOTE_TARGETS)
+	$(MAKE) --keep-going $(REMOTE_TARGETS) test-remote-oci
 
 $(REMOTE_TARGETS): PACKAGES += ovn-central openvswitch-switch
 $(REMOTE_TARGETS): export SEEDBED_REQUIRE_ROOT = 1
@@ -207,6 +207,12 @@ test-remote-lxd-3 test-remote-incus-2: test-remote-%:
 
 test-remote-incus7: incus7
 	SEEDBED_REMOTE=incus7-1 tests/cargo test --test remote -- --skip members:: --skip ovn:: --skip stand_in::
+
+.PHONY: test-remote-oci
+test-remote-oci: PACKAGES += skopeo umoci
+test-remote-oci: test-program incus7
+	tests/remote/unpack docker-registry
+	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts remote/oci
 
 # Profiles on a real LXD, beside the bare API calls, a loop of `lxc` and Ansible. Needs root and some minutes.
 bench-remote: PACKAGES += ansible python3 time

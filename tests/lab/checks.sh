@@ -12,7 +12,7 @@ PATIENCE=${PATIENCE:-240}
 
 fail() {
     echo "FAILED: $*" >&2
-    [ "$BASHPID" != $$ ] || tail -n 15 node*.log >&2
+    [ "$BASHPID" != $$ ] || tail -n 15 node*.log >&2 2>/dev/null || true
     exit 1
 }
 

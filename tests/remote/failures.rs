@@ -71,6 +71,10 @@ instances: [{instances} {{name: onward, image: tiny, state: running}}]\n"
         assert_has(&server.seedbed(4, "status"), &["instance/mine"]);
         server.apply(&mine(""), "");
         server.seedbed(0, "status");
+        server.write("site.yaml", "storage_volumes: [{name: bad, pool: data}]");
+        server.seedbed(1, "apply site.yaml");
+        assert_has(&server.apply(&mine(""), ""), &["an earlier apply could not create storage-volume/data/custom/bad"]);
+        server.seedbed(0, "status");
     });
 }
 

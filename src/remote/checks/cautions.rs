@@ -3,7 +3,7 @@
 use seedbed_api::PlanRequest;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_model::{Code, Finding};
-use seedbed_plan::{Action, Plan};
+use seedbed_plan::{Action, Plan, PlannedChange};
 
 use crate::records::inventory::Inventory;
 use crate::snapshot::ServerSnapshot;
@@ -25,7 +25,26 @@ pub fn of_plan(plan: &Plan, request: &PlanRequest, inventory: &Inventory, snapsh
             format!("this client starts a new inventory, and prunes nothing that is recorded in the project {project}");
         warnings.push(Code::NotPruned.warning(text));
     }
+    for (key, _) in inventory.failures.iter().filter(|(key, it)| it.source.is_none() && it.is_superseded(key, request))
+    {
+        if key.parse().is_ok_and(|key| !request.desired.declares(&key)) {
+            let text = format!("an earlier apply could not create {key}, and `status` omits that after this apply");
+            warnings.push(Code::PartlyApplied.warning(text).helping("if it is still wanted, apply its manifest again"));
+        }
+    }
+    warnings.extend(plan.changes.iter().filter_map(|it| of_oci_rebuild(it, request, snapshot)));
     warnings
+}
+
+/// Incus copies the command of an OCI image into the instance when it creates that, and a rebuild keeps the copy.
+fn of_oci_rebuild(change: &PlannedChange, request: &PlanRequest, snapshot: &ServerSnapshot) -> Option<Finding> {
+    let declared = request.desired.objects.get(&change.key).filter(|_| change.is_rebuild())?.spec.config();
+    let stored = &snapshot.objects.get(&change.stored_key())?.shared["config"];
+    let mut kept = Vec::from(["oci.entrypoint", "oci.cwd", "oci.uid", "oci.gid"]);
+    kept.retain(|key| stored.get(key).is_some() && !declared.contains_key(*key));
+    let help = format!("to use the image's values, declare each key as empty: {}: \"\"", kept.first()?);
+    let text = format!("{} keeps {} of its earlier image", change.key, kept.join(", "));
+    Some(Code::NotAppliedToLxd.warning(text).helping(help))
 }
 
 fn of_rollback(plan: &Plan, inventory: &Inventory) -> Option<Finding> {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::history::{PastApply, PastChange};
+use seedbed_api::PlanRequest;
 use seedbed_model::{Generation, Key, Management, Spec, Timestamp};
 
 /// An apply that has not ended.
@@ -82,4 +83,15 @@ pub struct ApplyFailure {
     pub source: Option<String>,
     /// The generation of the object afterwards; `None` if there is no object.
     pub generation: Option<Generation>,
+}
+
+impl ApplyFailure {
+    /// A source declares all its objects. The files of a person may be some of many, so they say nothing about an existing
+    /// object that they leave out.
+    pub fn is_superseded(&self, key: &str, request: &PlanRequest) -> bool {
+        let is_declared = || key.parse().is_ok_and(|key| request.desired.declares(&key));
+        self.source == request.sync_policy.source
+            && request.selection.is_everything()
+            && (self.source.is_some() || self.generation.is_none() || is_declared())
+    }
 }

@@ -111,7 +111,7 @@ async fn roll_back(
 
 /// Whether the inventory has something that an apply of this request would close, even without a change.
 pub fn is_untidy(inventory: &Inventory, request: &PlanRequest) -> bool {
-    !inventory.open.is_empty() || inventory.failures.iter().any(|(key, failure)| is_superseded(key, failure, request))
+    !inventory.open.is_empty() || inventory.failures.iter().any(|(key, failure)| failure.is_superseded(key, request))
 }
 
 /// Closes that, unless another apply is at work: that one closes the journal itself.
@@ -144,15 +144,6 @@ pub async fn at_rest(
     if inquiry::wait_for_operations(link, &open.keys, control).await? { link.snapshot().await } else { Ok(snapshot) }
 }
 
-/// A source declares all its objects. The files of a person may be some of many, so they say nothing about an existing
-/// object that they leave out.
-fn is_superseded(key: &str, failure: &ApplyFailure, request: &PlanRequest) -> bool {
-    let is_declared = || key.parse().is_ok_and(|key| request.desired.declares(&key));
-    failure.source == request.sync_policy.source
-        && request.selection.is_everything()
-        && (failure.source.is_some() || failure.generation.is_none() || is_declared())
-}
-
 async fn store_tidied(
     link: &ServerLink,
     request: &PlanRequest,
@@ -160,7 +151,7 @@ async fn store_tidied(
 ) -> Result<ServerSnapshot, TargetError> {
     let mut inventory = Inventory::of(&snapshot)?;
     if is_untidy(&inventory, request) {
-        inventory.failures.retain(|key, failure| !is_superseded(key, failure, request));
+        inventory.failures.retain(|key, failure| !failure.is_superseded(key, request));
         inventory.bind(&snapshot);
         link.store(snapshot.inventory.insert(inventory.text())).await?;
     }
@@ -265,7 +256,7 @@ async fn write_steps(
             request.sync_policy.source.as_deref().filter(|_| is_repair).map(|it| SourceKind::key(it).to_string());
         inventory
             .failures
-            .retain(|key, failure| rejected.as_ref() == Some(key) || !is_superseded(key, failure, request));
+            .retain(|key, failure| rejected.as_ref() == Some(key) || !failure.is_superseded(key, request));
     }
     let after = link.snapshot_after(ServerSnapshot { inventory: stored, ..before }, &planning::keys(plan)).await;
     // Without an answer the journal stays open, and the next reader settles it.
