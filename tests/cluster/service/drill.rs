@@ -29,7 +29,9 @@ fn three_new_members_serve_the_data_of_three_destroyed_ones() {
     with_cluster(3, "linux", |lab| {
         lab.sh(0, &format!("for name in {KEPT}; do cp -a {elsewhere}/$name .; done"), &[]);
         let mut page = runbook(lab);
-        for typed_before in ["openssl", "cp", "sed", "git", "seedbed exec", "seedbed backup create"] {
+        for typed_before in
+            ["openssl", "seedbed source set", "cp", "sed", "git", "seedbed exec", "seedbed backup create"]
+        {
             page.take(typed_before);
         }
         page.run_rest(lab);
