@@ -13,10 +13,10 @@ use crate::overlay::Overlay;
 use crate::report::{Plan, Summary};
 use crate::rules::{ownership, references};
 use seedbed_kinds::data::{DataId, holds_data};
-use seedbed_kinds::{self as kinds, Rng};
+use seedbed_kinds::{self as kinds, Rng, secrets};
 use seedbed_model::{
-    Change, ClusterState, Code, Command, Expect, Finding, Key, Management, MemberName, Object, Revision, Spec,
-    Timestamp, Write,
+    Change, ClusterState, Code, CollectMap as _, Command, Expect, Finding, Key, Management, MemberName, Object,
+    Revision, Spec, Timestamp, Write,
 };
 
 /// Computes the changes from `state` back to `past`. Manual changes stay as they are.
@@ -180,7 +180,10 @@ impl Plan {
             ..previous.management.clone()
         };
         let is_same = |key: &Key| match (previous(key), state.get(key)) {
-            (Some(previous), Some(now)) => applied(previous) == applied(now) && management(previous) == now.management,
+            (Some(previous), Some(now)) => {
+                declaration(previous, Some(now), &now.spec).unwrap_or_default() == applied(now)
+                    && management(previous) == now.management
+            }
             _ => false,
         };
         let needless = |change: &PlannedChange| change.action == Action::Adopt && is_same(&change.key);
@@ -189,13 +192,16 @@ impl Plan {
         self.changes.retain(|_| *kept.next().unwrap_or(&true));
         let mut kept = keep.iter();
         self.planned_write.changes.retain(|_| *kept.next().unwrap_or(&true));
+        let earlier: BTreeMap<&Key, Key> =
+            self.changes.iter().filter_map(|it| Some((&it.key, it.earlier_key()?))).collect_map();
         for change in &mut self.planned_write.changes {
             if let Change::Put(put) = change
                 && let Some(previous) = previous(&put.key)
             {
                 // An object that no manifest has declared stays so: only then does it follow later renames.
                 let is_declared = state.get(&put.key).is_some_and(|now| now.applied.is_some());
-                put.applied = previous.applied.clone().or_else(|| is_declared.then(Spec::default));
+                let now = state.get(earlier.get(&put.key).unwrap_or(&put.key));
+                put.applied = declaration(previous, now, &put.spec).or_else(|| is_declared.then(Spec::default));
                 put.management = Some(Management { waves: None, ..management(previous) });
             }
         }
@@ -215,6 +221,21 @@ impl Plan {
         self.planned_write.expect.extend(write.expect);
         self.planned_write.changes.extend(write.changes);
     }
+}
+
+/// The previous declaration, with the marks of the values that are still there `after` the rollback.
+fn declaration(previous: &Object, now: Option<&Object>, after: &Spec) -> Option<Spec> {
+    let mut declaration = previous.applied.clone();
+    let Some((spec, marks)) = now.and_then(|it| Some((&it.spec, it.applied.as_ref()?))) else { return declaration };
+    for name in
+        secrets::marked(marks).filter(|name| previous.applied.iter().flat_map(secrets::marked).all(|it| it != *name))
+    {
+        let [present, later] = [spec, after].map(|it| secrets::take(&mut it.clone(), name));
+        if present.is_some() && present == later {
+            secrets::mark(declaration.get_or_insert_default(), [name.to_owned()]);
+        }
+    }
+    declaration
 }
 
 fn applied(object: &Object) -> Spec {

@@ -110,6 +110,38 @@ fn a_copy_that_a_client_makes_keeps_the_marks() {
 }
 
 #[test]
+fn a_value_that_outlasts_a_rollback_keeps_its_mark() {
+    with_image(|lab| {
+        for (name, command, config, back) in [
+            ("merged", "apply --merge", "user.x: hush-1", "profile set merged user.y=1; seedbed rollback"),
+            ("marked", "apply", "", "rollback"),
+            (
+                "edited",
+                "apply --confirm 10m",
+                "user.x: hush-2",
+                "profile set edited user.x=hush-3; ! seedbed confirm --revert",
+            ),
+        ] {
+            let plain = format!("profiles: [{{name: {name}}}]");
+            apply(lab, &plain, &[]);
+            if config.is_empty() {
+                lab.sh(0, &format!("seedbed profile set {name} user.x=hush-4"), &[]);
+            }
+            submit(
+                lab,
+                (0, command),
+                &format!("profiles: [{{name: {name}, secrets: [user.x], config: {{{config}}}}}]"),
+                &[],
+            );
+            lab.sh(0, &format!("seedbed {back}; seedbed profile get {name} user.x"), &["hush-"]);
+            apply(lab, &plain, &[]);
+            let shown = lab.sh(0, &format!("seedbed export profile/{name}"), &["user.x"]);
+            assert!(!shown.contains("hush-"), "{shown}");
+        }
+    });
+}
+
+#[test]
 fn an_export_keeps_the_marks_when_its_instance_is_gone() {
     with_image(|lab| {
         apply(
