@@ -130,7 +130,8 @@ impl ObjectDiff<'_> {
             (false, _) => Some(Action::Update),
             (true, Phase::Errored) if !stored.is_lost() => Some(Action::Retry),
             (true, _) if self.is_resumed(stored) => Some(Action::Retry),
-            (true, _) => (!is_owned).then_some(Action::Adopt),
+            // A rollback compares the earlier management afterwards.
+            (true, _) => (!is_owned || self.input.undone.is_some()).then_some(Action::Adopt),
         }
     }
 

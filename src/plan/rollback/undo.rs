@@ -19,7 +19,7 @@ use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::records::confirmation::{AppliedObject, Content, PendingConfirmation, RemainingChange};
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_kinds::{Rng, data};
+use seedbed_kinds::{Rng, data, directives};
 use seedbed_model::{
     ClusterState, Code, CollectMap, Finding, Generation, Key, MemberName, Object, PartialState, Phase, Placement,
     PlacementPhase, ReadSet, Revision,
@@ -81,6 +81,8 @@ pub struct Undo {
     past: PriorState,
     /// The changes whose results are known, the oldest first.
     changes: BTreeMap<UndoSubject, Vec<RecordedChange>>,
+    /// How often the applies have written each existing object. Any other write raises its generation further.
+    writes: BTreeMap<Key, u64>,
 }
 
 impl Undo {
@@ -97,7 +99,11 @@ impl Undo {
             }
             befores.push(before);
         }
-        let mut undo = Self { past: PriorState::before(befores), changes: BTreeMap::new() };
+        let mut writes = BTreeMap::new();
+        for row in befores.iter().flat_map(|it| &it.objects).filter(|it| it.object.is_some()) {
+            *writes.entry(row.key.clone()).or_default() += 1;
+        }
+        let mut undo = Self { past: PriorState::before(befores), changes: BTreeMap::new(), writes };
         for (key, change) in known {
             // An apply may create an object with the data that an earlier one has pruned.
             let written = change
@@ -174,10 +180,18 @@ impl Undo {
             let changes = self.changes.get(&self.subject(key, Some(target)));
             let written = || changes.into_iter().flatten().flat_map(|it| &it.wrote.content).map(|it| &it.spec);
             let mut others = AddedEntry::all(&target.spec, &now.spec);
-            let added =
-                Vec::from_iter(others.extract_if(.., |it| written().chain(&now.applied).any(|spec| it.is_in(spec))));
+            let is_unedited = now.uid == target.uid
+                && self
+                    .writes
+                    .get(key)
+                    .is_some_and(|count| now.generation.0.checked_sub(*count) == Some(target.generation.0));
+            let is_added =
+                |it: &mut AddedEntry| is_unedited || written().chain(&now.applied).any(|spec| it.is_in(spec));
+            let added = Vec::from_iter(others.extract_if(.., is_added));
             self.past.added.extend((!added.is_empty()).then(|| (key.clone(), added)));
-            if changes.is_none() && !others.is_empty() && now.applied == target.applied {
+            // A merge stores nothing of its declaration but directives.
+            let declared = |it: &Object| directives::without(key, it.applied.clone().unwrap_or_default());
+            if changes.is_none() && !others.is_empty() && declared(now) == declared(target) {
                 let names = some_of(others.iter().map(AddedEntry::path));
                 let why = format!("it keeps {names}, which a merge or a person has added; remove that by hand");
                 left.push(RemainingChange { key: key.clone(), why });

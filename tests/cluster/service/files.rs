@@ -137,7 +137,16 @@ fn a_rollback_removes_what_a_merge_has_added_or_says_that_it_stays() {
             assert!(!shown.contains("merged"), "{policy}: {shown}");
         }
         submit(lab, (0, "apply --merge"), more, &[]);
-        lab.sh(0, "seedbed rollback", &["it keeps description, config.user.merged"]);
+        let shown = lab.sh(0, "seedbed rollback >/dev/null 2>&1; seedbed export", &["own-merge"]);
+        assert!(!shown.contains("merged"), "{shown}");
+        submit(lab, (0, "apply --merge"), more, &[]);
+        lab.sh(0, "seedbed config set web user.z=1; seedbed rollback", &["it keeps description, config.user.merged"]);
+
+        apply(lab, "profiles: [{name: p, config: {user.a: a}}]", &[]);
+        apply(lab, "profiles: [{name: p, apply: merge}]", &[]);
+        assert!(
+            !lab.sh(0, "seedbed rollback >/dev/null 2>&1; seedbed export profile/p", &["user.a"]).contains("merge")
+        );
     });
 }
 
