@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Debian 12 guests under QEMU's software emulation, with the package of Seedbed installed.
+"""Debian guests under QEMU's software emulation, with the package of Seedbed installed.
 
 Guests share a bridge in a network namespace that has no route out. They see a read-only directory, /kit, with the
 package, the examples and the images `busybox`, `plain` (systemd) and `cloud` (cloud-init without a NoCloud seed).
 
-    MACHINE_CACHE   what `tests/machine/build` has made (target/machine)
+    MACHINE_RELEASE bookworm (Debian 12, the default) or trixie (Debian 13)
+    MACHINE_CACHE   what `tests/machine/build` has made (target/machine, or target/machine-trixie)
     MACHINE_DEB     the package (target/debian/seedbed.deb)
     MACHINE_KEEP    a directory: the shared guest keeps running there between runs, and gets the package when it changed
     MACHINE_SLOW    if set, the clock of a busy guest counts instructions, so that a cluster keeps its deadlines on a
@@ -33,7 +34,9 @@ from pathlib import Path
 from typing import TypeVar
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-CACHE = Path(os.environ.get("MACHINE_CACHE", REPOSITORY / "target/machine")).resolve()
+RELEASE: str = os.environ.get("MACHINE_RELEASE") or "bookworm"
+DEFAULT_CACHE: Path = REPOSITORY / "target" / ("machine" if RELEASE == "bookworm" else f"machine-{RELEASE}")
+CACHE = Path(os.environ.get("MACHINE_CACHE", DEFAULT_CACHE)).resolve()
 DEB = Path(os.environ.get("MACHINE_DEB", REPOSITORY / "target/debian/seedbed.deb")).resolve()
 
 # The first two addresses are those of the README and of LXD's clustering document.

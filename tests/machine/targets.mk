@@ -1,4 +1,4 @@
-# Tests on Debian 12 guests under QEMU: tests/README.md. They need root.
+# Tests on Debian 12 guests under QEMU, or on Debian 13 with MACHINE_RELEASE=trixie: tests/README.md. They need root.
 # PROGRAM=FILE packages another program than that of the tests, and ONLY=PATTERN selects tests by name.
 
 MACHINE_TESTS = cd tests/machine && MACHINE_DEB="$(CURDIR)/$(TEST_DEB)" python3 -m unittest --verbose
