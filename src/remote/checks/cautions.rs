@@ -12,8 +12,9 @@ use crate::snapshot::ServerSnapshot;
 pub fn of_plan(plan: &Plan, request: &PlanRequest, inventory: &Inventory, snapshot: &ServerSnapshot) -> Vec<Finding> {
     let mut warnings = Vec::from_iter(request.back_to.and_then(|_| of_rollback(plan, inventory)));
     for key in plan.changes.iter().filter(|it| it.action == Action::Delete).map(|it| &it.key) {
+        // LXD 5.0.2 dates every volume to the year 1.
         if VolumeName::of(key).is_some()
-            && inventory.get(key).is_some_and(|it| it.uuid.is_none() && it.created_at.is_none())
+            && inventory.get(key).is_some_and(|it| it.uuid.is_none() && it.created_at.is_none_or(|at| at <= 0))
         {
             let text =
                 format!("{key}: the server gives volumes no identity, so one that was recreated by hand is pruned too");
