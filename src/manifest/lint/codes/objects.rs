@@ -121,7 +121,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::UnknownDriver,
         "a storage pool without a known driver",
-        "The supported drivers are dir, btrfs, zfs and lvm. Other drivers of LXD and Incus are accepted here, but members report them as unsupported.",
+        "The supported drivers are dir, btrfs, zfs and lvm. Other drivers of LXD and Incus are valid, but a Seedbed cluster refuses the apply of such a pool.",
     ),
     rule(
         Code::InvalidSource,
@@ -325,7 +325,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::ApplyTooLarge,
         "an apply that is too large",
-        "One entry of the log holds 8 MiB, with each changed object as it is stored and as it is declared. A larger apply is committed in parts, in the order of the dependencies; if it is interrupted, apply again. An apply with a rename, a move, a restart, --canary or --confirm, and a saved plan, must fit into one entry.",
+        "One entry of the log holds 8 MiB, with each changed object as it is stored and as it is declared. A larger apply is committed in parts, in the order of the dependencies; if it is interrupted, apply again. An apply with a rename, a move, a restart, --canary, --confirm or --rollback, and a saved plan, must fit into one entry.",
     ).mandatory(),
     rule(
         Code::ImpossibleRename,

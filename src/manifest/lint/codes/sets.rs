@@ -265,7 +265,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::HandEdits,
         "manual changes after the last apply",
-        "seedbed apply --revision reverts only what applies have changed. Objects that were changed or deleted manually stay as they are; applying the manifest again restores them.",
+        "seedbed apply --revision reverts only what applies have changed. Objects that were changed or deleted manually stay as they are; applying the manifest again restores them. A server that gives volumes no identity cannot tell a volume that was recreated by hand from the applied one.",
     )
     .mandatory(),
     rule(
@@ -351,7 +351,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::NoRollback,
         "a change that a rollback cannot undo",
-        "With --rollback, a failed apply returns to the declarations before it. The data of a deleted object and the old root of a rebuilt instance do not return, and new instances and volumes stay.",
+        "With --rollback, a failed apply returns to the declarations before it. Deleted data and the root of a rebuilt instance return only if they are kept, and new instances and volumes stay.",
     )
     .mandatory(),
 ];
