@@ -20,6 +20,14 @@ pub async fn check(member: &MemberServices, me: &MemberName, placements: &[JoinP
             findings.push(Finding { help: error.hint.into_iter().collect(), ..finding });
         }
     }
+    let device = |path: &str| std::fs::canonicalize(path).unwrap_or_else(|_| path.into());
+    for JoinPlacement { key, config, .. } in placements {
+        if let Some(source) = config.value("source").filter(|it| disks.iter().any(|found| device(found) == device(it)))
+        {
+            let text = format!("{key}: the disk filter of another pool would take `{source}`");
+            findings.push(Code::JoinerLacks.error(text).helping("name the disk of that pool too, with --set"));
+        }
+    }
     findings
 }
 

@@ -81,6 +81,10 @@ fn a_rule_finds_the_disks_of_present_and_later_members() {
             "no empty disk matches",
         );
         says(two, &format!("cluster join {token} --set storage-pool/fast:source.wipe=true"), 1, "needs a named disk");
+        run(one, &format!("apply {}", lab.write("named.yaml", "storage_pools: [{name: named, driver: btrfs}]")));
+        let disk = run(one, "storage get fast volatile.initial_source --target node1");
+        says(two, &format!("cluster join {token} --set storage-pool/named:source={disk}"), 1, "would take");
+        run(one, "storage delete named");
         page.run_rest(lab);
         run(one, &format!("plan {file}"));
         run(one, &format!("apply {}", lab.write("second.yaml", &rule.replace("fast", "second"))));
