@@ -10,18 +10,23 @@ use serde_json::json;
 use tokio::sync::mpsc;
 use tokio::time::interval;
 
+use crate::apply::wait_for;
 use crate::duration;
+use crate::follow::Goal;
 use crate::session::{Session, failure};
 use crate::status_view::Skew;
 use seedbed_api::{ConfirmState, LeftApply, PendingApply, paths};
 use seedbed_kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN};
-use seedbed_model::{Key, Timestamp};
+use seedbed_model::{Key, Revision, Timestamp, decode};
+use seedbed_plan::AppliedChange;
+use seedbed_plan::effective::is_instance;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::remote_hints::with_remote;
 
 /// How long a terminal waits for the end of a rollback. The cluster rolls back without it.
 const ROLLBACK_LIMIT: Duration = Duration::from_secs(30);
+const INSTANCES_LIMIT: Duration = Duration::from_secs(300);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Objects that are being removed are not reported as left before this time.
 const REMOVAL_LIMIT: Duration = Duration::from_secs(5);
@@ -223,13 +228,15 @@ async fn rolled_back(session: &Session) -> Exit {
     });
     match ended.await {
         Ok((rest, revision)) => {
+            // The rollback may have changed the address of the member. It is committed in any case.
+            let exit = wait_for_instances(revision, session).await.unwrap_or(Exit::Done);
             let at = revision.map_or_else(String::new, |revision| format!(" at revision {revision}"));
             session.screen.say(&format!("Rolled back{at}."));
             if let Some(rest) = rest {
                 session.screen.print_talk(&with_remote(&left(&rest, session.skew().await)));
                 return Exit::NotConverged;
             }
-            Exit::Done
+            exit
         }
         Err(_) => {
             session
@@ -238,6 +245,16 @@ async fn rolled_back(session: &Session) -> Exit {
             Exit::Timeout
         }
     }
+}
+
+/// Waits for the instances that a rollback has changed, which may have to restart.
+async fn wait_for_instances(revision: Option<Revision>, session: &Session) -> Option<Exit> {
+    let revision = revision?;
+    let (apply, _) = session.fetch(&format!("{}/{revision}", paths::HISTORY)).await.ok()?;
+    let changes: Vec<AppliedChange> = decode::value(&apply["changes"]).ok()?;
+    let keys = Vec::from_iter(changes.into_iter().map(|it| it.key).filter(is_instance));
+    keys.first()?;
+    wait_for(&Goal { keys: &keys, revision, limit: INSTANCES_LIMIT }, session).await.ok()
 }
 
 #[cfg(test)]
