@@ -4,13 +4,14 @@ use serde_json::json;
 
 use super::steps::WriteStep;
 use crate::mapping;
-use crate::records::digests::digest;
+use crate::mapping::instance::STATE;
+use crate::records::digests::{digest, leaves};
 use crate::records::history::PastChange;
 use crate::records::inventory::{Inventory, started_at};
 use crate::records::journal::WriteIntent;
 use crate::snapshot::ServerSnapshot;
 use seedbed_kinds::directives::IMAGE;
-use seedbed_model::{Change, CollectMap as _, Desired, Key, Spec};
+use seedbed_model::{Change, CollectMap as _, Declared, Desired, Key, Spec};
 use seedbed_plan::Action;
 
 /// The intent for the change that a step belongs to.
@@ -38,6 +39,7 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         change: PastChange::of(planned),
         is_repair: planned.earlier_key().is_none()
             && !step.moves
+            && (planned.action != Action::Update || writes_known_values(step, declared, digests.as_ref()))
             && recorded.is_some_and(|it| it.digests == digests && Some(&it.management) == management.as_ref()),
         generation: planned.precondition.filter(|_| planned.action != Action::Create),
         from: planned.earlier_key().map(|old| old.to_string()),
@@ -51,4 +53,19 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         management,
         digests,
     }
+}
+
+/// Whether the `digests` prove that each value which a step writes was declared before. Secrets and merged values have no digests.
+fn writes_known_values(step: &WriteStep<'_>, declared: Option<&Declared>, digests: Option<&Spec>) -> bool {
+    let fields = &step.planned.fields;
+    let Some(declared) = declared else { return fields.iter().all(|it| it.path == STATE) };
+    let known = digests.map(|it| leaves(&it.0)).unwrap_or_default();
+    let is_merge = matches!(&step.change, Some(Change::Put(put)) if put.applied.is_none());
+    let has_own_values = step.planned.members.iter().any(|it| !it.fields.is_empty());
+    !(is_merge && has_own_values)
+        && leaves(&declared.spec.0).into_iter().all(|(path, value)| {
+            let (joined, name) = (path.join("."), path.last().copied().unwrap_or_default());
+            let is_written = fields.iter().any(|it| it.path.starts_with(&joined) || joined.starts_with(&it.path));
+            !is_written || known.get(&path).is_some_and(|it| *it == value || **it == digest(name, value))
+        })
 }
