@@ -165,6 +165,9 @@ fn with_returning(
     if hosts == HostedBy::Seedbed {
         plan.list_exchanged_disks(stored);
     }
+    if past.is_none() {
+        plan.warn_of_moved_paths(hosts, stored);
+    }
     plan.promise_retention(stored);
     plan.restore_roots(*past, stored);
     plan.planned_write.seed = rng.seed();

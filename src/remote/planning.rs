@@ -135,6 +135,9 @@ pub fn plan(
         (state::declared::fitted(request.desired.clone(), snapshot), further.inventory(snapshot)?);
     let mut state = inventory.state(snapshot, &desired);
     state::service::add(&mut state, &desired, (&inventory, files));
+    if !request.merge {
+        state::service::remove_changed_checks(&mut state, &desired);
+    }
     add_virtual_features(&mut state, &snapshot.info);
     state::server_keys::add_defaults(&mut state, &desired, &snapshot.info);
     inventory.add_ids(&mut state);

@@ -118,3 +118,29 @@ fn an_instance_that_was_renamed_by_hand_is_rolled_back_under_its_new_name() {
         assert_has(&server.try_on(1, "seedbed --remote local drift").1, &["instance/x", "user.v"]);
     });
 }
+
+#[test]
+fn a_rollback_removes_what_a_merge_has_added_and_keeps_what_a_person_has() {
+    with(|server| {
+        server.apply("profiles: [{name: p, config: {user.a: a}}]", "");
+        server.apply("profiles: [{name: p, config: {user.b: b}, devices: {d: {type: none}}}]", "--merge");
+        server.sh("lxc profile set p user.own=own");
+        server.seedbed(0, "rollback");
+        let profile = server.get("/1.0/profiles/p");
+        assert_eq!(profile["config"], serde_json::json!({"user.a": "a", "user.own": "own"}));
+        assert_eq!(profile["devices"], serde_json::json!({}));
+    });
+}
+
+#[test]
+fn a_change_of_only_a_secret_or_of_a_merged_value_is_rolled_back() {
+    with(|server| {
+        for (key, marks, option) in [("user.plain", "", "--merge"), ("user.token", "user.token", "")] {
+            let site = |value: &str| format!("profiles: [{{name: p, secrets: [{marks}], config: {{{key}: {value}}}}}]");
+            server.apply(&site("one"), "");
+            server.apply(&site("two"), option);
+            server.seedbed(0, "rollback");
+            assert_eq!(server.get("/1.0/profiles/p")["config"][key], "one", "{key}");
+        }
+    });
+}

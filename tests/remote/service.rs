@@ -222,3 +222,68 @@ fn a_plan_names_a_virtual_machine_and_the_form_of_an_image_of_a_registry() {
         assert_has(&server.seedbed(1, "plan site.yaml"), &["oci://"]);
     });
 }
+
+#[test]
+fn a_changed_check_is_planned_and_tried() {
+    with(|server| {
+        server.import_image("tiny");
+        server.apply(&site("good", ""), "");
+        server.write("wrong.yaml", &site("good", "").replace("grep, good", "grep, typo"));
+        assert_has(&server.seedbed(2, "plan wrong.yaml"), &["health", "typo"]);
+        assert_has(&server.seedbed(1, "apply wrong.yaml --rollback"), &["rolled back"]);
+        server.write("good.yaml", &site("good", ""));
+        server.seedbed(0, "plan good.yaml");
+    });
+}
+
+#[test]
+fn no_rollback_confuses_the_file_of_a_new_disk_with_that_of_the_root() {
+    with(|server| {
+        server.import_image("tiny");
+        let app = |more: &str, disk: &str| {
+            format!(
+                "storage_pools: [{{name: data, driver: dir}}]
+storage_volumes: [{{name: v, pool: data}}]
+instances: [{{name: svc-disks, image: tiny, state: running, devices: {{root: {{type: disk, path: /, pool: data}}, {disk}}}, {more}}}]"
+            )
+        };
+        let (file, disk) = ("files: {/srv/own: {content: new}}", "v: {type: disk, path: /srv, pool: data, source: v}");
+        let inside = |script: &str| server.sh(&format!("lxc exec svc-disks -- sh -c '{script}'"));
+        for (disk, text) in [(disk, "volume"), ("", "root")] {
+            server.apply(&app("", disk), "");
+            inside(&format!("mkdir -p /srv; echo -n {text} >/srv/own"));
+        }
+        server.write("both.yaml", &app(file, disk));
+        assert_has(&server.seedbed(2, "plan both.yaml"), &["no rollback restores it"]);
+        assert_has(&server.seedbed(1, "apply both.yaml --rollback"), &["the same apply attaches its disk"]);
+        server.apply(&app("", disk), "");
+        assert_eq!(inside("cat /srv/own"), "volume");
+        server.apply(&app(file, disk), "");
+        server.seedbed(0, "rollback 4");
+        assert_eq!(inside("cat /srv/own"), "root");
+
+        server.apply(&app(file, disk), "");
+        server.sh("lxc config device remove svc-disks v");
+        inside("echo -n later >/srv/own");
+        assert_has(&server.seedbed(0, "rollback"), &["/srv/own is not rolled back"]);
+        assert_eq!(inside("cat /srv/own"), "later");
+    });
+}
+
+#[test]
+fn the_rollback_of_a_rebuild_deletes_its_new_file_from_a_volume() {
+    let Some(server) = Server::start_as("incus-1") else { return };
+    ["tiny", "newer"].into_iter().for_each(|alias| server.import_image(alias));
+    for (image, files) in [("tiny", ""), ("newer", "/srv/new: {content: x}")] {
+        let site = format!(
+            "storage_pools: [{{name: data, driver: dir}}]
+storage_volumes: [{{name: v, pool: data}}]
+instances:
+- {{name: svc-rebuilt, image: {image}, rebuild: allow, state: running, files: {{{files}}},
+   devices: {{root: {{type: disk, path: /, pool: data}}, v: {{type: disk, path: /srv, pool: data, source: v}}}}}}"
+        );
+        server.apply(&site, "");
+    }
+    server.seedbed(0, "rollback");
+    assert_eq!(server.sh("lxc exec svc-rebuilt -- sh -c 'test ! -e /srv/new && cat /etc/alias'"), "tiny\n");
+}

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use seedbed_model::{Key, Revision};
+use seedbed_model::{Key, Revision, Spec};
 
 /// The field of the stored spec with the [predecessors](Predecessor). No manifest or request can write it.
 pub const LINEAGE: &str = "lineage";
@@ -17,4 +17,11 @@ pub struct Predecessor {
     pub key: Key,
     /// Distinguishes it from other objects that had this key.
     pub uid: Revision,
+}
+
+impl Predecessor {
+    /// The first one of the object with this spec.
+    pub(crate) fn first(spec: &Spec) -> Option<Self> {
+        Self::deserialize(spec.0.get(LINEAGE)?.get(0)?).ok()
+    }
 }

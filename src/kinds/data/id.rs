@@ -37,8 +37,7 @@ impl DataId {
             InstanceIdentity::inherited(spec).unwrap_or_else(|| (machine_name(key), uid))
         } else {
             VolumeName::of(key)?;
-            let first = spec.0.get(LINEAGE).and_then(|all| Predecessor::deserialize(all.get(0)?).ok());
-            first.map_or_else(|| (key.to_string(), uid), |first| (first.key.to_string(), first.uid))
+            Predecessor::first(spec).map_or_else(|| (key.to_string(), uid), |first| (first.key.to_string(), first.uid))
         };
         // All objects that one entry creates have the same uid.
         Some(Self(HEXLOWER.encode(&Sha256::digest(format!("{uid} {name}"))[..8])))

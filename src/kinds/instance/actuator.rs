@@ -14,7 +14,7 @@ use super::steps::{ObservedInstance, Step, absent, desired_power, present};
 use super::{InstanceSpec, grants, host_paths, readiness, templates, volumes};
 use crate::backups::BackupRestore;
 use crate::custom_volume::VolumeName;
-use crate::data::{KeptRestore, disposal};
+use crate::data::{DataSource, KeptRestore, disposal};
 use crate::device::unsupported::without_effect;
 use crate::never_created::observe_volume;
 use crate::registry::actuator::typed;
@@ -139,6 +139,10 @@ impl Actuator<MemberServices> for InstanceActuator {
         if !local.known && matches!(step, Step::Resolve | Step::Fetch(_)) {
             cluster.backup_catalog.allow_empty(&local.key, local.uid)?;
         }
+        if step.starts_or_ends() || *step == Step::Container(ContainerStep::Configure) {
+            MemberFiles::new(member, local, &findable(local).root).restore_disks().await;
+        }
+        let files = |root| MemberFiles::new(member, local, root);
         match step {
             Step::Resolve => {
                 let next = local.spec.due_turn().and_then(|turn| turn.rebuild);
@@ -150,20 +154,16 @@ impl Actuator<MemberServices> for InstanceActuator {
                 if let Some(image) = image {
                     fetch(member, image, context).await.map_err(failed)?;
                 }
-                disposal::act(member, &local.key, volume, step, context).await.map_err(failed)
+                let rebuild = Box::pin(disposal::act(member, &local.key, volume, step, context));
+                files(&volume.id).replace_root(rebuild).await.map_err(failed)
+            }
+            Step::Fill(volume, source @ DataSource::Kept(_)) => {
+                files(&volume.id).replace_root(Box::pin(source.fill(member, &local.key, volume, context))).await
             }
             Step::Fill(volume, source) => source.fill(member, &local.key, volume, context).await,
             Step::Release(volume) => disposal::release(member, &local.key, local.uid, volume).await,
             Step::Root(volume, step) => disposal::act(member, &local.key, volume, step, context).await,
-            Step::StillRoot(volume, step) => {
-                let container = findable(local);
-                // It must not be frozen for as long as a backup takes.
-                host.volumes.wait_until_idle(&volume.id).await?;
-                host.containers.act(&container, &ContainerStep::Freeze).await?;
-                let done = host.volumes.act(volume, step, context).await;
-                // It goes on whatever has become of that.
-                host.containers.act(&container, &ContainerStep::Unfreeze).await.and(done)
-            }
+            Step::StillRoot(volume, step) => act_while_frozen(host, &findable(local), (volume, step), context).await,
             Step::Reserve(wanted) => addresses::reserve(host, &machine_name(&local.key), wanted).await,
             Step::Container(ContainerStep::Start) => start(member, local).await,
             Step::Files(_) => MemberFiles::new(member, local, &findable(local).root).while_running().await,
@@ -257,6 +257,20 @@ async fn start(
     host.containers.act(&container, &ContainerStep::Start).await?;
     // The files on its disks can be reached only now.
     files.while_running().await
+}
+
+async fn act_while_frozen(
+    host: &Host,
+    container: &DesiredContainer,
+    (volume, step): (&DesiredVolume, &VolumeStep),
+    context: &StepContext,
+) -> Result<(), HostError> {
+    // It must not be frozen for as long as a backup takes.
+    host.volumes.wait_until_idle(&volume.id).await?;
+    host.containers.act(container, &ContainerStep::Freeze).await?;
+    let done = host.volumes.act(volume, step, context).await;
+    // It goes on whatever has become of that.
+    host.containers.act(container, &ContainerStep::Unfreeze).await.and(done)
 }
 
 /// Removes the container that the instance had under its earlier name.

@@ -1,14 +1,17 @@
-//! What a rollback has to remove by name. The earlier declaration is not enough: a merge records nothing of what it adds and removes
+//! What a rollback has to remove by name. The earlier declaration is not enough: a merge stores none and removes
 //! nothing, and a secret stays when it is left out.
 
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
-use seedbed_model::Spec;
+use seedbed_model::{PriorObject, Put, Spec, decode};
 use serde_json::Value;
 
 /// The fields whose entries are added one by one.
 const MAPS: [&str; 3] = ["config", "devices", FILES];
 /// The optional fields that are added whole.
 const WHOLE: [&str; 6] = ["description", HEALTH, AFTER, "ingress", "egress", "ports"];
+
+/// The start of the action of a further row in the history, which lists entries. Older releases find no change in it.
+const ADDED: &str = "added ";
 
 /// The path of a field, or of an entry in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,9 +20,6 @@ pub struct AddedEntry(Vec<String>);
 impl AddedEntry {
     /// Those that a spec has `now`, and its `target` has not.
     pub fn all(target: &Spec, now: &Spec) -> Vec<Self> {
-        let has = |spec: &Spec, field: &str| {
-            spec.0.get(field).is_some_and(|it| it != "" && !it.as_array().is_some_and(Vec::is_empty))
-        };
         let whole = WHOLE.into_iter().filter(|field| has(now, field) && !has(target, field));
         let mut all: Vec<Self> = whole.map(|field| Self(vec![field.to_owned()])).collect();
         MAPS.into_iter()
@@ -39,8 +39,22 @@ impl AddedEntry {
         }
     }
 
+    /// The action of the row for what a write adds to a `stored` spec, and does not store as its declaration.
+    pub fn action(stored: &Spec, put: &Put) -> Option<String> {
+        let is_undeclared = |it: &Self| !put.applied.as_ref().is_some_and(|declared| it.is_in(declared));
+        let paths = Vec::from_iter(Self::all(stored, &put.spec).into_iter().filter(is_undeclared).map(|it| it.0));
+        (!paths.is_empty()).then(|| format!("{ADDED}{}", Value::from(paths)))
+    }
+
+    /// Those of such a row; `None` for any other row.
+    pub fn of_row(row: &PriorObject) -> Option<Vec<Self>> {
+        let paths: Vec<Vec<String>> = decode::text(row.action.strip_prefix(ADDED)?).ok()?;
+        Some(paths.into_iter().map(Self).collect())
+    }
+
     pub fn is_in(&self, spec: &Spec) -> bool {
-        spec.0.get(&self.0[0]).and_then(|field| self.0[1..].iter().try_fold(field, Value::get)).is_some()
+        let Some((field, below)) = self.0.split_first() else { return false };
+        has(spec, field) && below.iter().try_fold(&spec.0[field], Value::get).is_some()
     }
 
     pub fn remove_from(&self, spec: &mut Spec) -> Option<Value> {
@@ -52,4 +66,8 @@ impl AddedEntry {
     pub fn path(&self) -> String {
         self.0.join(".")
     }
+}
+
+fn has(spec: &Spec, field: &str) -> bool {
+    spec.0.get(field).is_some_and(|it| it != "" && !it.as_array().is_some_and(Vec::is_empty))
 }

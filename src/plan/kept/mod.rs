@@ -7,10 +7,12 @@ pub mod collect;
 mod copies;
 mod disks;
 pub(crate) mod losses;
+mod new_disks;
 pub mod restore;
 mod retire;
 pub(crate) mod returning;
 pub(crate) mod roots;
 
 pub use disks::{ExchangedDisk, exchanged_disks};
+pub use new_disks::MovedPath;
 pub use retire::{admit, may_concern, read_set};

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::history::{RENAMED, linked_key, renames};
 use super::prior_state::PriorState;
 use crate::change::{FieldChange, MemberRow};
+use crate::context::AddedEntry;
 use crate::diff::fields;
 use crate::{secrets, text_diff};
 use seedbed_kinds::directives::RENAMED_FROM;
@@ -76,7 +77,12 @@ pub fn changes(
         let members = if done.action == RENAMED { Vec::new() } else { rows(key, was, is) };
         AppliedChange { key: key.clone(), action: done.action.clone(), fields, members }
     };
-    before.objects.iter().filter(|row| linked_key(row).is_none()).map(recalled).collect()
+    before
+        .objects
+        .iter()
+        .filter(|row| linked_key(row).is_none() && AddedEntry::of_row(row).is_none())
+        .map(recalled)
+        .collect()
 }
 
 fn rows(key: &Key, was: Option<&Object>, is: Option<&Object>) -> Vec<MemberRow> {

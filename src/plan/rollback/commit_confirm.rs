@@ -18,9 +18,7 @@ use seedbed_kinds::records::confirmation::{
 };
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects};
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{
-    Change, ClusterState, CollectMap as _, Expect, Finding, Key, Object, Phase, PriorObject, Put, Timestamp, Write,
-};
+use seedbed_model::{Change, ClusterState, Expect, Finding, Key, Object, Phase, PriorObject, Put, Timestamp, Write};
 
 /// The terms of a confirmation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,11 +38,7 @@ impl Plan {
     /// Adds the records that a rollback needs to the entry of the plan. `state` and `records` must be the ones given to
     /// [`Plan::write_remembered`], which made the entry.
     pub fn add_confirmation(&self, write: &mut Write, confirm: &Confirm, state: &ClusterState, records: &[Object]) {
-        let puts = self.planned_write.changes.iter().rev().filter_map(|change| match change {
-            Change::Put(put) => Some((&put.key, put)),
-            _ => None,
-        });
-        let puts: BTreeMap<&Key, &Put> = puts.collect_map();
+        let puts = self.puts();
         let objects = self.changes.iter().map(|it| Self::wrote(&it.key, puts.get(&it.key).copied(), state));
         let written = AppliedObjects { objects: objects.collect() };
         self.add_pending(write, confirm, records);

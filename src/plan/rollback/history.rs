@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use crate::change::{Action, PlannedChange};
+use crate::context::AddedEntry;
 use crate::lxd::Stamp;
 use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects, outdated};
 use seedbed_kinds::source::SourceKind;
 use seedbed_model::{
-    Change, ClusterState, Key, Object, PlacementPolicy, PriorObject, Put, Spec, Stage, Write, json_len,
+    Change, ClusterState, CollectMap as _, Key, Object, PlacementPolicy, PriorObject, Put, Spec, Stage, Write, json_len,
 };
 
 /// The action that the history has for the earlier key of an object that was renamed or moved.
@@ -129,15 +130,30 @@ impl Plan {
         self.completed_bytes(&self.envelope(stamp, history))
     }
 
+    /// What it writes first under each key.
+    pub(super) fn puts(&self) -> BTreeMap<&Key, &Put> {
+        let puts = self.planned_write.changes.iter().rev().filter_map(|change| match change {
+            Change::Put(put) => Some((&put.key, put)),
+            _ => None,
+        });
+        puts.collect_map()
+    }
+
     /// The rows of its record in the history, each a key and an action.
     #[doc(hidden)]
-    pub fn recorded_actions(&self) -> impl Iterator<Item = (Key, String)> {
+    pub fn recorded_actions(&self, state: &ClusterState) -> Vec<(Key, String)> {
+        let puts = self.puts();
+        let of_merge = |change: &PlannedChange| {
+            let stored = state.get(&change.stored_key())?;
+            Some((stored.key.clone(), AddedEntry::action(&stored.spec, puts.get(&change.key)?)?))
+        };
         let of_rename = |change: &PlannedChange| {
             let earlier = change.earlier_key()?;
             Some([(change.key.clone(), format!("{RENAMED_FROM_KEY}{earlier}")), (earlier, RENAMED.to_owned())])
         };
         let changed = self.changes.iter().map(|change| (change.key.clone(), change.action.word()));
-        changed.chain(self.changes.iter().filter_map(of_rename).flatten())
+        let merged = self.changes.iter().filter_map(of_merge);
+        changed.chain(merged).chain(self.changes.iter().filter_map(of_rename).flatten()).collect()
     }
 
     /// The changes that record the apply in the history, and remove the records that it outdates.
@@ -150,7 +166,7 @@ impl Plan {
         records: &[Object],
     ) -> Vec<Change> {
         let was = |(key, action)| PriorView { object: state.get(&key), key, action };
-        let before: Vec<PriorView<'_>> = self.recorded_actions().map(was).collect();
+        let before: Vec<PriorView<'_>> = self.recorded_actions(state).into_iter().map(was).collect();
         let mut counts = BTreeMap::new();
         self.changes.iter().for_each(|change| *counts.entry(change.action.word()).or_default() += 1);
         let named = self.changes.iter().take(NAMED_MAX).map(|change| change.key.clone()).collect();

@@ -1,20 +1,17 @@
 //! What a rollback does not restore, although its plan has no error.
 
-use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use super::prior_state::PriorState;
 use crate::change::{Action, PlannedChange};
-use crate::kept::roots;
-use crate::overlay::Overlay;
+use crate::context::HostedBy;
+use crate::kept::{MovedPath, roots};
 use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::{KeptStage, holds_data};
 use seedbed_kinds::follow_up::InstanceTurn;
-use seedbed_kinds::instance::service::FILES;
-use seedbed_kinds::instance::service::files::disk_of;
-use seedbed_kinds::instance::{InstanceSpec, expanded};
+use seedbed_kinds::instance::power;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_model::{ClusterState, Code, Finding, Key};
@@ -26,7 +23,7 @@ pub fn pools_being_left(plan: &Plan) -> BTreeSet<Key> {
 }
 
 /// The objects that return without their data, and the new pools that stay.
-pub fn of(plan: &Plan, past: &PriorState, state: &ClusterState) -> Vec<RemainingChange> {
+pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterState) -> Vec<RemainingChange> {
     let with_action = |action| {
         plan.changes.iter().filter(move |it| it.action == action && it.kept_data().is_none()).map(|it| &it.key)
     };
@@ -54,28 +51,26 @@ pub fn of(plan: &Plan, past: &PriorState, state: &ClusterState) -> Vec<Remaining
         let why = format!("{why}; for a copy of that: seedbed kept restore {id} --as NAME");
         (is_missed && !returns).then(|| RemainingChange { key: was.key.clone(), why })
     });
-    empty.chain(rebuilt).chain(pools).chain(files_on_volumes(plan, state)).collect()
+    empty.chain(rebuilt).chain(pools).chain(files_on_volumes(plan, hosts, state)).collect()
 }
 
-/// The new files whose volume leaves the instance, or whose earlier content was saved beside a root that is replaced.
-fn files_on_volumes(plan: &Plan, state: &ClusterState) -> Vec<RemainingChange> {
-    let after = LazyCell::new(|| Overlay::before_removals(state, &plan.planned_write.changes));
-    let of_instance = |change: &PlannedChange| {
-        let now = state
-            .get(&change.stored_key())
-            .filter(|it| it.spec.0.contains_key(FILES) && !InstanceTurn::waits(&it.spec))?;
-        let (old, new): (InstanceSpec, InstanceSpec) =
-            (now.spec.read().ok()?, after.state().get(&change.key)?.spec.read().ok()?);
-        let devices = [expanded(&now.key, &old, state).devices, expanded(&change.key, &new, after.state()).devices];
-        let stays = |path: &&String| {
-            let [from, to] = devices.each_ref().map(|it| disk_of(path, it));
-            !new.files.contains_key(*path) && !from.is_empty() && (from != to || change.is_rebuild())
+/// The new files whose volume leaves the instance, unless its member can restore them first.
+fn files_on_volumes(plan: &Plan, hosts: HostedBy, state: &ClusterState) -> Vec<RemainingChange> {
+    let remaining = |MovedPath { instance, path, .. }| {
+        let change = plan.changes.iter().find(|it| it.key == instance)?;
+        let now = state.get(&change.stored_key()).filter(|it| !InstanceTurn::waits(&it.spec))?;
+        let stays = plan.puts().get(&now.key).is_some_and(|it| it.placements.keys().eq(now.placements.keys()));
+        let until = match hosts {
+            HostedBy::Seedbed if power::is_up(now) && stays => return None,
+            HostedBy::Seedbed => " until it is attached there again",
+            HostedBy::Lxd => "",
         };
-        let paths = Vec::from_iter(old.files.keys().filter(stays).map(String::as_str)).join(", ");
-        let why = format!("its volume keeps the declared text at {paths}, because its root or its disks change too");
-        (!paths.is_empty()).then(|| RemainingChange { key: change.key.clone(), why })
+        Some(RemainingChange {
+            key: instance,
+            why: format!("its detached volume keeps the declared text at {path}{until}"),
+        })
     };
-    plan.changes.iter().filter_map(of_instance).collect()
+    plan.moved_paths(state).into_iter().filter(|it| it.is_left_behind).filter_map(remaining).collect()
 }
 
 /// The same for a plan.

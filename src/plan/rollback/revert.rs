@@ -62,7 +62,7 @@ pub(super) fn revert_with_subjects(
     }
     let still_used = remainder::pools_being_left(&plan);
     let created = created.into_iter().filter(|key| !still_used.contains(key)).collect();
-    complete(plan, past, created, state, context)
+    complete(plan, (past, hosts), created, state, context)
 }
 
 /// [`revert`] for LXD or Incus. Its errors are in [`Plan::barred`].
@@ -77,14 +77,14 @@ pub fn revert_for_lxd(past: &PriorState, state: &ClusterState, context: &Context
     if !plan.barred.is_empty() {
         return plan;
     }
-    complete(plan.clone(), past, created, state, context)
+    complete(plan.clone(), (past, HostedBy::Lxd), created, state, context)
         .unwrap_or_else(|findings| Plan { barred: findings.all, ..plan })
 }
 
 /// Adds the earlier declarations and the deletions to the plan for the earlier objects.
 fn complete(
     mut plan: Plan,
-    past: &PriorState,
+    (past, hosts): (&PriorState, HostedBy),
     created: Vec<Key>,
     state: &ClusterState,
     context: &Context<'_>,
@@ -97,7 +97,7 @@ fn complete(
         plan.add_removal(&key, state, write);
     }
     plan.planned_write.expect = joined(std::mem::take(&mut plan.planned_write.expect));
-    plan.notes.extend(remainder::of(&plan, past, state).iter().map(remainder::warning));
+    plan.notes.extend(remainder::of(&plan, (past, hosts), state).iter().map(remainder::warning));
     plan.unchanged = past.count().saturating_sub(plan.changes.len());
     plan.summary = Summary::of(plan.changes.iter());
     plan.digest = plan.digest();

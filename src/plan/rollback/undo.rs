@@ -81,8 +81,8 @@ pub struct Undo {
     past: PriorState,
     /// The changes whose results are known, the oldest first.
     changes: BTreeMap<UndoSubject, Vec<RecordedChange>>,
-    /// How often the applies have written each existing object. Any other write raises its generation further.
-    writes: BTreeMap<Key, u64>,
+    /// What the applies have added to each object, as far as its last declaration may lack that.
+    added: BTreeMap<Key, Vec<AddedEntry>>,
 }
 
 impl Undo {
@@ -99,11 +99,8 @@ impl Undo {
             }
             befores.push(before);
         }
-        let mut writes = BTreeMap::new();
-        for row in befores.iter().flat_map(|it| &it.objects).filter(|it| it.object.is_some()) {
-            *writes.entry(row.key.clone()).or_default() += 1;
-        }
-        let mut undo = Self { past: PriorState::before(befores), changes: BTreeMap::new(), writes };
+        let added = added_entries(&befores);
+        let mut undo = Self { past: PriorState::before(befores), changes: BTreeMap::new(), added };
         for (key, change) in known {
             // An apply may create an object with the data that an earlier one has pruned.
             let written = change
@@ -172,7 +169,7 @@ impl Undo {
         reach(self.target(terms, state), HostedBy::Seedbed, state, context, rng)
     }
 
-    /// Notes the [`AddedEntry`]s that the applies have written. Returns those that a person may have added as well as a merge.
+    /// Notes the [`AddedEntry`]s that the applies have written. Returns those that an unrecorded merge may have added.
     fn remove_added(&mut self, state: &ClusterState) -> Vec<RemainingChange> {
         let mut left = Vec::new();
         for target in self.past.objects.values().flatten() {
@@ -180,20 +177,16 @@ impl Undo {
             let changes = self.changes.get(&self.subject(key, Some(target)));
             let written = || changes.into_iter().flatten().flat_map(|it| &it.wrote.content).map(|it| &it.spec);
             let mut others = AddedEntry::all(&target.spec, &now.spec);
-            let is_unedited = now.uid == target.uid
-                && self
-                    .writes
-                    .get(key)
-                    .is_some_and(|count| now.generation.0.checked_sub(*count) == Some(target.generation.0));
-            let is_added =
-                |it: &mut AddedEntry| is_unedited || written().chain(&now.applied).any(|spec| it.is_in(spec));
-            let added = Vec::from_iter(others.extract_if(.., is_added));
+            let mut added = [key, &now.key].map(|it| self.added.get(it).cloned().unwrap_or_default()).concat();
+            let is_recorded = !added.is_empty();
+            added.retain(|it| it.is_in(&now.spec) && !it.is_in(&target.spec));
+            added.extend(others.extract_if(.., |it| written().chain(&now.applied).any(|spec| it.is_in(spec))));
             self.past.added.extend((!added.is_empty()).then(|| (key.clone(), added)));
             // A merge stores nothing of its declaration but directives.
             let declared = |it: &Object| directives::without(key, it.applied.clone().unwrap_or_default());
-            if changes.is_none() && !others.is_empty() && declared(now) == declared(target) {
+            if changes.is_none() && !is_recorded && !others.is_empty() && declared(now) == declared(target) {
                 let names = some_of(others.iter().map(AddedEntry::path));
-                let why = format!("it keeps {names}, which a merge or a person has added; remove that by hand");
+                let why = format!("it keeps {names}, which a person or the merge of an earlier release has added");
                 left.push(RemainingChange { key: key.clone(), why });
             }
         }
@@ -243,6 +236,20 @@ impl Undo {
     }
 }
 
+/// What these applies have merged into each object, and what all but the last have declared anew.
+fn added_entries(applies: &[PriorObjects]) -> BTreeMap<Key, Vec<AddedEntry>> {
+    let (mut added, mut first) = (BTreeMap::<Key, Vec<AddedEntry>>::new(), BTreeMap::<&Key, &Object>::new());
+    for (row, object) in applies.iter().flat_map(|it| &it.objects).filter_map(|it| Some((it, it.object.as_ref()?))) {
+        let mut entries = AddedEntry::all(&first.entry(&row.key).or_insert(object).spec, &object.spec);
+        entries.retain(|it| object.applied.as_ref().is_some_and(|declared| it.is_in(declared)));
+        entries.extend(AddedEntry::of_row(row).unwrap_or_default());
+        if !entries.is_empty() {
+            added.entry(row.key.clone()).or_default().extend(entries);
+        }
+    }
+    added
+}
+
 /// Whether the members of an object answer, and have neither finished its last change nor failed at it.
 fn is_under_way(object: &Object, context: &Context<'_>) -> bool {
     let is_working = |(member, it): (&MemberName, &Placement)| {
@@ -276,7 +283,7 @@ fn reach(
     loop {
         let findings = match revert_with_subjects((&past, hosts), state, context, rng) {
             Ok(plan) => {
-                left.extend(remainder::of(&plan, &past, state));
+                left.extend(remainder::of(&plan, (&past, hosts), state));
                 return Ok((Rollback { plan, left }, is_early));
             }
             Err(findings) if past.count() == 0 => return Err(findings.all),

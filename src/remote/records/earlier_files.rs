@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use seedbed_kinds::instance::service::FILES;
 use seedbed_kinds::instance::service::file_sync::may_be_mounted;
-use seedbed_model::{Change, Desired, Key, Object, Policy, Secret, Spec, decode};
+use seedbed_model::{Change, Config, Desired, Key, Object, Policy, Secret, Spec, decode};
+use seedbed_plan::kept::MovedPath;
 use seedbed_plan::{Plan, effective};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -21,6 +22,7 @@ use seedbed_kinds::records::history::PriorObjects;
 
 /// Their name under `files` of a recorded spec.
 const FIELD: &str = "earlier_files";
+const DEVICES: &str = "devices";
 const ON_CHANGE: &str = "on_change";
 
 /// What a rollback does with a path.
@@ -40,15 +42,16 @@ pub enum PathUndo {
 /// The paths of one instance.
 pub type EarlierFiles = BTreeMap<String, (PathUndo, DeclaredFile)>;
 
-/// Takes them out of a recorded spec; `None` in the record of an earlier release.
-pub fn take(spec: &mut Spec) -> Option<EarlierFiles> {
-    EarlierFiles::deserialize(spec.0.remove(FILES)?.get(FIELD)?).ok()
+/// Takes them out of a recorded spec, with the devices through which they were read; `None` in the record of an earlier release.
+pub fn take(spec: &mut Spec) -> Option<(EarlierFiles, BTreeMap<String, Config>)> {
+    let recorded = spec.0.remove(FILES)?;
+    Some((EarlierFiles::deserialize(recorded.get(FIELD)?).ok()?, decode::value(&recorded[DEVICES]).unwrap_or_default()))
 }
 
 /// Adds them to the instances that a plan changes.
 pub async fn add(
     prior: &mut PriorObjects,
-    plan: &Plan,
+    (plan, moved): (&Plan, &[MovedPath]),
     (client, snapshot, read): (&Client, &ServerSnapshot, &GuestFiles),
     (inventory, history_key): (&Inventory, Option<HistoryKey>),
     writes: &BTreeMap<Key, Change>,
@@ -67,6 +70,11 @@ pub async fn add(
         let answer = snapshot.objects.get(key).map_or(&Value::Null, |it| &it.shared);
         let devices = decode::value(&answer["expanded_devices"]).unwrap_or_default();
         for path in next.keys().chain(deletable.keys()) {
+            // It was read from another disk than the one that gets the file.
+            if moved.iter().any(|it| it.instance == planned.key && it.path == *path) {
+                all.insert(path.clone(), (PathUndo::Impossible, DeclaredFile::default()));
+                continue;
+            }
             let is_mounted = may_be_mounted(path, &devices);
             let (declared, digests) =
                 (next.get(path), written(inventory.get(key).and_then(|it| it.digests.as_ref()), path));
@@ -108,7 +116,7 @@ pub async fn add(
             all.insert(path.clone(), (undo, file));
         }
         // An earlier release removes this field before it plans.
-        spec.0.insert(FILES.to_owned(), json!({ FIELD: all }));
+        spec.0.insert(FILES.to_owned(), json!({ FIELD: all, DEVICES: answer["expanded_devices"] }));
     }
 }
 

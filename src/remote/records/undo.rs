@@ -26,7 +26,7 @@ pub const UNDO_BYTES_MAX: usize = 128 << 10;
 /// The objects that a plan changes, in the form of a Seedbed cluster's history.
 pub fn prior_objects(plan: &Plan, state: &ClusterState) -> PriorObjects {
     let prior = |(key, action)| PriorObject { object: state.get(&key).cloned(), key, action };
-    PriorObjects { objects: plan.recorded_actions().map(prior).collect() }
+    PriorObjects { objects: plan.recorded_actions(state).into_iter().map(prior).collect() }
 }
 
 /// The `on_change` commands of some declarations.

@@ -8,6 +8,7 @@ use crate::records::inventory::Inventory;
 use crate::records::undo::{HistoryKey, UNDO_BYTES_MAX};
 use seedbed_kinds::data;
 use seedbed_kinds::data::DataId;
+use seedbed_kinds::instance::service::files::{DeclaredFile, disk_of};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
@@ -72,11 +73,12 @@ pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPas
     let present_key = |object: &Object| {
         DataId::of(object).and_then(|id| Some(holders.get(&id)?.key.clone())).unwrap_or_else(|| object.key.clone())
     };
+    let mut first_devices = BTreeMap::new();
     for (apply, number) in applies.iter_mut().zip(1..) {
         for (action, object) in apply.objects.iter_mut().filter_map(|it| Some((&it.action, it.object.as_mut()?))) {
             // The undo orders the versions of an object, and the generations of a server are hashes.
             object.generation = Generation(number);
-            let Some(files) = earlier_files::take(&mut object.spec) else {
+            let Some((files, devices)) = earlier_files::take(&mut object.spec) else {
                 // A trial deletes nothing before its verdict.
                 let is_spared = action == "delete" && DataId::of(object).is_some_and(|id| holders.contains_key(&id));
                 warnings.extend(
@@ -85,7 +87,12 @@ pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPas
                 continue;
             };
             let known = paths.entry(present_key(object)).or_default();
-            for (path, earlier) in files {
+            let returning = first_devices.entry(present_key(object)).or_insert_with(|| devices.clone());
+            for (path, mut earlier) in files {
+                // What was read from one disk must not replace the file of another one.
+                if earlier.0 != PathUndo::Nothing && disk_of(&path, &devices) != disk_of(&path, returning) {
+                    earlier = (PathUndo::Impossible, DeclaredFile::default());
+                }
                 if known.get(&path).is_none_or(|(undo, _)| *undo == PathUndo::Nothing) {
                     known.insert(path, earlier);
                 }

@@ -2,7 +2,7 @@
 //!
 //! The state gets them from the declarations, except for what is still to be done. The planner then finds that as a difference.
 
-use seedbed_model::{ClusterState, Code, Desired, Finding, Key, Object, Secret, Severity, Spec, printable};
+use seedbed_model::{ApplyMode, ClusterState, Code, Desired, Finding, Key, Object, Secret, Severity, Spec, printable};
 use serde_json::{Map, Value, json};
 
 use crate::mapping::instance::STATE;
@@ -39,6 +39,20 @@ pub fn add(state: &mut ClusterState, desired: &Desired, (inventory, found): (&In
         }
         add_deletions(instance, &record, &declared.spec, &mut held);
         instance.spec.0.extend((!held.is_empty()).then(|| (FILES.to_owned(), Value::Object(held))));
+    }
+}
+
+/// Removes the checks that differ from their last declarations, so that a plan shows them and an apply tries them. A merge stores no
+/// declaration to compare with.
+pub fn remove_changed_checks(state: &mut ClusterState, desired: &Desired) {
+    for (key, declared) in desired.objects.iter().filter(|(_, it)| it.spec.0.contains_key(HEALTH)) {
+        let Some(Object { spec, applied: Some(applied), management, .. }) = state.objects.get_mut(key) else {
+            continue;
+        };
+        let overrides = declared.policy.apply.unwrap_or(management.apply) == ApplyMode::Override;
+        if overrides && applied.0.get(HEALTH) != declared.spec.0.get(HEALTH) {
+            spec.0.remove(HEALTH);
+        }
     }
 }
 

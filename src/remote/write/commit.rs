@@ -199,11 +199,12 @@ async fn locked(
     }
     let steps = steps::of(&plan, &state, &snapshot.info);
     let (mut prior, inventory) = (undo::prior_objects(&plan, &state), further.inventory(&snapshot)?);
+    let moved = plan.moved_paths(&state);
     drop(state);
     if plan.changes.iter().any(|it| effective::is_instance(&it.key)) {
         earlier_files::add(
             &mut prior,
-            &plan,
+            (&plan, &moved),
             (&link.client, &snapshot, &further.files),
             (&inventory, link.history_key.as_deref().and_then(HistoryKey::read)),
             &planning::writes(&plan),
@@ -230,7 +231,8 @@ async fn write_steps(
     let at = before.at;
     let revision = Revision(inventory.revision.0 + 1);
     inventory.bind(&before);
-    let mut apply = PastApply::begin(revision, at, (&link.holder, reason));
+    let of_rollback = request.back_to.filter(|_| reason.is_empty()).map(|it| format!("back to revision {it}"));
+    let mut apply = PastApply::begin(revision, at, (&link.holder, of_rollback.as_deref().unwrap_or(reason)));
     apply.undo = encrypted(
         (link, control),
         &inventory,

@@ -163,8 +163,7 @@ impl<'a> ApplyRun<'a> {
         for call in &step.calls {
             self.tried.insert(key.to_string());
             if let Some(service) = service.as_ref().filter(|_| ["start", "restart"].contains(&call.verb)) {
-                let written =
-                    service.write_files((self.inventory, &mut self.stored), step.has_call(&["create", "rebuild"]));
+                let written = self.write_files(service, step, step.has_call(&["create", "rebuild"]));
                 written.await.map_err(|error| self.failure(error))?;
             }
             self.call(key, call, step).await?;
@@ -218,12 +217,20 @@ impl<'a> ApplyRun<'a> {
             .then(|| InstanceService::new((link, control), key, spec, declared))
     }
 
+    async fn write_files(
+        &mut self,
+        service: &InstanceService<'_>,
+        step: &WriteStep<'_>,
+        is_new_root: bool,
+    ) -> Result<(), TargetError> {
+        service.spare(&step.unsaved_paths).await?;
+        service.write_files((self.inventory, &mut self.stored), is_new_root).await
+    }
+
     async fn activate(&mut self, service: &InstanceService<'_>, step: &WriteStep<'_>) -> Result<(), TargetError> {
         let has_started = step.has_call(&["start", "restart"]);
         // A disk may hide what was written before the start.
-        service
-            .write_files((self.inventory, &mut self.stored), !has_started && step.has_call(&["create", "rebuild"]))
-            .await?;
+        self.write_files(service, step, !has_started && step.has_call(&["create", "rebuild"])).await?;
         self.progress.begun.insert(step.planned.key.clone());
         service.activate((self.inventory, &mut self.stored), has_started).await
     }

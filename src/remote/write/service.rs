@@ -8,6 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use seedbed_host::HostError;
 use seedbed_host::health::{CheckFailure, HealthState, HealthTracker, ProbePolicy};
+use seedbed_kinds::instance::service::file_disks::{NEW_DISK, not_restorable};
 use seedbed_kinds::instance::service::file_record::SyncRecord;
 use seedbed_kinds::instance::service::file_sync::FileSync;
 use serde_json::Value;
@@ -20,6 +21,7 @@ use crate::link::ServerLink;
 use crate::mapping::instance;
 use crate::paths;
 use crate::records::inventory::ServiceRecord;
+use crate::snapshot::guest_files::GuestFile;
 use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::instance::service::{files, output};
@@ -100,7 +102,7 @@ impl<'a> InstanceService<'a> {
     ) -> Result<(), TargetError> {
         let (key, files) = (self.guest.instance, files::of(self.spec));
         let answer: Value = self.guest.client.get(&paths::of_object(key, None)).await?;
-        let held = (!is_new_root).then(|| SyncRecord::from(inventory.service(key).files));
+        let held = SyncRecord::from(inventory.service(key).files);
         inventory.set_service(
             key,
             ServiceRecord { awaits_health: !HealthCheck::of(self.spec).is_empty(), ..inventory.service(key) },
@@ -109,17 +111,34 @@ impl<'a> InstanceService<'a> {
             self.server_guest((inventory, stored), false),
             decode::value(&answer["expanded_devices"]).unwrap_or_default(),
         );
+        let held = if is_new_root { held.for_next_root(&devices) } else { held };
         let sync = FileSync { guest: &guest, files: &files, devices, undone: None, is_held: false };
         let written = async {
             guest.store(|_| {}).await?;
             match instance::power(&answer) {
-                Some(PowerState::Running | PowerState::Frozen) => {
-                    sync.while_running(&held.unwrap_or_default()).await?.1
-                }
-                _ => sync.before_start(held.as_ref()).await,
+                Some(PowerState::Running | PowerState::Frozen) => sync.while_running(&held).await?.1,
+                _ => sync.before_start(Some(&held)).await,
             }
         };
         written.await.map_err(|error| self.failure(&error))
+    }
+
+    /// In a trial, refuses to replace an existing file at one of these paths. Only a running instance shows its disks.
+    pub async fn spare(&self, paths: &[String]) -> Result<(), TargetError> {
+        if paths.is_empty() || !self.control.is_on_trial() || self.secrets_if_running().await?.is_none() {
+            return Ok(());
+        }
+        for (path, file) in files::of(self.spec).iter().filter(|(path, _)| paths.contains(path)) {
+            let found = GuestFile::read(self.guest.client, self.guest.instance, path).await;
+            if found != GuestFile::Missing && !found.satisfies(file) {
+                let refusal = self.failure(&not_restorable(path, NEW_DISK));
+                return Err(failed(format!(
+                    "{}; delete the file first, or apply it without --rollback",
+                    refusal.message
+                )));
+            }
+        }
+        Ok(())
     }
 
     fn server_guest<'g>(&'g self, inventory: StoredInventory<'g>, has_started: bool) -> ServerGuest<'g> {

@@ -45,6 +45,8 @@ pub struct WriteStep<'a> {
     pub passing: DeviceMap,
     /// What the server does to the users of a volume before it renames that, and does not undo if it fails.
     pub rewrites: Vec<DeviceEdit>,
+    /// The declared paths that are on a newly attached disk. The record of the apply lacks their content.
+    pub unsaved_paths: Vec<String>,
 }
 
 impl WriteStep<'_> {
@@ -98,7 +100,7 @@ pub fn of<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteSte
     let devices: BTreeMap<&Key, DeviceChange> =
         plan.changes.iter().filter_map(|it| Some((&it.key, device_change(it, state, &after)?))).collect_map();
     let taken: BTreeSet<_> = devices.values().flat_map(DeviceChange::taken).collect();
-    let (mut steps, mut paused) = (Vec::new(), BTreeSet::new());
+    let (mut steps, mut paused, moved) = (Vec::new(), BTreeSet::new(), plan.moved_paths(state));
     for planned in &plan.changes {
         let (change, stored) = (changes.remove(&planned.key), state.get(&planned.stored_key()));
         let subject = CallSubject { key: &planned.key, is_clustered: info.is_clustered };
@@ -143,6 +145,11 @@ pub fn of<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteSte
                 is_preparation,
                 passing,
                 rewrites,
+                unsaved_paths: moved
+                    .iter()
+                    .filter(|it| it.instance == planned.key && it.overwrites)
+                    .map(|it| it.path.clone())
+                    .collect(),
             });
         }
     }

@@ -126,7 +126,7 @@ fn a_trial_that_is_shorter_than_min_healthy_gets_a_warning() {
 }
 
 #[test]
-fn a_rollback_removes_what_a_merge_has_added_or_says_that_it_stays() {
+fn a_rollback_removes_what_a_merge_has_added() {
     with_image(|lab| {
         let more = "instances: [{name: web, description: merged, config: {user.merged: x}, devices: {merged: {type: none}}, files: {/merged: {content: x}}}]";
         for (policy, option) in [("merge", ""), ("if-not-present", ""), ("override", "--merge")] {
@@ -140,7 +140,9 @@ fn a_rollback_removes_what_a_merge_has_added_or_says_that_it_stays() {
         let shown = lab.sh(0, "seedbed rollback >/dev/null 2>&1; seedbed export", &["own-merge"]);
         assert!(!shown.contains("merged"), "{shown}");
         submit(lab, (0, "apply --merge"), more, &[]);
-        lab.sh(0, "seedbed config set web user.z=1; seedbed rollback", &["it keeps description, config.user.merged"]);
+        let edited = "seedbed config set web user.z=1; seedbed rollback >/dev/null 2>&1; seedbed export";
+        assert!(!lab.sh(0, edited, &["user.z"]).contains("merged"));
+        lab.sh(1, "seedbed file pull web/merged -", &[]);
 
         apply(lab, "profiles: [{name: p, config: {user.a: a}}]", &[]);
         apply(lab, "profiles: [{name: p, apply: merge}]", &[]);
@@ -184,12 +186,13 @@ fn the_latest_saved_file_displaces_older_ones() {
 }
 
 #[test]
-fn a_rollback_names_a_new_file_on_a_volume_that_it_detaches() {
+fn a_rollback_names_a_new_file_on_a_volume_that_it_detaches_from_a_stopped_instance() {
     with_image(|lab| {
         lab.sh(0, "seedbed storage volume create data home", &[]);
         let back = apply(lab, &site("/a: {content: a}"), &[]);
         let disk = "devices: {home: {type: disk, pool: data, source: home, path: /srv}}, files:";
         apply(lab, &site("/srv/b: {content: b}").replace("files:", disk), &[]);
-        lab.sh(0, &back, &["keeps the declared text at /srv/b"]);
+        lab.sh(0, "seedbed hold instance/web --for 1h --reason repair", &[]);
+        lab.sh(0, &format!("seedbed stop web; {back}"), &["keeps the declared text at /srv/b until"]);
     });
 }

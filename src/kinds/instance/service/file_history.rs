@@ -83,8 +83,8 @@ pub(super) struct PathHistory {
     on_change: Vec<String>,
     /// The content that a declaration has displaced, by the control that it had been under.
     saved: Vec<(FileControl, SavedContent)>,
-    /// The disk that had it; empty for the root.
-    disk: String,
+    /// The disk that has the path; empty for the root.
+    pub disk: String,
 }
 
 impl PathHistory {
@@ -97,6 +97,10 @@ impl PathHistory {
     /// The history of a path that is on this disk now. What was saved from another one must not be written here.
     pub fn on(self, disk: String) -> Self {
         if disk == self.disk { self } else { Self { disk, saved: Vec::new(), ..self } }
+    }
+
+    pub fn has_saved(&self) -> bool {
+        !self.saved.is_empty()
     }
 
     pub fn save(&mut self, content: SavedContent) {
@@ -143,11 +147,8 @@ impl PathHistory {
 
     /// The history once a declaration is carried out; `None` if nothing is left to know.
     pub fn after(&self, file: Option<&DeclaredFile>) -> Option<Self> {
-        let mut next = Self { control: FileControl::of(file), ..Self::default() };
+        let mut next = Self { control: FileControl::of(file), disk: self.disk.clone(), ..Self::default() };
         next.saved.extend(self.saved.iter().filter(|(control, _)| *control != next.control).cloned());
-        if !next.saved.is_empty() {
-            next.disk.clone_from(&self.disk);
-        }
         if let Some(file) = file {
             next.digest = digest(SavedContent::declared(file).as_ref());
             next.on_change.clone_from(&file.on_change);

@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seedbed_model::{Config, ReasonCode};
+use seedbed_model::Config;
 
 use tokio::time::{sleep, timeout};
 
+use super::file_disks::{self, not_restorable};
 use super::file_history::{PathHistory, SAVED_BYTES_MAX, SavedContent, trim};
 use super::file_record::SyncRecord;
 use super::files::{DeclaredFile, disk_of};
@@ -99,6 +100,21 @@ impl FileSync<'_> {
         self.write(Some(stored), self.work(Some(stored), &[]).await?).await
     }
 
+    /// Rolls back the paths on the disks of the running container, which is about to stop or to get other devices.
+    pub(super) async fn restore_disks(&self, mut record: SyncRecord) -> Result<(), HostError> {
+        for (path, history) in record.on_disks().into_iter().filter(|(path, _)| self.is_undone(path)) {
+            let file = self.files.get(&path);
+            let Some(saved) = history.to_restore(file).filter(|it| *it != SavedContent::TooLarge) else { continue };
+            if history.has_declared(self.guest.read(&path, SAVED_BYTES_MAX).await?.as_ref()) {
+                record.undone_commands.extend(history.orphaned_command(file));
+                record.record = record.record.before_writing(self.files, std::slice::from_ref(&path));
+                self.guest.save(&record).await?;
+                self.guest.write(&path, &saved).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Runs the commands that are due, and returns the first that fails, with its path. If the instance `is_checked`, its programs then
     /// get the time to reload.
     ///
@@ -143,7 +159,12 @@ impl FileSync<'_> {
         // `delete: allow` is rolled back too. Without a history, release 6b3c8e9a has written the file.
         before.record.deletable.retain(|path, _| !(self.is_undone(path) && before.history.contains_key(path)));
         let all = files.keys().chain(before.history.keys()).chain(before.record.deletable.keys());
-        let paths: BTreeSet<String> = all.filter(|path| !is_below(path, mounts)).cloned().collect();
+        let paths: BTreeSet<String> =
+            all.map(|it| file_disks::path_of(it).to_owned()).filter(|path| !is_below(path, mounts)).collect();
+        for path in &paths {
+            let disk = disk_of(path, &self.devices);
+            file_disks::follow(self.guest, &mut before.history, (path, files.get(path)), &disk).await?;
+        }
         let (mut writes, mut next) = (BTreeMap::new(), before.history.clone());
         let mut saved = BTreeSet::new();
         for path in paths {
@@ -168,10 +189,7 @@ impl FileSync<'_> {
             && stored.is_some_and(|it| !it.is_new)
             && self.guest.is_on_trial()
         {
-            let cause =
-                format!("a rollback could not restore it: an instance saves at most {} KiB", SAVED_BYTES_MAX >> 10);
-            let refusal = HostError::permanent(format!("replace {path}"), ReasonCode::SourceGone, cause);
-            return Err(refusal.hinting("delete the file first, or apply it without --rollback and --confirm"));
+            return Err(not_restorable(path, &format!("an instance saves at most {} KiB", SAVED_BYTES_MAX >> 10)));
         }
         before.record = before.record.before_writing(files, &Vec::from_iter(writes.keys().cloned()));
         Ok(FileWork { writes, after: SyncRecord { history: next, is_new: false, ..before.clone() }, before })

@@ -1,10 +1,11 @@
 //! The files of an instance on its member.
 
+use std::collections::BTreeMap;
 use std::io::Cursor;
 
 use seedbed_host::{
     FileAttributes, FoundContent, FoundFile, Host, HostError, HostFuture, MemberServices, MetadataFile, NewContent,
-    NewFile, Retirements, Stability, VolumeId,
+    NewFile, Power, Retirements, Stability, VolumeId,
 };
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt as _;
@@ -12,12 +13,15 @@ use tokio::io::AsyncReadExt as _;
 use super::file_history::{PathHistory, SavedContent};
 use super::file_record::SyncRecord;
 use super::file_sync::{COMMAND_LIMIT, FileSync};
+use super::files::disk_of;
 use super::guest::{CommandFuture, Guest, GuestEntry};
 use super::output;
 use crate::Local;
+use crate::custom_volume::VolumeName;
+use crate::data::Predecessor;
 use crate::instance::{InstanceSpec, expand, machine_name};
 use seedbed_host::health::run_command;
-use seedbed_model::{ReasonCode, Revision};
+use seedbed_model::{Config, ReasonCode, Revision};
 
 /// The record as it is kept beside the root. A copy of the root has it too, and must not act on it.
 #[derive(Serialize, Deserialize)]
@@ -90,12 +94,50 @@ impl<'a> MemberFiles<'a> {
         }))
     }
 
+    /// See [`FileSync::restore_disks`]. A failure does not hold the rollback back: the saved files stay for the next attempt.
+    pub async fn restore_disks(&self) {
+        if !self.local.spec.undone_files.is_empty()
+            && self.host.containers.power_of(&self.name).await.is_ok_and(|power| power != Power::Stopped)
+            && let Some(stored) = self.record().await
+            && let Err(error) = self.sync().restore_disks(stored).await
+        {
+            tracing::warn!(%error, "cannot restore a file on a disk yet");
+        }
+    }
+
+    /// Replaces the root, and gives the next one the files that were saved from other disks.
+    pub async fn replace_root(&self, replace: HostFuture<'_, ()>) -> Result<(), HostError> {
+        let carried = self.record().await.unwrap_or_default().for_next_root(&self.devices());
+        replace.await?;
+        if carried.history.is_empty() && carried.record.deletable.is_empty() {
+            return Ok(());
+        }
+        let mut next = self.record().await.unwrap_or_else(|| carried.clone());
+        next.history.extend(carried.history);
+        self.save(&next).await
+    }
+
+    /// Its devices. Each volume has its first name, so that a rename does not make it another disk.
+    fn devices(&self) -> BTreeMap<String, Config> {
+        let Local { key, spec, inputs, .. } = self.local;
+        let mut devices = expand(spec, inputs).devices;
+        for device in devices.values_mut() {
+            let volume =
+                VolumeName::attached(|name| device.value(name)).and_then(|it| inputs.get(&it.key(&key.project)));
+            let first = volume.and_then(|it| Predecessor::first(&it.spec));
+            if let Some(VolumeName { pool, name }) = first.as_ref().and_then(|it| VolumeName::of(&it.key)) {
+                *device = device.overlaid(&[("pool", pool), ("source", name)].into());
+            }
+        }
+        devices
+    }
+
     fn sync(&self) -> FileSync<'_> {
         let Local { spec, inputs, .. } = self.local;
         FileSync {
             guest: self,
             files: &spec.files,
-            devices: expand(spec, inputs).devices,
+            devices: self.devices(),
             undone: Some(&spec.undone_files),
             is_held: inputs.is_held,
         }
@@ -114,7 +156,8 @@ impl<'a> MemberFiles<'a> {
         if stored.history.is_empty() {
             for (path, file) in &self.local.spec.files {
                 if file.is_written_once() && guest.exists(path).await || guest.has(path, file).await {
-                    stored.history.extend(PathHistory::default().after(Some(file)).map(|it| (path.clone(), it)));
+                    let history = PathHistory::default().on(disk_of(path, &self.devices()));
+                    stored.history.extend(history.after(Some(file)).map(|it| (path.clone(), it)));
                 }
             }
         }

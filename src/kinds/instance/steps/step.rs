@@ -68,7 +68,7 @@ impl fmt::Display for Step {
 }
 
 impl Step {
-    pub(super) fn starts_or_ends(&self) -> bool {
+    pub(crate) fn starts_or_ends(&self) -> bool {
         matches!(self, Self::Container(ContainerStep::Start | ContainerStep::Stop { .. } | ContainerStep::Kill))
             || *self == Self::ShutDown
     }

@@ -1,0 +1,76 @@
+//! The history of a path belongs to the disk that has the path: it outlasts the root, and waits while that disk is detached or hidden.
+
+use std::collections::BTreeMap;
+
+use seedbed_host::HostError;
+use seedbed_model::{Config, ReasonCode};
+
+use super::file_history::{PathHistory, SAVED_BYTES_MAX, SavedContent};
+use super::file_record::SyncRecord;
+use super::files::{DeclaredFile, disk_of};
+use super::guest::Guest;
+
+/// A waiting history is stored under its disk and its path, with this character between them. No path has it.
+const SEPARATOR: char = '\0';
+
+/// The path in a key of [`SyncRecord::history`].
+pub(super) fn path_of(key: &str) -> &str {
+    key.split_once(SEPARATOR).map_or(key, |(_, path)| path)
+}
+
+/// Gives a path the history of the `disk` that has it now.
+pub(super) async fn follow(
+    guest: &dyn Guest,
+    all: &mut BTreeMap<String, PathHistory>,
+    (path, file): (&str, Option<&DeclaredFile>),
+    disk: &str,
+) -> Result<(), HostError> {
+    let key_on = |disk: &str| format!("{disk}{SEPARATOR}{path}");
+    let (left, waiting) = (all.get(path).filter(|it| it.disk != disk).cloned(), all.remove(&key_on(disk)));
+    if left.is_none() && waiting.is_none() {
+        return Ok(());
+    }
+    let found = guest.read(path, SAVED_BYTES_MAX).await?;
+    // A file that was changed meanwhile is newer than the saved one.
+    let waiting = waiting.filter(|it| it.has_declared(found.as_ref()));
+    if let Some(left) = left {
+        let is_foreign = waiting.is_none() && found != Some(SavedContent::Absent) && !left.has_declared(found.as_ref());
+        let is_replaced = file.is_some_and(|it| !it.is_written_once() && SavedContent::declared(it) != found);
+        // A rollback restores only the paths whose declarations it changes.
+        if is_foreign && is_replaced && !disk.is_empty() && guest.is_on_trial() {
+            return Err(not_restorable(path, NEW_DISK));
+        }
+        all.insert(path.to_owned(), left.clone().on(disk.to_owned()));
+        all.extend(left.has_saved().then(|| (key_on(&left.disk), left)));
+    }
+    all.extend(waiting.map(|it| (path.to_owned(), it)));
+    Ok(())
+}
+
+/// One cause for [`not_restorable`].
+pub const NEW_DISK: &str = "the same apply attaches its disk";
+
+/// The refusal to replace a file during a trial.
+pub fn not_restorable(path: &str, cause: &str) -> HostError {
+    let cause = format!("a rollback could not restore it: {cause}");
+    HostError::permanent(format!("replace {path}"), ReasonCode::SourceGone, cause)
+        .hinting("delete the file first, or apply it without --rollback and --confirm")
+}
+
+impl SyncRecord {
+    /// The record with which a new root begins: what is known of the paths on the other disks.
+    #[must_use]
+    pub fn for_next_root(&self, devices: &BTreeMap<String, Config>) -> Self {
+        let mut next = Self { is_new: true, history: self.on_disks(), ..Self::default() };
+        next.record.deletable.clone_from(&self.record.deletable);
+        next.record.deletable.retain(|path, _| !disk_of(path, devices).is_empty());
+        next
+    }
+
+    /// The histories with a content that was saved from another disk than the root.
+    pub(super) fn on_disks(&self) -> BTreeMap<String, PathHistory> {
+        let mut all = self.history.clone();
+        all.retain(|_, it| !it.disk.is_empty() && it.has_saved());
+        all
+    }
+}
