@@ -196,7 +196,7 @@ fn new_files(change: &PlannedChange) -> Option<Finding> {
         format!("{}: a rollback may not restore what it has at {} now", change.key, printable(&paths.join(", ")));
     (!paths.is_empty()).then(|| {
         Code::NoRollback.warning(text).helping(format!(
-            "that needs level 3, at most {} KiB, and for a file on a volume the same root and disks",
+            "a member saves up to {} KiB from level 3 on; for LXD and Incus, the client saves short texts",
             SAVED_BYTES_MAX >> 10
         ))
     })
