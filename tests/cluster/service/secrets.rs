@@ -113,7 +113,7 @@ fn a_copy_that_a_client_makes_keeps_the_marks() {
 fn a_value_that_outlasts_a_rollback_keeps_its_mark() {
     with_image(|lab| {
         for (name, command, config, back) in [
-            ("merged", "apply --merge", "user.x: hush-1", "profile set merged user.y=1; seedbed rollback"),
+            ("merged", "apply --merge", "", "profile set merged user.y=1; seedbed rollback"),
             ("marked", "apply", "", "rollback"),
             (
                 "edited",
