@@ -13,13 +13,14 @@ use tokio::time::interval;
 use crate::apply::wait_for;
 use crate::duration;
 use crate::follow::Goal;
-use crate::session::{Session, failure};
+use crate::session::{Session, cause_of, failure};
 use crate::status_view::Skew;
 use seedbed_api::{ConfirmState, LeftApply, PendingApply, paths};
 use seedbed_kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN};
 use seedbed_model::{Key, Revision, Timestamp, decode};
 use seedbed_plan::AppliedChange;
 use seedbed_plan::effective::is_instance;
+use seedbed_sync::TargetErrorKind;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::remote_hints::with_remote;
@@ -228,8 +229,13 @@ async fn rolled_back(session: &Session) -> Exit {
     });
     match ended.await {
         Ok((rest, revision)) => {
-            // The rollback may have changed the address of the member. It is committed in any case.
-            let exit = wait_for_instances(revision, session).await.unwrap_or(Exit::Done);
+            let exit = wait_for_instances(revision, session).await.unwrap_or_else(|error| {
+                let cause = error.message;
+                session
+                    .screen
+                    .say(&format!("The state of its instances is unknown: {cause}. To see it: seedbed status"));
+                Exit::NotConverged
+            });
             let at = revision.map_or_else(String::new, |revision| format!(" at revision {revision}"));
             session.screen.say(&format!("Rolled back{at}."));
             if let Some(rest) = rest {
@@ -248,13 +254,20 @@ async fn rolled_back(session: &Session) -> Exit {
 }
 
 /// Waits for the instances that a rollback has changed, which may have to restart.
-async fn wait_for_instances(revision: Option<Revision>, session: &Session) -> Option<Exit> {
-    let revision = revision?;
-    let (apply, _) = session.fetch(&format!("{}/{revision}", paths::HISTORY)).await.ok()?;
-    let changes: Vec<AppliedChange> = decode::value(&apply["changes"]).ok()?;
+async fn wait_for_instances(revision: Option<Revision>, session: &Session) -> Result<Exit, Failure> {
+    let Some(revision) = revision else { return Ok(Exit::Done) };
+    let is_refusal = |error: &Failure| cause_of(error).is_some_and(|it| matches!(it.kind, TargetErrorKind::Refused(_)));
+    let (apply, _) = match session.fetch(&format!("{}/{revision}", paths::HISTORY)).await {
+        // A rollback without changes has no record.
+        Err(error) if is_refusal(&error) => return Ok(Exit::Done),
+        answer => answer?,
+    };
+    let changes: Vec<AppliedChange> = decode::value(&apply["changes"]).unwrap_or_default();
     let keys = Vec::from_iter(changes.into_iter().map(|it| it.key).filter(is_instance));
-    keys.first()?;
-    wait_for(&Goal { keys: &keys, revision, limit: INSTANCES_LIMIT }, session).await.ok()
+    if keys.is_empty() {
+        return Ok(Exit::Done);
+    }
+    wait_for(&Goal { keys: &keys, revision, limit: INSTANCES_LIMIT }, session).await
 }
 
 #[cfg(test)]
