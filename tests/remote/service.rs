@@ -95,6 +95,35 @@ fn the_client_rolls_back_a_failed_trial_with_its_files() {
 }
 
 #[test]
+fn a_rollback_restores_a_file_that_is_no_longer_declared() {
+    with(|server| {
+        server.import_image("tiny");
+        server.apply(&site("good", ""), "");
+        server.sh("lxc exec svc-web-1 -- sh -c 'printf mine >/own'");
+        server.apply(&site("good", "/own: {content: declared}\n    /new: {content: new}"), "");
+        server.apply(&site("good", ""), "");
+        server.seedbed(0, "rollback 1");
+        assert_eq!(server.sh("lxc exec svc-web-1 -- sh -c 'cat /own; test ! -e /new'"), "mine");
+    });
+}
+
+#[test]
+fn all_instances_that_share_a_volume_run_the_command_of_its_file() {
+    with(|server| {
+        server.import_image("tiny");
+        for text in ["one", "two"] {
+            let shared = format!(
+                "/srv/conf: {{content: {text}, on_change: [sh, -c, 'cat /srv/conf >/loaded']}}
+  devices: {{v: {{type: disk, path: /srv, pool: data, source: v}}}}
+storage_volumes: [{{name: v, pool: data}}]"
+            );
+            server.apply(&site("good", &shared), "");
+        }
+        assert_eq!(server.sh("for n in 1 2; do lxc exec svc-web-$n -- cat /loaded; done"), "twotwo");
+    });
+}
+
+#[test]
 fn a_rejected_set_shows_in_status_until_another_one_is_applied() {
     with(|server| {
         server.import_image("tiny");

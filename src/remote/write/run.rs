@@ -224,7 +224,7 @@ impl<'a> ApplyRun<'a> {
         is_new_root: bool,
     ) -> Result<(), TargetError> {
         service.spare(&step.unsaved_paths).await?;
-        service.write_files((self.inventory, &mut self.stored), is_new_root).await
+        service.write_files((self.inventory, &mut self.stored), &step.planned.fields, is_new_root).await
     }
 
     async fn activate(&mut self, service: &InstanceService<'_>, step: &WriteStep<'_>) -> Result<(), TargetError> {

@@ -24,8 +24,9 @@ use crate::records::inventory::ServiceRecord;
 use crate::snapshot::guest_files::GuestFile;
 use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::instance::service::health::HealthCheck;
-use seedbed_kinds::instance::service::{files, output};
+use seedbed_kinds::instance::service::{FILES, files, output};
 use seedbed_model::{Key, Spec, decode};
+use seedbed_plan::FieldChange;
 use seedbed_sync::{Outage, TargetError, TargetErrorKind};
 
 /// The process with which a server reads the files of an instance ends up to 20 s after its last use.
@@ -78,9 +79,10 @@ impl<'a> InstanceService<'a> {
     pub async fn write_files(
         &self,
         (inventory, stored): StoredInventory<'_>,
+        planned: &[FieldChange],
         is_new_root: bool,
     ) -> Result<(), TargetError> {
-        let mut outcome = self.write_files_once((inventory, stored), is_new_root).await;
+        let mut outcome = self.write_files_once((inventory, stored), planned, is_new_root).await;
         // A file server that ends deletes the socket of its successor. Each further request renews that race, also one that has
         // timed out here and still waits on the server. So only one request follows each pause.
         for _ in 0..FILE_SERVER_PAUSES {
@@ -89,7 +91,7 @@ impl<'a> InstanceService<'a> {
             }
             self.wait_for_file_server(Instant::now()).await?;
             if self.guest.serves_files().await {
-                outcome = self.write_files_once((inventory, stored), is_new_root).await;
+                outcome = self.write_files_once((inventory, stored), planned, is_new_root).await;
             }
         }
         outcome
@@ -98,11 +100,12 @@ impl<'a> InstanceService<'a> {
     async fn write_files_once(
         &self,
         (inventory, stored): StoredInventory<'_>,
+        planned: &[FieldChange],
         is_new_root: bool,
     ) -> Result<(), TargetError> {
         let (key, files) = (self.guest.instance, files::of(self.spec));
         let answer: Value = self.guest.client.get(&paths::of_object(key, None)).await?;
-        let held = SyncRecord::from(inventory.service(key).files);
+        let mut held = SyncRecord::from(inventory.service(key).files);
         inventory.set_service(
             key,
             ServiceRecord { awaits_health: !HealthCheck::of(self.spec).is_empty(), ..inventory.service(key) },
@@ -111,6 +114,11 @@ impl<'a> InstanceService<'a> {
             self.server_guest((inventory, stored), false),
             decode::value(&answer["expanded_devices"]).unwrap_or_default(),
         );
+        for path in files.keys().filter(|path| !files::disk_of(path, &devices).is_empty()) {
+            // An instance that shares the disk may have written the new text already.
+            let fields = [files::CONTENT, "secret"].map(|field| format!("{FILES}.{path}.{field}"));
+            held.record.due.extend(planned.iter().any(|it| fields.contains(&it.path)).then(|| path.clone()));
+        }
         let held = if is_new_root { held.for_next_root(&devices) } else { held };
         let sync = FileSync { guest: &guest, files: &files, devices, undone: None, is_held: false };
         let written = async {
