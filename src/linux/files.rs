@@ -14,6 +14,9 @@ use crate::mounts::must_hold_none;
 use seedbed_host::HostError;
 use seedbed_model::decode;
 
+/// The directory of the state with a folder for each container.
+pub const CONTAINERS: &str = "containers";
+
 /// The directory of one thing. It is made with its first file.
 #[derive(Clone, Debug)]
 pub struct Files {

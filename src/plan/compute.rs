@@ -26,6 +26,7 @@ use crate::kept::returning::Returning;
 use crate::kept::roots;
 use crate::overlay::Overlay;
 use crate::rollback::prior_state::PriorState;
+use crate::rollback::undone_files;
 use crate::rules::violations;
 use seedbed_kinds::hold::Hold;
 use seedbed_kinds::source::SourceKind;
@@ -152,7 +153,7 @@ fn with_returning(
         findings.all.push(*finding);
         None
     });
-    turns::mark_undone_files(&input, &mut changes, past.is_some());
+    findings.all.extend(undone_files::mark(&input, *past, &mut changes));
     turns::arrange(&input, state, &mut changes, &mut findings);
     findings.all.extend(secrets::without_value(&wanted, &assumed));
     findings.all.extend(secrets::kept(&input));

@@ -10,8 +10,9 @@ manifest() {
     cat >site.yaml <<END
 storage_volumes: [{name: ${volume:-data}, pool: one, ${volume:+renamed_from: data}}]
 instances:
-- {name: $app, image: $1, state: running, rebuild: allow, restart: allow, files: {$3},
-   devices: {data: {type: disk, path: $2, pool: one, source: ${volume:-data}}}}
+- {name: $app${suffix:+$suffix, renamed_from: $app}, ${count:+count: $count,} image: $1,
+   state: running, rebuild: allow, restart: allow, files: {$3},
+   devices: {root: {type: disk, path: /, pool: ${root:-one}}, data: {type: disk, path: $2, pool: one, source: ${volume:-data}}}}
 END
 }
 
@@ -21,6 +22,7 @@ deploy() {
     expect 0 '' seedbed apply site.yaml --timeout "${PATIENCE}s" "${@:4}"
 }
 
+last_revision() { seedbed history -f csv | cut -d, -f1 | sort -n | tail -n 1; }
 is_restored() { eventually '^mine$' inside $app "test ! -e $1/new && busybox cat $1/own"; }
 
 expect 0 '' cluster node1
@@ -31,6 +33,13 @@ for image in first second; do
 done
 deploy first /srv ''
 inside $app 'echo mine >/srv/own'
+
+section "the first files come with another name and another path of the volume"
+deploy first /mnt ''
+suffix=-new deploy first /srv "$files"
+expect 0 '' seedbed rollback --timeout "${PATIENCE}s"
+deploy first /srv ''
+is_restored /srv
 
 section "the root is rebuilt"
 deploy second /srv "$files"
@@ -62,6 +71,20 @@ deploy first /srv "$files"
 expect 0 '' seedbed rollback --timeout "${PATIENCE}s"
 is_restored /mnt
 
+section "it stays until its files are restored"
+deploy first /srv "$files"
+own=$(find disks/node1/one/custom -name own)
+chattr +i "$own"
+expect 4 'its volume stays attached' seedbed rollback --timeout "${PATIENCE}s"
+chattr -i "$own"
+is_restored /mnt
+
+section "it leaves after an attempt that has written only some files"
+inside $app 'busybox mkdir -p /mnt/taken/below'
+manifest first /srv "$files, /srv/taken: {content: declared}"
+expect 1 'was rolled back' seedbed apply site.yaml --rollback --timeout "${PATIENCE}s"
+is_restored /mnt
+
 section "it leaves a stopped instance, and is restored when it returns"
 deploy first /srv "$files"
 expect 0 '' seedbed stop $app
@@ -75,4 +98,30 @@ manifest first /srv '/srv/own: {content: declared}'
 expect 2 'no rollback restores it' seedbed plan site.yaml
 expect 1 'the same apply attaches its disk' seedbed apply site.yaml --rollback --timeout "${PATIENCE}s"
 is_restored /mnt
+
+section "the member dies while it discards the replaced root"
+expect 0 '' seedbed delete $app --force
+root=two
+deploy first /srv ''
+revision=$(last_revision)
+deploy first /srv "$files"
+inside $app 'busybox mkdir /many; cd /many; busybox seq 20000 | busybox xargs busybox touch'
+manifest second /srv "$files"
+seedbed apply site.yaml >interrupted 2>&1 &
+deadline=$((SECONDS + PATIENCE))
+until grep -sq second "disks/node1/two/containers/$app/rootfs/name"; do [ $SECONDS -lt $deadline ]; done
+kill_member node1
+expect 0 '' start_member node1
+deploy second /srv "$files"
+expect 0 '' seedbed rollback "$revision" --timeout "${PATIENCE}s"
+is_restored /srv
+
+section "all instances that share the volume read its files again"
+count=2 deploy first /srv ''
+revision=$(last_revision)
+for text in one two; do
+    count=2 deploy first /srv "/srv/own: {content: $text, on_change: [sh, -c, 'busybox cat /srv/own >>/loaded']}"
+done
+expect 0 '' seedbed rollback "$revision" --timeout "${PATIENCE}s"
+for number in 1 2; do same "$(inside $app-$number 'busybox cat /loaded')" onetwomine; done
 echo "passed in $SECONDS s"

@@ -140,7 +140,11 @@ impl Actuator<MemberServices> for InstanceActuator {
             cluster.backup_catalog.allow_empty(&local.key, local.uid)?;
         }
         if step.starts_or_ends() || *step == Step::Container(ContainerStep::Configure) {
-            MemberFiles::new(member, local, &findable(local).root).restore_disks().await;
+            let restored = MemberFiles::new(member, local, &findable(local).root).restore_disks().await;
+            // Nothing holds a stop back. The saved files then wait for their disk.
+            if !step.starts_or_ends() && local.spec.state != Some(PowerState::Stopped) {
+                restored?;
+            }
         }
         let files = |root| MemberFiles::new(member, local, root);
         match step {
@@ -252,8 +256,8 @@ async fn start(
     await_restored_volumes(host, local).await?;
     let container = findable(local);
     let files = MemberFiles::new(member, local, &container.root);
-    templates::apply(host, local, &container).await?;
-    files.before_start().await?;
+    let has_run = templates::apply(host, local, &container).await?;
+    files.before_start(has_run).await?;
     host.containers.act(&container, &ContainerStep::Start).await?;
     // The files on its disks can be reached only now.
     files.while_running().await

@@ -51,12 +51,12 @@ mod tests;
 mod turn;
 mod volumes;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use service::file_history::UNDONE_FILES;
+use service::file_history::{UNDONE_FILES, UndoneFiles};
 
 use self::service::files::DeclaredFile;
 use self::service::health::HealthCheck;
@@ -204,9 +204,9 @@ pub struct InstanceSpec {
     #[schemars(skip)]
     pub from_kept: Option<KeptRestore>,
     /// See [`UNDONE_FILES`].
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
-    pub undone_files: BTreeSet<String>,
+    pub undone_files: UndoneFiles,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]

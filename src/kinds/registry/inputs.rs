@@ -22,6 +22,8 @@ pub struct Inputs {
     pub(crate) is_restoring: bool,
     /// Whether a requested change is made during a hold, and so is to repair nothing else.
     pub(crate) is_held: bool,
+    /// The version of the object itself.
+    pub(crate) version: Option<Version>,
     pub(crate) grants: GrantCheck,
 }
 
@@ -92,11 +94,11 @@ impl Inputs {
         Self { is_moving, ..self }
     }
 
-    /// The same inputs, which note whether the object has an open request to restore a backup.
+    /// The same inputs, which note the version of the object, and whether it has an open request to restore a backup.
     #[doc(hidden)]
     #[must_use]
     pub fn restoring(self, object: &Object) -> Self {
-        Self { is_restoring: crate::backups::BackupRestore::is_open(object), ..self }
+        Self { is_restoring: crate::backups::BackupRestore::is_open(object), version: Some(object.version()), ..self }
     }
 
     /// The same inputs, for a change that is made during a hold.

@@ -78,7 +78,7 @@ pub struct LentLink {
 /// Where all containers are kept.
 pub fn home(state: &Path) -> PathBuf {
     let spelled = state.canonicalize().or_else(|_| std::path::absolute(state));
-    spelled.unwrap_or_else(|_| state.to_owned()).join("containers")
+    spelled.unwrap_or_else(|_| state.to_owned()).join(crate::files::CONTAINERS)
 }
 
 /// Every container that anything is kept of.

@@ -10,7 +10,8 @@ use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags, mkdirat, open, openat, re
 use super::place::VolumePaths;
 use crate::Doing;
 use crate::background::in_background;
-use seedbed_host::{HostFuture, MetadataFile, MetadataFiles, StepContext, VolumeId};
+use crate::files::CONTAINERS;
+use seedbed_host::{HostError, HostFuture, MetadataFile, MetadataFiles, StepContext, VolumeId};
 
 const NO_LINK: OFlags = OFlags::NOFOLLOW.union(OFlags::CLOEXEC);
 
@@ -23,6 +24,11 @@ impl LinuxMetadata {
     /// Those in the pools below `state_dir`.
     pub fn new(state_dir: &Path) -> Self {
         Self { state: state_dir.to_owned() }
+    }
+
+    fn place(&self, root: &VolumeId, file: &MetadataFile) -> Result<PathBuf, HostError> {
+        let volume = VolumePaths::of(&self.state, root)?.volume();
+        Ok(if *file == MetadataFile::carried_files() { self.state.join(CONTAINERS).join(&root.name) } else { volume })
     }
 }
 
@@ -86,14 +92,14 @@ fn if_there<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 impl MetadataFiles for LinuxMetadata {
     fn read<'a>(&'a self, root: &'a VolumeId, file: &'a MetadataFile) -> HostFuture<'a, Option<Vec<u8>>> {
         Box::pin(async move {
-            let volume = VolumePaths::of(&self.state, root)?.volume();
+            let volume = self.place(root, file)?;
             if_there(read(&volume, file)).doing("read", &volume.join(file.to_string()))
         })
     }
 
     fn write<'a>(&'a self, root: &'a VolumeId, file: &'a MetadataFile, bytes: Option<&'a [u8]>) -> HostFuture<'a, ()> {
         Box::pin(async move {
-            let volume = VolumePaths::of(&self.state, root)?.volume();
+            let volume = self.place(root, file)?;
             let (at, file, bytes) = (volume.join(file.to_string()), file.clone(), bytes.map(<[u8]>::to_vec));
             let change = move |_: &_| match bytes {
                 Some(bytes) => write(&volume, &file, &bytes).doing("write", &at),

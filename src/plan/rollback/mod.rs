@@ -1,6 +1,7 @@
 //! The history of applies, and plans that revert them.
 
 pub mod applied_changes;
+mod changed_paths;
 pub mod commit_confirm;
 mod follow_data;
 pub mod hand_edits;
@@ -15,4 +16,5 @@ mod suspension;
 pub mod three_way;
 pub mod trial;
 pub mod undo;
+pub(crate) mod undone_files;
 pub mod witnesses;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::changed_paths::changed_between;
 use super::history::renames;
 use crate::context::AddedEntry;
 use crate::export::declare;
@@ -22,12 +23,16 @@ pub struct PriorState {
     pub(super) earlier_keys: BTreeMap<Key, Key>,
     /// What the applies are known to have added to each object.
     pub(crate) added: BTreeMap<Key, Vec<AddedEntry>>,
+    /// The paths that all but the last apply of each instance have changed.
+    pub(super) paths: Vec<(DataId, String)>,
 }
 
 impl PriorState {
     /// The state before all of these applies, which are in chronological order.
     pub fn before(applies: impl IntoIterator<Item = PriorObjects>) -> Self {
-        let Self { mut objects, mut earlier_keys, added } = Self::default();
+        let Self { mut objects, mut earlier_keys, added, .. } = Self::default();
+        let applies = Vec::from_iter(applies);
+        let paths = changed_between(&applies);
         for apply in applies {
             for (earlier, new) in renames(&apply) {
                 let first = earlier_keys.remove(&earlier).unwrap_or(earlier);
@@ -40,7 +45,7 @@ impl PriorState {
                 objects.entry(key).or_insert(object);
             }
         }
-        Self { objects, earlier_keys, added }
+        Self { objects, earlier_keys, added, paths }
     }
 
     /// The previous object, or `Some(None)` when it did not exist; `None` when none of the applies changed it.
@@ -91,6 +96,7 @@ impl PriorState {
             objects: some.map(|(key, object)| (key.clone(), object.clone())).collect_map(),
             earlier_keys: self.earlier_keys.clone(),
             added: self.added.clone(),
+            paths: self.paths.clone(),
         }
     }
 

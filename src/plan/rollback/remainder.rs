@@ -9,7 +9,7 @@ use crate::kept::{MovedPath, roots};
 use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::data::{KeptStage, holds_data};
+use seedbed_kinds::data::{DataId, KeptStage, holds_data};
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::power;
 use seedbed_kinds::records::confirmation::RemainingChange;
@@ -27,13 +27,14 @@ pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterSt
     let with_action = |action| {
         plan.changes.iter().filter(move |it| it.action == action && it.kept_data().is_none()).map(|it| &it.key)
     };
-    let empty =
-        with_action(Action::Create).filter(|key| past.object(key).flatten().is_some_and(holds_data)).map(|key| {
-            RemainingChange {
-                key: key.clone(),
-                why: "it was deleted with its data, and is created again without it".into(),
-            }
-        });
+    let recreated = with_action(Action::Create).filter_map(|key| past.object(key)?).filter(|was| holds_data(was));
+    let empty = recreated.map(|was| {
+        let mut why = "it was deleted with its data, and is created again without it".to_owned();
+        if past.paths.iter().any(|(id, _)| DataId::of(was).as_ref() == Some(id)) {
+            why += "; what its files have replaced on volumes is not restored";
+        }
+        RemainingChange { key: was.key.clone(), why }
+    });
     let stays = |pool: &Key| {
         past.is_created_since(pool) && state.get(pool).is_some() && with_action(Action::Delete).all(|key| key != pool)
     };
@@ -67,7 +68,7 @@ fn files_on_volumes(plan: &Plan, hosts: HostedBy, state: &ClusterState) -> Vec<R
         };
         Some(RemainingChange {
             key: instance,
-            why: format!("its detached volume keeps the declared text at {path}{until}"),
+            why: format!("its detached volume may keep the declared text at {path}{until}"),
         })
     };
     plan.moved_paths(state).into_iter().filter(|it| it.is_left_behind).filter_map(remaining).collect()

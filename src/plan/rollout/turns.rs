@@ -4,7 +4,7 @@
 //! and ends it when the instance is ready. A failure keeps its turn, and so stops the later waves.
 
 use data_encoding::HEXLOWER;
-use seedbed_kinds::instance::service::{FILES, HEALTH, file_history, files};
+use seedbed_kinds::instance::service::{FILES, HEALTH, files};
 use seedbed_kinds::instance::{
     Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, power,
 };
@@ -103,17 +103,6 @@ pub(crate) fn arrange(
         }
     }
     findings.all.extend(assign_waves(input, changes).err().map(|error| *error));
-}
-
-/// Tells the members which changes of files are a rollback.
-pub(crate) fn mark_undone_files(input: &PlanInput<'_>, changes: &mut [(PlannedChange, Change)], is_rollback: bool) {
-    for (_, change) in changes.iter_mut().filter(|_| input.hosts == HostedBy::Seedbed) {
-        if let Change::Put(put) = change
-            && let Some(stored) = input.state.get(&put.key)
-        {
-            file_history::mark_undone(&stored.spec, &mut put.spec, is_rollback);
-        }
-    }
 }
 
 /// Gives a running instance a turn for another health check, and for a change of its files if a command or a health check can tell that it has failed.

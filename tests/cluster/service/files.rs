@@ -1,6 +1,7 @@
 //! Declared files: when they are written, what a plan shows, and their commands.
 
 use super::{pull, with_image};
+use crate::chaos::SplitMix;
 use crate::interplay::{apply, submit};
 
 fn site(files: &str) -> String {
@@ -104,6 +105,121 @@ fn a_rollback_restores_what_each_path_held() {
 }
 
 #[test]
+fn a_rollback_to_any_revision_restores_the_files_of_that_revision() {
+    const DECLARATIONS: [&str; 6] = [
+        "content: a",
+        "content: b",
+        "secret: c",
+        "content: b, delete: allow",
+        "content: a, apply: if-not-present",
+        "content: d, apply: if-not-present, delete: allow",
+    ];
+    with_image(|lab| {
+        let all = "for n in $(seq 0 11); do echo $n=$(seedbed file pull web/$n - 2>/dev/null); done";
+        let (mut rng, first) = (SplitMix(67), apply(lab, &site(""), &[]));
+        lab.sh(
+            0,
+            "printf mine >0; printf a >1; for n in $(seq 0 7); do seedbed file push $((n % 2)) web/$n; done",
+            &[],
+        );
+        let (mut revisions, mut story) = (vec![(first, lab.sh(0, all, &[]))], String::new());
+        for round in 0..10 {
+            let declare = |n| DECLARATIONS.get(rng.below(9)).map(|it| format!("/{n}: {{{it}}}"));
+            let files = Vec::from_iter((0..12).filter_map(declare)).join(", ");
+            let back = apply(lab, &site(&files), &[]);
+            story += &format!("{files} ({back})\n");
+            revisions.push((back, lab.sh(0, all, &[])));
+            for _ in 0..round % 3 {
+                let (back, held) = &revisions[rng.below(revisions.len())];
+                story += &lab.sh(0, back, &[]);
+                assert_eq!(lab.sh(0, all, &[]), *held, "{story}");
+            }
+        }
+    });
+}
+
+#[test]
+fn a_rollback_restores_a_file_that_is_no_longer_declared_unless_the_instance_has_changed_it() {
+    with_image(|lab| {
+        let back = apply(lab, &site(""), &[]);
+        let push = |text: &str, paths: &str| {
+            lab.sh(0, &format!("printf {text} >own; for to in {paths}; do seedbed file push own web/$to; done"), &[])
+        };
+        push("mine", "a b c");
+        apply(lab, &site("/a: {content: x}, /b: {content: x}, /c: {content: x}"), &[]);
+        apply(lab, &site(""), &[]);
+        push("newer", "b c");
+        apply(lab, &site("/c: {content: x}"), &[]);
+        apply(lab, &site(""), &[]);
+        lab.sh(0, &back, &["files./a", "earlier content"]);
+        assert_eq!(["web/a", "web/b", "web/c"].map(|it| pull(lab, it)), ["mine", "newer", "newer"]);
+        lab.sh(0, &back, &["nothing to change"]);
+        lab.sh(0, "seedbed rollback", &[]);
+        assert_eq!(["web/a", "web/b", "web/c"].map(|it| pull(lab, it)), ["x", "newer", "x"]);
+    });
+}
+
+#[test]
+fn a_rollback_keeps_a_text_of_the_instance_that_was_declared_later() {
+    with_image(|lab| {
+        let back = apply(lab, &site(""), &[]);
+        apply(lab, &site("/a: {content: seed, apply: if-not-present}"), &[]);
+        lab.sh(0, "printf mine >own; chmod 644 own; seedbed file push own web/a", &[]);
+        apply(lab, &site("/a: {content: mine}"), &[]);
+        apply(lab, &site("/a: {content: other}"), &[]);
+        lab.sh(0, &back, &[]);
+        assert_eq!(pull(lab, "web/a"), "mine");
+    });
+}
+
+#[test]
+fn an_adopted_secret_is_not_called_rolled_back_once_it_has_changed() {
+    with_image(|lab| {
+        let back = apply(lab, &site(""), &[]);
+        lab.sh(0, "printf hush-1 >own; chmod 600 own; for to in a b; do seedbed file push own web/$to; done", &[]);
+        apply(lab, &site("/a: {secret: hush-1}"), &[]);
+        lab.sh(0, &back, &[]);
+        apply(lab, &site("/b: {secret: hush-1}"), &[]);
+        apply(lab, &site("/b: {secret: hush-2}"), &[]);
+        lab.sh(4, &back, &["roll back /b", "was not saved"]);
+    });
+}
+
+#[test]
+fn the_first_file_of_a_renamed_instance_runs_its_command() {
+    with_image(|lab| {
+        apply(lab, &site(""), &[]);
+        let renamed = site("/a: {content: a, on_change: ['false']}").replace("web,", "www, renamed_from: web,");
+        submit(lab, (1, "apply --rollback 3s"), &renamed, &["was rolled back"]);
+        lab.until("seedbed status instance/web && ! seedbed file pull web/a -");
+    });
+}
+
+#[test]
+fn a_rollback_says_that_the_saved_files_were_deleted_with_their_instance() {
+    with_image(|lab| {
+        let back = apply(lab, &site(""), &[]);
+        for files in ["/a: {content: a}", ""] {
+            apply(lab, &site(files), &[]);
+        }
+        lab.sh(0, &format!("seedbed delete web --force; {back}"), &["replaced on volumes is not restored"]);
+    });
+}
+
+#[test]
+fn a_rollback_over_too_many_ended_declarations_names_the_limit() {
+    with_image(|lab| {
+        let back = apply(lab, &site(""), &[]);
+        let many = Vec::from_iter((0..100).map(|n| format!("/{n}: {{content: x}}"))).join(", ");
+        for files in ["/oldest: {content: x}", &many, ""] {
+            apply(lab, &site(files), &[]);
+        }
+        lab.sh(0, &back, &["only the latest 100 are restored"]);
+        lab.sh(1, "seedbed file pull web/0 - || seedbed file pull web/99 -", &[]);
+    });
+}
+
+#[test]
 fn a_file_that_was_too_large_to_save_is_not_called_rolled_back() {
     with_image(|lab| {
         let back = apply(lab, &site("/a: {content: a}"), &[]);
@@ -193,6 +309,6 @@ fn a_rollback_names_a_new_file_on_a_volume_that_it_detaches_from_a_stopped_insta
         let disk = "devices: {home: {type: disk, pool: data, source: home, path: /srv}}, files:";
         apply(lab, &site("/srv/b: {content: b}").replace("files:", disk), &[]);
         lab.sh(0, "seedbed hold instance/web --for 1h --reason repair", &[]);
-        lab.sh(0, &format!("seedbed stop web; {back}"), &["keeps the declared text at /srv/b until"]);
+        lab.sh(0, &format!("seedbed stop web; {back}"), &["may keep the declared text at /srv/b until"]);
     });
 }

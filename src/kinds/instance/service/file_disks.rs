@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use seedbed_host::HostError;
 use seedbed_model::{Config, ReasonCode};
 
-use super::file_history::{PathHistory, SAVED_BYTES_MAX, SavedContent};
+use super::file_history::{PathHistory, SAVED_BYTES_MAX, SavedContent, trim};
 use super::file_record::SyncRecord;
 use super::files::{DeclaredFile, disk_of};
 use super::guest::Guest;
@@ -32,12 +32,13 @@ pub(super) async fn follow(
     }
     let found = guest.read(path, SAVED_BYTES_MAX).await?;
     // A file that was changed meanwhile is newer than the saved one.
-    let waiting = waiting.filter(|it| it.has_declared(found.as_ref()));
+    let waiting = waiting.filter(|it| it.is_unchanged(found.as_ref()));
     if let Some(left) = left {
-        let is_foreign = waiting.is_none() && found != Some(SavedContent::Absent) && !left.has_declared(found.as_ref());
+        let is_foreign = found != Some(SavedContent::Absent)
+            && !waiting.iter().chain([&left]).any(|it| it.has_declared(found.as_ref()));
         let is_replaced = file.is_some_and(|it| !it.is_written_once() && SavedContent::declared(it) != found);
         // A rollback restores only the paths whose declarations it changes.
-        if is_foreign && is_replaced && !disk.is_empty() && guest.is_on_trial() {
+        if left.is_declared() && is_foreign && is_replaced && !disk.is_empty() && guest.is_on_trial() {
             return Err(not_restorable(path, NEW_DISK));
         }
         all.insert(path.to_owned(), left.clone().on(disk.to_owned()));
@@ -65,6 +66,14 @@ impl SyncRecord {
         next.record.deletable.clone_from(&self.record.deletable);
         next.record.deletable.retain(|path, _| !disk_of(path, devices).is_empty());
         next
+    }
+
+    /// [That record](Self::for_next_root), together with the one that the next root has brought.
+    pub(super) fn carried_into(self, own: Option<Self>) -> Self {
+        let Some(mut own) = own else { return self };
+        own.history.extend(self.history);
+        trim(&mut own.history);
+        own
     }
 
     /// The histories with a content that was saved from another disk than the root.

@@ -1,46 +1,31 @@
 //! What the declared paths of an instance held before, so that a rollback restores the files and not only their declarations. Pure.
 //!
-//! A member cannot tell a rollback from an edit, so the planner lists the paths in [`UNDONE_FILES`].
+//! A member saves what it replaces under the version of the instance. The planner lists the paths of a rollback in [`UNDONE_FILES`],
+//! each with the version that it returns to.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use data_encoding::{BASE64, HEXLOWER};
-use seedbed_model::Spec;
+use seedbed_model::{Version, json_len};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::files::{self, DeclaredFile};
+use super::files::DeclaredFile;
 
-/// The field of a spec with the paths whose declarations were last changed by a rollback.
+/// The field of a spec with its [`UndoneFiles`].
 pub const UNDONE_FILES: &str = "undone_files";
 /// The size of all saved files of an instance.
 pub const SAVED_BYTES_MAX: usize = 512 << 10;
+/// The number of saved contents of one path.
+pub const SAVED_VERSIONS_MAX: usize = 16;
+/// The number of paths that keep their saved contents although they are no longer declared.
+pub const ENDED_PATHS_MAX: usize = 100;
+/// The share of the histories in the size of a stored record.
+const HISTORIES_BYTES_MAX: usize = 800 << 10;
 
-/// Updates [`UNDONE_FILES`] in the `next` spec of an instance.
-pub fn mark_undone(stored: &Spec, next: &mut Spec, is_rollback: bool) {
-    let (old, new) = (files::of(stored), files::of(next));
-    let changed = old.keys().chain(new.keys()).filter(|path| old.get(*path) != new.get(*path)).cloned().collect();
-    let marked: BTreeSet<String> =
-        next.0.remove(UNDONE_FILES).and_then(|it| BTreeSet::deserialize(&it).ok()).unwrap_or_default();
-    let marked = if is_rollback { &marked | &changed } else { &marked - &changed };
-    next.0.extend((!marked.is_empty()).then(|| (UNDONE_FILES.to_owned(), marked.into_iter().collect())));
-}
-
-/// How far a declaration decides what is at a path.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum FileControl {
-    #[default]
-    Undeclared,
-    IfNotPresent,
-    Override,
-}
-
-impl FileControl {
-    fn of(file: Option<&DeclaredFile>) -> Self {
-        file.map_or(Self::Undeclared, |it| if it.is_written_once() { Self::IfNotPresent } else { Self::Override })
-    }
-}
+/// The paths that were last changed by a rollback, each with the version of the instance that it returns to.
+pub type UndoneFiles = BTreeMap<String, Version>;
 
 /// What a path holds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +44,8 @@ pub enum SavedContent {
     Symlink(String),
     /// A file beyond the limit of the reader.
     TooLarge,
+    /// The digest of a file that had the text of its secret declaration already. Exports have the saved files, so that text is not saved.
+    Secret(String),
 }
 
 impl SavedContent {
@@ -67,33 +54,47 @@ impl SavedContent {
         if bytes.len() > bytes_max { Self::TooLarge } else { Self::File { attributes, base64: BASE64.encode(bytes) } }
     }
 
+    pub(super) fn matches(&self, found: Option<&Self>) -> bool {
+        found == Some(self) || *self == Self::Secret(digest(found))
+    }
+
     /// What a declaration puts at its path; `None` for a secret that an export has left out.
     pub fn declared(file: &DeclaredFile) -> Option<Self> {
         Some(Self::File { attributes: file.attributes(), base64: BASE64.encode(file.text()?.as_bytes()) })
     }
 }
 
+/// What a path held until a version of its instance.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct SavedVersion {
+    until: Version,
+    content: SavedContent,
+    /// Whether a declaration has found its own text. On a shared volume, another instance may then have the original.
+    was_adopted: bool,
+}
+
 /// What is known of one path.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct PathHistory {
-    /// These three are of the declaration that was last carried out.
-    control: FileControl,
+    /// Whether a declaration decides what is at the path. Otherwise the programs of the instance do.
+    is_enforced: bool,
+    /// The digest of the declaration that was last carried out; empty once that has ended.
     digest: String,
+    /// The digests of the latest contents that declarations and rollbacks have put there, or have begun to.
+    written: Vec<String>,
+    /// Whether the last declaration, or its end, has handed such a content over to the instance.
+    is_handed_over: bool,
     on_change: Vec<String>,
-    /// The content that a declaration has displaced, by the control that it had been under.
-    saved: Vec<(FileControl, SavedContent)>,
+    /// The oldest first.
+    saved: Vec<SavedVersion>,
+    /// The entry of [`UNDONE_FILES`] that was carried out.
+    restored: Option<Version>,
     /// The disk that has the path; empty for the root.
     pub disk: String,
 }
 
 impl PathHistory {
-    /// Whether the present content has to be saved before it is replaced for this declaration, or deleted without one.
-    pub fn must_save(&self, file: Option<&DeclaredFile>) -> bool {
-        ![FileControl::Override, FileControl::of(file)].contains(&self.control)
-            && self.saved_under(self.control).is_none()
-    }
-
     /// The history of a path that is on this disk now. What was saved from another one must not be written here.
     pub fn on(self, disk: String) -> Self {
         if disk == self.disk { self } else { Self { disk, saved: Vec::new(), ..self } }
@@ -103,36 +104,78 @@ impl PathHistory {
         !self.saved.is_empty()
     }
 
-    pub fn save(&mut self, content: SavedContent) {
-        // A declaration has this text, which may be secret.
-        let content = if self.has_declared(Some(&content)) { SavedContent::Absent } else { content };
-        self.saved.push((self.control, content));
+    pub fn is_declared(&self) -> bool {
+        !self.digest.is_empty()
+    }
+
+    /// Whether the end of its declaration has been carried out.
+    pub fn has_ended(&self) -> bool {
+        self.is_handed_over && !self.is_declared()
+    }
+
+    /// Whether the present content has to be saved before a write, or before this declaration is enforced.
+    pub fn must_save(&self, file: Option<&DeclaredFile>, writes: bool) -> bool {
+        !self.is_enforced && (writes || is_enforced(file))
+    }
+
+    pub fn save(&mut self, mut content: SavedContent, file: Option<&DeclaredFile>, until: Version) {
+        let was_adopted = is_enforced(file) && file.and_then(SavedContent::declared).as_ref() == Some(&content);
+        if !self.is_unchanged(Some(&content)) {
+            // No rollback undoes what programs have written into a file that was theirs.
+            self.saved.clear();
+            if was_adopted && file.is_some_and(|it| it.secret.is_some()) {
+                content = SavedContent::Secret(digest(Some(&content)));
+            }
+        } else if self.is_handed_over && self.has_declared(Some(&content)) {
+            // It was written once from a declaration, which may be secret, and from which a rollback writes it again.
+            content = SavedContent::Absent;
+        }
+        let was_adopted = self.saved.pop_if(|it| it.content == content).is_none_or(|it| it.was_adopted) && was_adopted;
+        self.saved.push(SavedVersion { until, content, was_adopted });
+        if self.saved.len() > SAVED_VERSIONS_MAX + 1 {
+            self.saved.remove(0);
+            self.saved[0].content = SavedContent::TooLarge;
+        }
+        (self.is_enforced, self.restored) = (is_enforced(file), None);
+    }
+
+    /// Notes that the path gets this content.
+    pub fn note_write(&mut self, content: &SavedContent) {
+        if *content != SavedContent::TooLarge {
+            let digest = digest(Some(content));
+            self.written.retain(|it| *it != digest);
+            self.written.insert(0, digest);
+            self.written.truncate(SAVED_VERSIONS_MAX);
+        }
     }
 
     /// Whether the last content was too large to be saved.
     pub fn is_incomplete(&self) -> bool {
-        self.saved.last().is_some_and(|(_, it)| *it == SavedContent::TooLarge)
+        self.saved.last().is_some_and(|it| it.content == SavedContent::TooLarge)
     }
 
-    /// The content that a rollback to this declaration restores.
-    pub fn to_restore(&self, file: Option<&DeclaredFile>) -> Option<SavedContent> {
-        let saved = match (self.control, file) {
-            (FileControl::Override, None) => &self.saved.last()?.1,
-            _ => self.saved_under(FileControl::of(file))?,
+    /// The content that a rollback to this declaration and version has yet to restore, and whether it also replaces a changed file.
+    pub fn to_restore(&self, file: Option<&DeclaredFile>, version: Option<Version>) -> Option<(SavedContent, bool)> {
+        let version = version.filter(|_| self.restored != version && !is_enforced(file))?;
+        // An instance that was stopped has not carried out every version.
+        let saved =
+            self.saved.iter().find(|it| it.until > version).or(self.saved.last().filter(|_| self.is_enforced))?;
+        let content = match (file, &saved.content) {
+            (Some(file), SavedContent::Absent) => SavedContent::declared(file)?,
+            (_, content) => content.clone(),
         };
-        file.filter(|_| *saved == SavedContent::Absent).map_or_else(|| Some(saved.clone()), SavedContent::declared)
+        Some((content, self.is_enforced && (self.disk.is_empty() || !saved.was_adopted)))
     }
 
-    /// Whether the programs of the instance have written what is `found`, while no declaration enforced the path.
-    pub fn is_of_instance(&self, found: Option<&SavedContent>) -> bool {
-        match self.control {
-            FileControl::IfNotPresent => !self.has_declared(found),
-            // With such an entry, an interrupted attempt has written it.
-            FileControl::Undeclared => {
-                found != Some(&SavedContent::Absent) && self.saved_under(FileControl::Undeclared).is_none()
-            }
-            FileControl::Override => false,
-        }
+    /// Whether a path on a disk is to have another content. An instance that shares the disk may have written that already.
+    pub fn changes_on_disk(&self, file: Option<&DeclaredFile>, version: Option<Version>) -> bool {
+        let is_redeclared = || is_enforced(file) && !self.has_declared(file.and_then(SavedContent::declared).as_ref());
+        !self.disk.is_empty() && (is_redeclared() || self.to_restore(file, version).is_some())
+    }
+
+    /// Whether nobody else has written what is `found`.
+    pub fn is_unchanged(&self, found: Option<&SavedContent>) -> bool {
+        self.written.contains(&digest(found))
     }
 
     /// Whether the last declaration had this content.
@@ -145,31 +188,43 @@ impl PathHistory {
         (!self.on_change.is_empty() && file.is_none_or(|it| it.on_change.is_empty())).then(|| self.on_change.clone())
     }
 
-    /// The history once a declaration is carried out; `None` if nothing is left to know.
-    pub fn after(&self, file: Option<&DeclaredFile>) -> Option<Self> {
-        let mut next = Self { control: FileControl::of(file), disk: self.disk.clone(), ..Self::default() };
-        next.saved.extend(self.saved.iter().filter(|(control, _)| *control != next.control).cloned());
-        if let Some(file) = file {
-            next.digest = digest(SavedContent::declared(file).as_ref());
-            next.on_change.clone_from(&file.on_change);
-        }
-        (file.is_some() || self.control != FileControl::Override && !next.saved.is_empty()).then_some(next)
+    /// The history once a declaration and the rollback to a version are carried out; `None` if nothing is left to know.
+    pub fn after(mut self, file: Option<&DeclaredFile>, restored: Option<Version>, has_written: bool) -> Option<Self> {
+        let content = file.and_then(SavedContent::declared);
+        let declared = file.map(|_| digest(content.as_ref())).unwrap_or_default();
+        let is_ours = has_written || self.is_enforced || self.is_handed_over && self.digest == declared;
+        (self.is_enforced, self.digest) = (is_enforced(file), declared);
+        self.is_handed_over = is_ours && !self.is_enforced;
+        content.iter().filter(|_| is_enforced(file)).for_each(|it| self.note_write(it));
+        file.into_iter().for_each(|it| self.on_change.clone_from(&it.on_change));
+        (file.is_some() || self.has_saved()).then_some(Self { restored, ..self })
     }
 
-    fn saved_under(&self, control: FileControl) -> Option<&SavedContent> {
-        self.saved.iter().find(|(under, _)| *under == control).map(|(_, content)| content)
+    fn last_saved(&self) -> Option<Version> {
+        self.saved.last().map(|it| it.until)
     }
 }
 
-/// Gives up saved files until all fit. Those of the `latest` paths stay if any can.
-pub(super) fn trim(all: &mut BTreeMap<String, PathHistory>, latest: &BTreeSet<String>) {
-    let (mut histories, mut room) = (Vec::from_iter(all), SAVED_BYTES_MAX.div_ceil(3) * 4);
-    histories.sort_by_key(|(path, _)| !latest.contains(*path));
-    for (_, content) in histories.into_iter().flat_map(|(_, it)| it.saved.iter_mut().rev()) {
-        let SavedContent::File { base64, .. } = content else { continue };
-        match room.checked_sub(base64.len()) {
+fn is_enforced(file: Option<&DeclaredFile>) -> bool {
+    file.is_some_and(|it| !it.is_written_once())
+}
+
+/// Gives up saved files until all fit, the oldest first.
+pub(super) fn trim(all: &mut BTreeMap<String, PathHistory>) {
+    let is_undeclared = |it: &PathHistory| !it.is_declared() && !it.is_enforced;
+    for _ in ENDED_PATHS_MAX..all.values().filter(|it| is_undeclared(it)).count() {
+        let oldest = all.iter().filter(|(_, it)| is_undeclared(it)).min_by_key(|(_, it)| it.last_saved());
+        oldest.map(|(path, _)| path.clone()).and_then(|path| all.remove(&path));
+    }
+    let size = |it: &SavedVersion| if let SavedContent::File { base64, .. } = &it.content { base64.len() } else { 0 };
+    let overhead = json_len(all) - all.values().flat_map(|it| &it.saved).map(size).sum::<usize>();
+    let mut room = HISTORIES_BYTES_MAX.saturating_sub(overhead).min(SAVED_BYTES_MAX.div_ceil(3) * 4);
+    let mut saved = Vec::from_iter(all.values_mut().flat_map(|it| &mut it.saved));
+    saved.sort_by_key(|it| Reverse(it.until));
+    for it in saved {
+        match room.checked_sub(size(it)) {
             Some(left) => room = left,
-            None => *content = SavedContent::TooLarge,
+            None => it.content = SavedContent::TooLarge,
         }
     }
 }

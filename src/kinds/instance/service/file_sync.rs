@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use seedbed_model::Config;
+use seedbed_model::{Config, Version};
 
 use tokio::time::{sleep, timeout};
 
 use super::file_disks::{self, not_restorable};
-use super::file_history::{PathHistory, SAVED_BYTES_MAX, SavedContent, trim};
+use super::file_history::{PathHistory, SAVED_BYTES_MAX, SavedContent, UndoneFiles, trim};
 use super::file_record::SyncRecord;
 use super::files::{DeclaredFile, disk_of};
 use super::guest::Guest;
@@ -42,8 +42,8 @@ pub struct FileSync<'a> {
     pub files: &'a BTreeMap<String, DeclaredFile>,
     /// Its devices, with those of its profiles.
     pub devices: BTreeMap<String, Config>,
-    /// The paths that a rollback restores from the record; `None` if the record saves no files.
-    pub undone: Option<&'a BTreeSet<String>>,
+    /// The paths that a rollback restores from the record, and the version of the instance; `None` if the record saves no files.
+    pub undone: Option<(&'a UndoneFiles, Version)>,
     /// Whether changes by hand stay.
     pub is_held: bool,
 }
@@ -100,19 +100,50 @@ impl FileSync<'_> {
         self.write(Some(stored), self.work(Some(stored), &[]).await?).await
     }
 
-    /// Rolls back the paths on the disks of the running container, which is about to stop or to get other devices.
+    /// Rolls back the paths on the disks of the running container, which is about to stop or to get other devices. Fails only for a
+    /// disk that leaves its path: the others are tried again with all files.
     pub(super) async fn restore_disks(&self, mut record: SyncRecord) -> Result<(), HostError> {
-        for (path, history) in record.on_disks().into_iter().filter(|(path, _)| self.is_undone(path)) {
-            let file = self.files.get(&path);
-            let Some(saved) = history.to_restore(file).filter(|it| *it != SavedContent::TooLarge) else { continue };
-            if history.has_declared(self.guest.read(&path, SAVED_BYTES_MAX).await?.as_ref()) {
-                record.undone_commands.extend(history.orphaned_command(file));
-                record.record = record.record.before_writing(self.files, std::slice::from_ref(&path));
-                self.guest.save(&record).await?;
-                self.guest.write(&path, &saved).await?;
-            }
+        let mut outcome = Ok(());
+        for (path, history) in record.on_disks() {
+            let leaves = history.disk != disk_of(&path, &self.devices);
+            let restored = self.restore(&path, history, &mut record).await;
+            outcome = outcome.and(if leaves { restored } else { Ok(()) });
         }
-        Ok(())
+        outcome
+    }
+
+    async fn restore(&self, path: &str, mut history: PathHistory, record: &mut SyncRecord) -> Result<(), HostError> {
+        let (file, version) = (self.files.get(path), self.returns_to(path));
+        let Some((saved, _)) = history.to_restore(file, version) else { return Ok(()) };
+        let found = self.guest.read(path, SAVED_BYTES_MAX).await?;
+        // With another content, its disk may have left already.
+        if saved.matches(found.as_ref()) || !history.is_unchanged(found.as_ref()) {
+            return Ok(());
+        }
+        record.undone_commands.extend(history.orphaned_command(file));
+        record.record = record.record.before_writing(self.files, &[path.to_owned()]);
+        self.guest.save(record).await?;
+        self.prepare(path, &mut history, Some(&saved)).await?;
+        self.guest.write(path, &saved).await?;
+        record.history.extend(history.after(file, version, true).map(|it| (path.to_owned(), it)));
+        trim(&mut record.history);
+        self.guest.save(record).await
+    }
+
+    /// Updates the history of a path before it gets the `next` content, if any. Returns whether the present one was saved.
+    async fn prepare(
+        &self,
+        path: &str,
+        history: &mut PathHistory,
+        next: Option<&SavedContent>,
+    ) -> Result<bool, HostError> {
+        let file = self.files.get(path);
+        let version = self.undone.map(|(_, version)| version).filter(|_| history.must_save(file, next.is_some()));
+        if let Some(version) = version {
+            self.guest.read(path, SAVED_BYTES_MAX).await?.into_iter().for_each(|it| history.save(it, file, version));
+        }
+        next.into_iter().for_each(|it| history.note_write(it));
+        Ok(version.is_some())
     }
 
     /// Runs the commands that are due, and returns the first that fails, with its path. If the instance `is_checked`, its programs then
@@ -144,12 +175,19 @@ impl FileSync<'_> {
     }
 
     fn is_undone(&self, path: &str) -> bool {
-        self.undone.is_some_and(|all| all.contains(path))
+        self.returns_to(path).is_some()
+    }
+
+    fn returns_to(&self, path: &str) -> Option<Version> {
+        self.undone?.0.get(path).copied()
     }
 
     /// That of the guest, if a path in `/run` is to be written.
     async fn sign_of_run(&self) -> Option<&'static str> {
-        self.files.keys().chain(self.undone.into_iter().flatten()).find(|path| is_below(path, &RUN))?;
+        self.files
+            .keys()
+            .chain(self.undone.iter().flat_map(|(all, _)| all.keys()))
+            .find(|path| is_below(path, &RUN))?;
         self.guest.sign_of_run().await
     }
 
@@ -166,32 +204,32 @@ impl FileSync<'_> {
             file_disks::follow(self.guest, &mut before.history, (path, files.get(path)), &disk).await?;
         }
         let (mut writes, mut next) = (BTreeMap::new(), before.history.clone());
-        let mut saved = BTreeSet::new();
+        let (mut saved, mut changed) = (Vec::new(), Vec::new());
         for path in paths {
             let disk = disk_of(&path, &self.devices);
-            let (file, mut history) = (files.get(&path), next.remove(&path).unwrap_or_default().on(disk.clone()));
+            let (file, mut history) = (files.get(&path), next.remove(&path).unwrap_or_default().on(disk));
             let content = self.wanted(&path, &history, before.record.deletable.contains_key(&path)).await?;
-            // A text that is there already may be replaced by a later declaration. On a volume, a sibling may have just written it.
-            let is_taken_over = disk.is_empty() && file.is_some_and(|it| it.content.is_some() && !it.is_written_once());
-            if (content.is_some() || is_taken_over) && history.must_save(file) && self.undone.is_some() {
-                self.guest.read(&path, SAVED_BYTES_MAX).await?.into_iter().for_each(|it| history.save(it));
-                before.history.insert(path.clone(), history.clone());
-                saved.insert(path.clone());
+            if content.is_some() || self.undone.is_some() && history.changes_on_disk(file, self.returns_to(&path)) {
+                before.undone_commands.extend(history.orphaned_command(file).filter(|_| self.is_undone(&path)));
+                changed.push(path.clone());
             }
-            let is_undone = content.is_some() && self.is_undone(&path);
-            before.undone_commands.extend(history.orphaned_command(file).filter(|_| is_undone));
-            next.extend(history.after(file).map(|it| (path.clone(), it)));
+            let has_saved = self.prepare(&path, &mut history, content.as_ref()).await?;
+            if content.is_some() && self.undone.is_some() {
+                before.history.insert(path.clone(), history.clone());
+                saved.extend(has_saved.then(|| path.clone()));
+            }
+            let after = history.after(file, self.returns_to(&path), content.is_some());
+            next.extend(after.map(|it| (path.clone(), it)));
             writes.extend(content.map(|it| (path, it)));
         }
-        [&mut before.history, &mut next].into_iter().for_each(|all| trim(all, &saved));
-        if let Some(path) =
-            saved.iter().find(|path| writes.contains_key(*path) && before.history[*path].is_incomplete())
+        [&mut before.history, &mut next].into_iter().for_each(trim);
+        if let Some(path) = saved.iter().find(|path| before.history.get(*path).is_some_and(PathHistory::is_incomplete))
             && stored.is_some_and(|it| !it.is_new)
             && self.guest.is_on_trial()
         {
             return Err(not_restorable(path, &format!("an instance saves at most {} KiB", SAVED_BYTES_MAX >> 10)));
         }
-        before.record = before.record.before_writing(files, &Vec::from_iter(writes.keys().cloned()));
+        before.record = before.record.before_writing(files, &changed);
         Ok(FileWork { writes, after: SyncRecord { history: next, is_new: false, ..before.clone() }, before })
     }
 
@@ -203,13 +241,15 @@ impl FileSync<'_> {
         is_deletable: bool,
     ) -> Result<Option<SavedContent>, HostError> {
         let file = self.files.get(path);
-        if let Some(saved) = history.to_restore(file).filter(|_| self.is_undone(path)) {
+        if let Some((saved, is_forced)) = history.to_restore(file, self.returns_to(path)) {
             let found = self.guest.read(path, SAVED_BYTES_MAX).await?;
-            // No rollback undoes what programs have written into a file that was theirs.
-            let is_theirs = history.is_of_instance(found.as_ref());
-            return Ok(Some(saved).filter(|it| !is_theirs && found.as_ref() != Some(it)));
+            if is_forced || history.is_unchanged(found.as_ref()) {
+                return Ok(Some(saved).filter(|it| !it.matches(found.as_ref())));
+            }
         }
-        let Some(file) = file else { return Ok(is_deletable.then_some(SavedContent::Absent)) };
+        let Some(file) = file else {
+            return Ok((is_deletable && !history.has_ended()).then_some(SavedContent::Absent));
+        };
         let declared = SavedContent::declared(file);
         let is_left_alone = file.is_written_once() || self.is_held && history.has_declared(declared.as_ref());
         // A file that cannot be read is written, so that the write reports why.

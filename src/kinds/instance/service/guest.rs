@@ -4,7 +4,7 @@ use std::pin::Pin;
 
 use data_encoding::BASE64;
 
-use super::file_history::{SAVED_BYTES_MAX, SavedContent};
+use super::file_history::{SAVED_BYTES_MAX, SAVED_VERSIONS_MAX, SavedContent};
 use super::file_record::SyncRecord;
 use super::files::DeclaredFile;
 use seedbed_host::health::CheckFailure;
@@ -73,9 +73,12 @@ impl dyn Guest + '_ {
                 *attributes,
                 BASE64.decode(base64.as_bytes()).map_err(|_| not_restored(path, "its saved copy is damaged"))?,
             ),
+            SavedContent::Secret(_) => {
+                return Err(not_restored(path, "its earlier text was declared as a secret, and so was not saved"));
+            }
             SavedContent::TooLarge => {
                 let cause = format!(
-                    "an instance saves at most {} KiB of the files that declarations replace",
+                    "an instance saves at most {} KiB of the files that declarations replace, and {SAVED_VERSIONS_MAX} versions of each",
                     SAVED_BYTES_MAX >> 10
                 );
                 return Err(not_restored(path, &cause));

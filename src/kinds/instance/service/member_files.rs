@@ -27,6 +27,9 @@ use seedbed_model::{Config, ReasonCode, Revision};
 #[derive(Serialize, Deserialize)]
 struct OwnedRecord {
     owner: (Revision, String),
+    /// Release 6b3c8e9a kept no history.
+    #[serde(default)]
+    has_history: bool,
     #[serde(flatten)]
     record: SyncRecord,
 }
@@ -58,9 +61,10 @@ impl<'a> MemberFiles<'a> {
         self.sync().pending(stored).await
     }
 
-    /// See [`FileSync::before_start`].
-    pub async fn before_start(&self) -> Result<(), HostError> {
-        let stored = self.record().await;
+    /// See [`FileSync::before_start`]. A root that `has_run` without files has no record, but is not new.
+    pub async fn before_start(&self, has_run: bool) -> Result<(), HostError> {
+        let gets_first_files = has_run && !self.local.spec.files.is_empty();
+        let stored = self.record().await.or_else(|| gets_first_files.then(SyncRecord::default));
         let is_new = stored.as_ref().is_none_or(|it| it.is_new);
         if stored.is_none() && self.local.spec.files.is_empty() || !is_new && self.local.spec.awaits_turn() {
             return Ok(());
@@ -94,27 +98,31 @@ impl<'a> MemberFiles<'a> {
         }))
     }
 
-    /// See [`FileSync::restore_disks`]. A failure does not hold the rollback back: the saved files stay for the next attempt.
-    pub async fn restore_disks(&self) {
+    /// See [`FileSync::restore_disks`].
+    pub async fn restore_disks(&self) -> Result<(), HostError> {
         if !self.local.spec.undone_files.is_empty()
             && self.host.containers.power_of(&self.name).await.is_ok_and(|power| power != Power::Stopped)
             && let Some(stored) = self.record().await
             && let Err(error) = self.sync().restore_disks(stored).await
         {
-            tracing::warn!(%error, "cannot restore a file on a disk yet");
+            let key = &self.local.key;
+            let stop = format!("seedbed stop {}{}", key.name, key.project.option());
+            return Err(error.hinting(format!(
+                "its volume stays attached until the file is restored; to postpone that until it is attached there again: {stop}"
+            )));
         }
+        Ok(())
     }
 
     /// Replaces the root, and gives the next one the files that were saved from other disks.
     pub async fn replace_root(&self, replace: HostFuture<'_, ()>) -> Result<(), HostError> {
         let carried = self.record().await.unwrap_or_default().for_next_root(&self.devices());
-        replace.await?;
         if carried.history.is_empty() && carried.record.deletable.is_empty() {
-            return Ok(());
+            return replace.await;
         }
-        let mut next = self.record().await.unwrap_or_else(|| carried.clone());
-        next.history.extend(carried.history);
-        self.save(&next).await
+        self.store(&MetadataFile::carried_files(), &carried).await?;
+        replace.await?;
+        self.save(&carried.carried_into(self.record().await)).await
     }
 
     /// Its devices. Each volume has its first name, so that a rename does not make it another disk.
@@ -138,7 +146,7 @@ impl<'a> MemberFiles<'a> {
             guest: self,
             files: &spec.files,
             devices: self.devices(),
-            undone: Some(&spec.undone_files),
+            undone: inputs.version.map(|version| (&spec.undone_files, version)),
             is_held: inputs.is_held,
         }
     }
@@ -147,21 +155,32 @@ impl<'a> MemberFiles<'a> {
         (self.local.spec.first_uid(self.local.uid), self.local.spec.first_name(&self.name).to_owned())
     }
 
-    async fn record(&self) -> Option<SyncRecord> {
-        let (bytes, guest): (_, &dyn Guest) =
-            (self.host.metadata.read(self.root, &MetadataFile::declared_files()).await.ok()??, self);
-        let mut stored =
-            serde_json::from_slice(&bytes).ok().filter(|it: &OwnedRecord| it.owner == self.owner())?.record;
-        // Release 6b3c8e9a kept no history. Its files that are as declared need no step.
-        if stored.history.is_empty() {
-            for (path, file) in &self.local.spec.files {
-                if file.is_written_once() && guest.exists(path).await || guest.has(path, file).await {
-                    let history = PathHistory::default().on(disk_of(path, &self.devices()));
-                    stored.history.extend(history.after(Some(file)).map(|it| (path.clone(), it)));
-                }
+    async fn load(&self, file: &MetadataFile) -> Option<SyncRecord> {
+        let (bytes, guest): (_, &dyn Guest) = (self.host.metadata.read(self.root, file).await.ok()??, self);
+        let OwnedRecord { has_history, mut record, .. } =
+            serde_json::from_slice(&bytes).ok().filter(|it: &OwnedRecord| it.owner == self.owner())?;
+        // After an upgrade, the files that are as declared need no step.
+        for (path, file) in self.local.spec.files.iter().filter(|_| !has_history) {
+            if file.is_written_once() && guest.exists(path).await || guest.has(path, file).await {
+                let history = PathHistory::default().on(disk_of(path, &self.devices()));
+                record.history.extend(history.after(Some(file), None, false).map(|it| (path.clone(), it)));
             }
         }
-        Some(stored)
+        Some(record)
+    }
+
+    async fn store(&self, file: &MetadataFile, record: &SyncRecord) -> Result<(), HostError> {
+        let text = serde_json::json!(OwnedRecord { owner: self.owner(), has_history: true, record: record.clone() })
+            .to_string();
+        self.host.metadata.write(self.root, file, Some(text.as_bytes())).await
+    }
+
+    async fn record(&self) -> Option<SyncRecord> {
+        let own = self.load(&MetadataFile::declared_files()).await;
+        match self.load(&MetadataFile::carried_files()).await {
+            Some(carried) => Some(carried.carried_into(own)),
+            None => own,
+        }
     }
 }
 
@@ -224,9 +243,9 @@ impl Guest for MemberFiles<'_> {
     }
 
     fn save<'a>(&'a self, record: &'a SyncRecord) -> HostFuture<'a, ()> {
-        let text = serde_json::json!(OwnedRecord { owner: self.owner(), record: record.clone() }).to_string();
         Box::pin(async move {
-            self.host.metadata.write(self.root, &MetadataFile::declared_files(), Some(text.as_bytes())).await
+            self.store(&MetadataFile::declared_files(), record).await?;
+            self.host.metadata.write(self.root, &MetadataFile::carried_files(), None).await
         })
     }
 }

@@ -48,13 +48,14 @@ impl Rendered {
     }
 }
 
-/// Writes the files of the templates that are due into a container that is about to start.
+/// Writes the files of the templates that are due into a container that is about to start. Returns whether the instance has been
+/// started with this root before.
 ///
 /// # Errors
 /// A template that cannot be rendered or written, with its name.
-pub async fn apply(host: &Host, local: &Local<InstanceSpec>, container: &DesiredContainer) -> Result<(), HostError> {
+pub async fn apply(host: &Host, local: &Local<InstanceSpec>, container: &DesiredContainer) -> Result<bool, HostError> {
     let (files, root, record) = (host.metadata.as_ref(), &container.root, MetadataFile::rendered());
-    let Some(metadata) = metadata_of(files, root).await? else { return Ok(()) };
+    let Some(metadata) = metadata_of(files, root).await? else { return Ok(false) };
     let now = Rendered { uid: local.spec.first_uid(local.uid), name: local.key.name.clone() };
     let once = now.trigger(files.read(root, &record).await?.and_then(|bytes| serde_json::from_slice(&bytes).ok()));
     let mut writer = Writer { host, container, values: values(local, container), budget: Budget::default() };
@@ -65,10 +66,10 @@ pub async fn apply(host: &Host, local: &Local<InstanceSpec>, container: &Desired
             }
         }
     }
-    match once {
-        Some(_) => files.write(root, &record, Some(json!(now).to_string().as_bytes())).await,
-        None => Ok(()),
+    if once.is_some() {
+        files.write(root, &record, Some(json!(now).to_string().as_bytes())).await?;
     }
+    Ok(matches!(once, None | Some("rename")))
 }
 
 /// What is malformed or not supported in the text of a template, if anything is.
