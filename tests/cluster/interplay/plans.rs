@@ -134,8 +134,8 @@ fn a_selection_includes_a_missing_earlier_instance_and_suggests_only_keys_that_m
 fn a_refused_rename_offers_renamed_from_only_to_a_kind_that_has_it() {
     with_simulated(|lab| {
         apply(lab, "profiles: [{name: a}]\nnetwork_acls: [{name: a}]", &[]);
-        lab.sh(5, "seedbed network acl rename a b", &["declare the new name there"]);
-        lab.sh(5, "seedbed profile rename a b", &["`renamed_from`"]);
+        lab.sh(1, "lxc network acl rename a b", &["declare the new name there"]);
+        lab.sh(1, "lxc profile rename a b", &["`renamed_from`"]);
         apply(lab, "profiles: [{name: b, renamed_from: a}]", &["renamed from"]);
     });
 }
