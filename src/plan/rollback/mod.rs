@@ -3,6 +3,7 @@
 pub mod applied_changes;
 mod changed_paths;
 pub mod commit_confirm;
+mod earlier_disks;
 mod follow_data;
 pub mod hand_edits;
 pub mod history;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changed_paths::changed_between;
+use super::earlier_disks::EarlierDisk;
 use super::history::renames;
 use crate::context::AddedEntry;
 use crate::export::declare;
@@ -25,6 +26,7 @@ pub struct PriorState {
     pub(crate) added: BTreeMap<Key, Vec<AddedEntry>>,
     /// The paths that all but the last apply of each instance have changed.
     pub(super) paths: Vec<(DataId, String)>,
+    pub(super) disks: Vec<EarlierDisk>,
 }
 
 impl PriorState {
@@ -45,7 +47,7 @@ impl PriorState {
                 objects.entry(key).or_insert(object);
             }
         }
-        Self { objects, earlier_keys, added, paths }
+        Self { objects, earlier_keys, added, paths, disks: Vec::new() }
     }
 
     /// The previous object, or `Some(None)` when it did not exist; `None` when none of the applies changed it.
@@ -97,6 +99,7 @@ impl PriorState {
             earlier_keys: self.earlier_keys.clone(),
             added: self.added.clone(),
             paths: self.paths.clone(),
+            disks: self.disks.clone(),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::prior_state::PriorState;
-use super::remainder;
+use super::{earlier_disks, remainder};
 use crate::change::{Action, MemberRow, PlannedChange};
 use crate::compute::{PlanGoal, compute, for_display};
 use crate::context::{Context, HostedBy};
@@ -56,6 +56,9 @@ pub(super) fn revert_with_subjects(
             &change.key,
             Code::NoRollback.error("would begin empty: its data is on another member"),
         ));
+    }
+    if hosts == HostedBy::Seedbed && !findings.has_error() {
+        earlier_disks::check(&past.disks, &plan, state).into_iter().for_each(|it| findings.add(it));
     }
     if findings.has_error() {
         return Err(findings);

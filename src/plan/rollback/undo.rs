@@ -10,7 +10,7 @@ use super::prior_state::PriorState;
 use super::remainder::Rollback;
 use super::revert::revert_with_subjects;
 use super::three_way::merged;
-use super::{follow_data, refusals, remainder};
+use super::{earlier_disks, follow_data, refusals, remainder};
 use crate::context::{AddedEntry, Context, HostedBy};
 use crate::headline::some_of;
 use crate::kept::restore::reattached;
@@ -132,6 +132,7 @@ impl Undo {
             let first = self.past.earlier_keys.get(key).unwrap_or(key).clone();
             self.past.take(&first);
         }
+        self.past.disks = earlier_disks::of(&self.past.objects, state);
         let mut holders = data::holders(state);
         let keys: Vec<Key> = self.past.objects.keys().filter(|_| !self.changes.is_empty()).cloned().collect();
         let mut left: Vec<_> = keys.iter().filter_map(|key| self.keep_later_changes(key, &holders, state)).collect();

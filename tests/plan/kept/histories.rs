@@ -193,6 +193,11 @@ fn an_instance_gets_its_first_root_back_after_a_rebuild_and_a_prune_or_a_move() 
 }
 
 #[test]
+fn a_rollback_after_a_failover_attaches_no_namesake_of_a_detached_volume() {
+    assert!(play(1_798_875_092) > 0);
+}
+
+#[test]
 #[expect(clippy::disallowed_methods, reason = "the environment is how seeds are given on the command line")]
 fn after_a_rollback_every_witness_is_where_it_was_and_no_kept_data_is_lost_or_leaks() {
     let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().expect("a number"));
