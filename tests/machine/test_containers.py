@@ -33,12 +33,13 @@ class Containers(GuestTest):
 
     def test_a_pool_without_idmapped_mounts(self) -> None:
         run = self.guest.run
-        self.addCleanup(self.guest.attempt, "seedbed storage delete plain; umount /srv/plain; rmdir /srv/plain")
+        self.addCleanup(self.guest.attempt, "seedbed storage delete plain; umount /srv/plain; rm -r /srv/plain /srv/layers")
         self.addCleanup(self.guest.attempt, "seedbed storage volume delete plain home")
         self.addCleanup(self.guest.attempt, "seedbed delete --force shifted")
-        # The kernel of Debian 12 has no idmapped mounts of tmpfs.
+        # An overlay has no idmapped mounts.
         run("""
-            mkdir /srv/plain; mount -t tmpfs none /srv/plain
+            mkdir -p /srv/plain /srv/layers/lower /srv/layers/upper /srv/layers/work; cd /srv/layers
+            mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work none /srv/plain
             seedbed storage create plain dir source=/srv/plain
             seedbed storage volume create plain home
             seedbed launch --stopped busybox shifted --storage plain
