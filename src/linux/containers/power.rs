@@ -29,8 +29,10 @@ const REPEAT_EVERY: Duration = Duration::from_millis(100);
 
 /// Starts a container whose files are written. What it says when it fails is the cause.
 pub async fn start(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<Running, HostError> {
-    let home = folder.home.to_string_lossy();
-    let command = ToolCommand::new("lxc-start", ["-P", &*home, "-n", &folder.name, "-d"])
+    let (home, log) = (folder.home.to_string_lossy(), folder.path("lxc.log").display().to_string());
+    // liblxc 6.0.4 writes nothing into a log that only the configuration names.
+    let arguments = ["-P", &*home, "-n", &folder.name, "-d", "--logfile", &log, "--logpriority", "error"];
+    let command = ToolCommand::new("lxc-start", arguments)
         .within(START_MAX)
         .finding_others_in(WITHOUT_NEWUIDMAP)
         .with_default_signals();
