@@ -33,7 +33,9 @@ class Containers(GuestTest):
 
     def test_a_pool_without_idmapped_mounts(self) -> None:
         run = self.guest.run
-        self.addCleanup(self.guest.attempt, "seedbed storage delete plain; umount /srv/plain; rm -r /srv/plain /srv/layers")
+        self.addCleanup(
+            self.guest.attempt, "seedbed storage delete plain; umount /srv/plain; rm -r /srv/plain /srv/layers"
+        )
         self.addCleanup(self.guest.attempt, "seedbed storage volume delete plain home")
         self.addCleanup(self.guest.attempt, "seedbed delete --force shifted")
         # An overlay has no idmapped mounts.
