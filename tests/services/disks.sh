@@ -41,6 +41,17 @@ expect 0 '' seedbed rollback --timeout "${PATIENCE}s"
 deploy first /srv ''
 is_restored /srv
 
+section "an export does not have the saved files"
+deploy first /srv "$files"
+expect 0 '' seedbed snapshot $app saved
+expect 0 '' seedbed backup export $app export.tar.gz
+saved=$(echo mine | base64)
+same "$(grep -c "$saved" "disks/node1/one/containers/$app/files.json")" 1
+same "$(stat -c %a "disks/node1/one/containers/$app/files.json")" 600
+expect 1 '' zgrep -q "$saved" export.tar.gz
+expect 0 '' seedbed snapshot $app saved --delete
+expect 0 '' seedbed rollback --timeout "${PATIENCE}s"
+
 section "the root is rebuilt"
 deploy second /srv "$files"
 same "$(inside $app 'busybox cat /srv/own')" declared

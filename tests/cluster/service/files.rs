@@ -173,7 +173,7 @@ fn a_rollback_keeps_a_text_of_the_instance_that_was_declared_later() {
 }
 
 #[test]
-fn an_adopted_secret_is_not_called_rolled_back_once_it_has_changed() {
+fn an_adopted_secret_returns_after_a_rotation() {
     with_image(|lab| {
         let back = apply(lab, &site(""), &[]);
         lab.sh(0, "printf hush-1 >own; chmod 600 own; for to in a b; do seedbed file push own web/$to; done", &[]);
@@ -181,7 +181,22 @@ fn an_adopted_secret_is_not_called_rolled_back_once_it_has_changed() {
         lab.sh(0, &back, &[]);
         apply(lab, &site("/b: {secret: hush-1}"), &[]);
         apply(lab, &site("/b: {secret: hush-2}"), &[]);
-        lab.sh(4, &back, &["roll back /b", "was not saved"]);
+        lab.sh(0, &back, &[]);
+        assert_eq!([pull(lab, "web/a"), pull(lab, "web/b")], ["hush-1"; 2]);
+    });
+}
+
+#[test]
+fn a_rollback_over_too_many_saved_versions_names_the_limit() {
+    with_image(|lab| {
+        let mut ways_back = Vec::new();
+        for text in 0..=17 {
+            ways_back.push(apply(lab, &site(""), &[]));
+            apply(lab, &site(&format!("/a: {{content: '{text}'}}")), &[]);
+        }
+        lab.sh(4, &ways_back[1], &["roll back /a", "16 versions"]);
+        lab.sh(0, &ways_back[2], &[]);
+        assert_eq!(pull(lab, "web/a"), "1");
     });
 }
 

@@ -44,18 +44,12 @@ pub enum SavedContent {
     Symlink(String),
     /// A file beyond the limit of the reader.
     TooLarge,
-    /// The digest of a file that had the text of its secret declaration already. Exports have the saved files, so that text is not saved.
-    Secret(String),
 }
 
 impl SavedContent {
     /// A file with these bytes, unless they are more than `bytes_max`.
     pub fn of_file(attributes: (u32, u32, u32), bytes: &[u8], bytes_max: usize) -> Self {
         if bytes.len() > bytes_max { Self::TooLarge } else { Self::File { attributes, base64: BASE64.encode(bytes) } }
-    }
-
-    pub(super) fn matches(&self, found: Option<&Self>) -> bool {
-        found == Some(self) || *self == Self::Secret(digest(found))
     }
 
     /// What a declaration puts at its path; `None` for a secret that an export has left out.
@@ -123,11 +117,8 @@ impl PathHistory {
         if !self.is_unchanged(Some(&content)) {
             // No rollback undoes what programs have written into a file that was theirs.
             self.saved.clear();
-            if was_adopted && file.is_some_and(|it| it.secret.is_some()) {
-                content = SavedContent::Secret(digest(Some(&content)));
-            }
         } else if self.is_handed_over && self.has_declared(Some(&content)) {
-            // It was written once from a declaration, which may be secret, and from which a rollback writes it again.
+            // It was written once from a declaration, from which a rollback writes it again.
             content = SavedContent::Absent;
         }
         let was_adopted = self.saved.pop_if(|it| it.content == content).is_none_or(|it| it.was_adopted) && was_adopted;

@@ -117,7 +117,7 @@ impl FileSync<'_> {
         let Some((saved, _)) = history.to_restore(file, version) else { return Ok(()) };
         let found = self.guest.read(path, SAVED_BYTES_MAX).await?;
         // With another content, its disk may have left already.
-        if saved.matches(found.as_ref()) || !history.is_unchanged(found.as_ref()) {
+        if found.as_ref() == Some(&saved) || !history.is_unchanged(found.as_ref()) {
             return Ok(());
         }
         record.undone_commands.extend(history.orphaned_command(file));
@@ -244,7 +244,7 @@ impl FileSync<'_> {
         if let Some((saved, is_forced)) = history.to_restore(file, self.returns_to(path)) {
             let found = self.guest.read(path, SAVED_BYTES_MAX).await?;
             if is_forced || history.is_unchanged(found.as_ref()) {
-                return Ok(Some(saved).filter(|it| !it.matches(found.as_ref())));
+                return Ok(Some(saved).filter(|it| found.as_ref() != Some(it)));
             }
         }
         let Some(file) = file else {

@@ -73,9 +73,6 @@ impl dyn Guest + '_ {
                 *attributes,
                 BASE64.decode(base64.as_bytes()).map_err(|_| not_restored(path, "its saved copy is damaged"))?,
             ),
-            SavedContent::Secret(_) => {
-                return Err(not_restored(path, "its earlier text was declared as a secret, and so was not saved"));
-            }
             SavedContent::TooLarge => {
                 let cause = format!(
                     "an instance saves at most {} KiB of the files that declarations replace, and {SAVED_VERSIONS_MAX} versions of each",
