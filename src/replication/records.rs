@@ -20,7 +20,7 @@ use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_service::blocking::block_in_place;
-use seedbed_service::commit::commit_once;
+use seedbed_service::commit::{Changes, commit_once};
 use seedbed_service::objects::records::record;
 use seedbed_service::{Replica, ServerCore, store_failed};
 use seedbed_store::Role;
@@ -82,8 +82,11 @@ impl StoredReplication {
 
     /// The change of this record to other content.
     pub fn change_to(&self, next: &Replication) -> CheckedChange {
-        let key = Replication::key(&self.it.instance);
-        (Expect::at(key.clone(), Some(self.view.version)), put(key, next))
+        (self.unchanged(), put(Replication::key(&self.it.instance), next))
+    }
+
+    pub fn unchanged(&self) -> Expect {
+        Expect::at(Replication::key(&self.it.instance), Some(self.view.version))
     }
 
     pub fn in_phase(&self, phase: ReplicationPhase) -> CheckedChange {
@@ -117,6 +120,38 @@ pub fn forget(object: &Object) -> CheckedChange {
 pub async fn commit(server: &ServerCore, changes: impl IntoIterator<Item = CheckedChange>) -> Result<(), ApiError> {
     let changes: (Vec<_>, Vec<_>) = changes.into_iter().take(CHANGES_MAX).unzip();
     if changes.1.is_empty() { Ok(()) } else { commit_once(server, AUTHOR, changes).await.map(drop) }
+}
+
+/// The later versions of a record for which a decision still holds. All have the same tenure, standby and parts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum LaterVersions {
+    None,
+    InSamePhase,
+    InAnyPhase,
+}
+
+/// Commits changes that expect a record unchanged. The loops of three members write to it at any time, so this decides again
+/// for the `accepted` versions.
+pub async fn commit_on_record(
+    server: &ServerCore,
+    by: &str,
+    (first, accepted): (&StoredReplication, LaterVersions),
+    decide: &(dyn Fn(&StoredReplication) -> Result<Changes, ApiError> + Sync),
+) -> Result<(), ApiError> {
+    let is_accepted = |it: &Replication| {
+        (it.uid, &it.standby, &it.parts) == (first.it.uid, &first.it.standby, &first.it.parts)
+            && (accepted == LaterVersions::InAnyPhase || it.phase == first.it.phase)
+    };
+    let mut stored = first.clone();
+    loop {
+        let refusal = match commit_once(server, by, decide(&stored)?).await {
+            Err(refusal) if refusal.status == 409 && accepted != LaterVersions::None => refusal,
+            outcome => return outcome.map(drop),
+        };
+        let record = server.replica.store().get(&Replication::key(&first.it.instance)).map_err(store_failed)?;
+        let later = record.as_ref().and_then(StoredReplication::of);
+        stored = later.filter(|later| later.view != stored.view && is_accepted(&later.it)).ok_or(refusal)?;
+    }
 }
 
 pub fn member_of(object: &Object) -> Option<&MemberName> {

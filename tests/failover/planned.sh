@@ -38,6 +38,20 @@ await_replica $db node2 node3 Armed
 runs_on node2
 same "$(senders $db)" "node2 node3 node2 node3 node2"
 
+section "other writes to the record of the replica do not fail a switchover"
+until [ -e switched ]; do
+    for verb in pause resume; do seedbed failover $verb $db >/dev/null 2>&1 || true; done
+done &
+writer=$!
+for member in node3 node2 node3 node2; do
+    eventually "^$member (Ready|Armed)" replica $db standby state
+    expect 0 '' seedbed failover $db --yes
+    runs_on $member
+done
+touch switched
+wait $writer
+await_replica $db node2 node3 Armed
+
 section "a halt switches over, and ends with a round for an instance that stays"
 service $manual node2 2 'replication.members: "node2,node3", replication.interval: 1h' >manual.yaml
 apply manual.yaml

@@ -11,7 +11,7 @@ use std::time::Duration;
 use seedbed_api::{ApiError, internal};
 use seedbed_kinds::replication::{Replication, ReplicationPhase, SwitchoverCause};
 use seedbed_kinds::tables::level;
-use seedbed_service::commit::{self, commit_changes, commit_once};
+use seedbed_service::commit::{self, commit_changes};
 use seedbed_service::{Channel, ServerCore};
 use serde_json::{Map, json};
 use tokio::time::{sleep, timeout};
@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 use crate::fetch::client;
 use crate::lease::WAIT;
 use crate::overview::MemberReplicas;
-use crate::records::{self, ALL_KINDS, StoredReplication};
+use crate::records::{self, ALL_KINDS, LaterVersions, StoredReplication};
 use crate::standby::readiness;
 use crate::state::ReplicationService;
 use seedbed_kinds::data::KeptData;
@@ -33,7 +33,7 @@ use switchover::set_of;
 /// How long an operator's claim may take beyond its wait.
 const CLAIM_MARGIN: Duration = Duration::from_secs(40);
 
-/// Promotes the replica as it is, if the record has not changed.
+/// Promotes the replica as it is.
 pub async fn take_over(service: &ReplicationService, stored: &StoredReplication, by: &str) -> Result<(), ApiError> {
     let _held = service.lock_at_once(&stored.it.instance).await;
     switchover::promote(
@@ -119,8 +119,11 @@ pub async fn run(
 async fn claim(server: &ServerCore, stored: &StoredReplication, is_forced: bool, by: &str) -> Result<(), ApiError> {
     let Replication { instance, uid, active, phase, .. } = &stored.it;
     if is_forced || *phase == ReplicationPhase::Armed {
-        let claimed = Replication { is_forced, ..stored.it.in_phase(ReplicationPhase::Claimed) };
-        commit_once(server, by, [stored.change_to(&claimed)].into_iter().unzip()).await?;
+        let decide = |now: &StoredReplication| {
+            let claimed = Replication { is_forced, ..now.it.in_phase(ReplicationPhase::Claimed) };
+            Ok([now.change_to(&claimed)].into_iter().unzip())
+        };
+        records::commit_on_record(server, by, (stored, LaterVersions::InSamePhase), &decide).await?;
     }
     if is_forced && !stored.it.needs_lease() {
         must_freeze(server, &stored.it, by).await?;

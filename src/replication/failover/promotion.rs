@@ -1,7 +1,6 @@
 //! The entry of a failover: the instance and its volumes become new objects on the standby. Pure.
 
 use crate::before_move;
-use crate::records::StoredReplication;
 use crate::standby::files::SnapshotSet;
 use seedbed_api::ApiError;
 use seedbed_kinds::replication::{ReplicatedPart, Replication, Takeover};
@@ -65,14 +64,13 @@ pub fn without_move<'a>(record: &Replication, state: &'a ClusterState) -> Result
     before_move::state(record, state).map_err(|why| refused(record, &why))
 }
 
-/// The entry. That of a switchover `is_planned`.
+/// The entry, without its precondition on the record. That of a switchover `is_planned`.
 pub fn entry(
-    stored: &StoredReplication,
+    record: &Replication,
     (set, replica_at): (&SnapshotSet, Timestamp),
     is_planned: bool,
     state: &ClusterState,
 ) -> Result<(Vec<Expect>, Vec<Change>), ApiError> {
-    let (record, key) = (&stored.it, Replication::key(&stored.it.instance));
     let before = without_move(record, state)?;
     let files = promotable(record, &before)?;
     let mut all = objects(&files, record, set)?;
@@ -92,7 +90,6 @@ pub fn entry(
         let (is_here, key) = (copy.key.location.as_ref() == Some(&record.standby), copy.key.clone());
         changes.insert(0, if is_here { Change::Forget { key } } else { Change::Delete { key } });
     }
-    expect.push(Expect::at(key.clone(), Some(stored.view.version)));
-    changes.insert(0, Change::Forget { key });
+    changes.insert(0, Change::Forget { key: Replication::key(&record.instance) });
     Ok((expect, changes))
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use super::promotion;
 use crate::collector::end_container;
 use crate::kept;
-use crate::records::{self, ALL_KINDS, StoredReplication};
+use crate::records::{self, ALL_KINDS, LaterVersions, StoredReplication};
 use crate::standby::files::{self, SnapshotSet};
 use crate::standby::{readiness, rounds};
 use crate::state::ReplicationService;
@@ -21,7 +21,7 @@ use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::instance::{EvacuationPolicy, InstanceSpec, PowerState, StopRequest, power, with_power};
 use seedbed_kinds::replication::{Replication, SwitchoverCause, Takeover};
 use seedbed_model::{Change, ClusterState, Expect, Key, Object, Revision, Timestamp, millis};
-use seedbed_service::commit::{self, Changes, commit_changes, commit_once};
+use seedbed_service::commit::{self, Changes, commit_changes};
 use seedbed_service::machine::failed;
 use seedbed_service::objects::records::revised;
 use seedbed_service::{ServerCore, offline_after_ms, store_failed};
@@ -220,7 +220,7 @@ fn stop(server: &ServerCore, record: &mut Replication, force: bool) -> Result<Ch
     Ok((vec![Expect::unchanged(&instance), expect], changes.collect()))
 }
 
-/// Commits the entry that promotes the replica, if the record has not changed. The caller has the lock of the replica.
+/// Commits the entry that promotes the replica. The caller has the lock of the replica.
 pub async fn promote(
     service: &ReplicationService,
     stored: &StoredReplication,
@@ -228,7 +228,7 @@ pub async fn promote(
     (by, is_planned): (&str, bool),
 ) -> Result<(), ApiError> {
     let (server, (set, at)) = (&service.server, set_of(service, &stored.it)?);
-    let (expect, mut changes) = promotion::entry(stored, (&set, at), is_planned, state)?;
+    let (expect, mut changes) = promotion::entry(&stored.it, (&set, at), is_planned, state)?;
     changes.extend(end_of_hold(server, &stored.it.instance)?);
     let mut held = Vec::new();
     for part in &stored.it.parts {
@@ -239,7 +239,15 @@ pub async fn promote(
     }
     // A move to this member has configured the container already.
     end_container(&server.host, &stored.it.instance, stored.it.uid).await.map_err(failed)?;
-    commit_once(server, by, (expect, changes)).await.map(drop)
+    let accepted = match stored.it.needs_lease() {
+        // The entry expects the stopped instance, so its lease does not matter.
+        _ if is_planned => LaterVersions::InAnyPhase,
+        // The wait was for this very claim.
+        true => LaterVersions::None,
+        false => LaterVersions::InSamePhase,
+    };
+    let decide = |now: &StoredReplication| Ok(([&expect[..], &[now.unchanged()]].concat(), changes.clone()));
+    records::commit_on_record(server, by, (stored, accepted), &decide).await
 }
 
 /// Starts an instance again that a switchover has stopped.
