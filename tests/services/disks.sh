@@ -11,7 +11,7 @@ manifest() {
 storage_volumes: [{name: ${volume:-data}, pool: one, ${volume:+renamed_from: data}}]
 instances:
 - {name: $app${suffix:+$suffix, renamed_from: $app}, ${count:+count: $count,} image: $1,
-   state: running, rebuild: allow, restart: allow, files: {$3},
+   state: ${state:-running}, rebuild: allow, restart: allow, files: {$3},
    devices: {root: {type: disk, path: /, pool: ${root:-one}}, data: {type: disk, path: $2, pool: one, source: ${volume:-data}}}}
 END
 }
@@ -81,6 +81,23 @@ deploy first /mnt ''
 deploy first /srv "$files"
 expect 0 '' seedbed rollback --timeout "${PATIENCE}s"
 is_restored /mnt
+
+section "it leaves with files that were edited by hand"
+deploy first /srv "$files"
+inside $app 'echo edited >/srv/new; busybox rm /srv/own'
+expect 0 '' seedbed rollback --timeout "${PATIENCE}s"
+is_restored /mnt
+
+section "it has left a frozen instance, whose root has a file at the same path"
+inside $app 'busybox mkdir -p /srv; echo below >/srv/own'
+revision=$(last_revision)
+deploy first /srv "$files"
+state=frozen deploy first /opt ''
+expect 0 '' seedbed rollback "$revision" --timeout "${PATIENCE}s"
+same "$(inside $app 'busybox cat /srv/own; busybox rm /srv/own')" below
+deploy first /srv ''
+is_restored /srv
+deploy first /mnt ''
 
 section "it stays until its files are restored"
 deploy first /srv "$files"

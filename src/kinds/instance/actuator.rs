@@ -140,11 +140,7 @@ impl Actuator<MemberServices> for InstanceActuator {
             cluster.backup_catalog.allow_empty(&local.key, local.uid)?;
         }
         if step.starts_or_ends() || *step == Step::Container(ContainerStep::Configure) {
-            let restored = MemberFiles::new(member, local, &findable(local).root).restore_disks().await;
-            // Nothing holds a stop back. The saved files then wait for their disk.
-            if !step.starts_or_ends() && local.spec.state != Some(PowerState::Stopped) {
-                restored?;
-            }
+            release_disks(member, local, step).await?;
         }
         let files = |root| MemberFiles::new(member, local, root);
         match step {
@@ -239,6 +235,18 @@ impl Actuator<MemberServices> for InstanceActuator {
         let message = format!("a restart is needed for {parts}");
         Some(Notice { reason: ReasonCode::RestartNeeded.as_str(), message })
     }
+}
+
+/// Sees to the saved files of its disks, before a step that may detach them.
+async fn release_disks(member: &MemberServices, local: &Local<InstanceSpec>, step: &Step) -> Result<(), HostError> {
+    let root = findable(local).root;
+    let files = MemberFiles::new(member, local, &root);
+    // Nothing holds a stop back. The saved files then wait for their disk.
+    let stops = local.spec.state == Some(PowerState::Stopped)
+        || !matches!(step, Step::Container(ContainerStep::Configure | ContainerStep::Start));
+    let unless_it_stops = |error| if stops { Ok(()) } else { Err(error) };
+    files.restore_disks().await.or_else(unless_it_stops)?;
+    files.before_detaching().await.or_else(unless_it_stops)
 }
 
 async fn start(

@@ -76,6 +76,17 @@ impl SyncRecord {
         own
     }
 
+    /// The record before the container gets these devices; `None` if no disk with saved files leaves its path.
+    pub(super) fn before_detaching(mut self, devices: &BTreeMap<String, Config>) -> Option<Self> {
+        let mut leaving = self.on_disks();
+        leaving.retain(|key, it| !it.may_be_detached && it.disk != disk_of(path_of(key), devices));
+        leaving.values_mut().for_each(|it| it.may_be_detached = true);
+        (!leaving.is_empty()).then(|| {
+            self.history.extend(leaving);
+            self
+        })
+    }
+
     /// The histories with a content that was saved from another disk than the root.
     pub(super) fn on_disks(&self) -> BTreeMap<String, PathHistory> {
         let mut all = self.history.clone();

@@ -86,12 +86,15 @@ pub(super) struct PathHistory {
     restored: Option<Version>,
     /// The disk that has the path; empty for the root.
     pub disk: String,
+    /// Whether the container may have another disk at the path by now.
+    pub may_be_detached: bool,
 }
 
 impl PathHistory {
     /// The history of a path that is on this disk now. What was saved from another one must not be written here.
     pub fn on(self, disk: String) -> Self {
-        if disk == self.disk { self } else { Self { disk, saved: Vec::new(), ..self } }
+        let saved = if disk == self.disk { self.saved } else { Vec::new() };
+        Self { disk, saved, may_be_detached: false, ..self }
     }
 
     pub fn has_saved(&self) -> bool {
@@ -155,7 +158,7 @@ impl PathHistory {
             (Some(file), SavedContent::Absent) => SavedContent::declared(file)?,
             (_, content) => content.clone(),
         };
-        Some((content, self.is_enforced && (self.disk.is_empty() || !saved.was_adopted)))
+        Some((content, self.is_enforced && !self.may_be_detached && (self.disk.is_empty() || !saved.was_adopted)))
     }
 
     /// Whether a path on a disk is to have another content. An instance that shares the disk may have written that already.

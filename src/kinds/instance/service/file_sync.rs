@@ -114,10 +114,9 @@ impl FileSync<'_> {
 
     async fn restore(&self, path: &str, mut history: PathHistory, record: &mut SyncRecord) -> Result<(), HostError> {
         let (file, version) = (self.files.get(path), self.returns_to(path));
-        let Some((saved, _)) = history.to_restore(file, version) else { return Ok(()) };
+        let Some((saved, is_forced)) = history.to_restore(file, version) else { return Ok(()) };
         let found = self.guest.read(path, SAVED_BYTES_MAX).await?;
-        // With another content, its disk may have left already.
-        if found.as_ref() == Some(&saved) || !history.is_unchanged(found.as_ref()) {
+        if found.as_ref() == Some(&saved) || !(is_forced || history.is_unchanged(found.as_ref())) {
             return Ok(());
         }
         record.undone_commands.extend(history.orphaned_command(file));

@@ -114,6 +114,14 @@ impl<'a> MemberFiles<'a> {
         Ok(())
     }
 
+    /// Records which disks leave their paths, so that no rollback takes the file of another disk for a manual edit.
+    pub async fn before_detaching(&self) -> Result<(), HostError> {
+        match self.record().await.and_then(|it| it.before_detaching(&self.devices())) {
+            Some(next) => self.save(&next).await,
+            None => Ok(()),
+        }
+    }
+
     /// Replaces the root, and gives the next one the files that were saved from other disks.
     pub async fn replace_root(&self, replace: HostFuture<'_, ()>) -> Result<(), HostError> {
         let carried = self.record().await.unwrap_or_default().for_next_root(&self.devices());
