@@ -122,30 +122,22 @@ pub async fn commit(server: &ServerCore, changes: impl IntoIterator<Item = Check
     if changes.1.is_empty() { Ok(()) } else { commit_once(server, AUTHOR, changes).await.map(drop) }
 }
 
-/// The later versions of a record for which a decision still holds. All have the same tenure, standby and parts.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum LaterVersions {
-    None,
-    InSamePhase,
-    InAnyPhase,
-}
-
 /// Commits changes that expect a record unchanged. The loops of three members write to it at any time, so this decides again
-/// for the `accepted` versions.
+/// for a later version in one of these phases, with the same tenure, standby and parts.
 pub async fn commit_on_record(
     server: &ServerCore,
     by: &str,
-    (first, accepted): (&StoredReplication, LaterVersions),
+    (first, phases): (&StoredReplication, &[ReplicationPhase]),
     decide: &(dyn Fn(&StoredReplication) -> Result<Changes, ApiError> + Sync),
 ) -> Result<(), ApiError> {
     let is_accepted = |it: &Replication| {
         (it.uid, &it.standby, &it.parts) == (first.it.uid, &first.it.standby, &first.it.parts)
-            && (accepted == LaterVersions::InAnyPhase || it.phase == first.it.phase)
+            && phases.contains(&it.phase)
     };
     let mut stored = first.clone();
     loop {
         let refusal = match commit_once(server, by, decide(&stored)?).await {
-            Err(refusal) if refusal.status == 409 && accepted != LaterVersions::None => refusal,
+            Err(refusal) if refusal.status == 409 => refusal,
             outcome => return outcome.map(drop),
         };
         let record = server.replica.store().get(&Replication::key(&first.it.instance)).map_err(store_failed)?;

@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 use crate::fetch::client;
 use crate::lease::WAIT;
 use crate::overview::MemberReplicas;
-use crate::records::{self, ALL_KINDS, LaterVersions, StoredReplication};
+use crate::records::{self, ALL_KINDS, StoredReplication};
 use crate::standby::readiness;
 use crate::state::ReplicationService;
 use seedbed_kinds::data::KeptData;
@@ -120,10 +120,12 @@ async fn claim(server: &ServerCore, stored: &StoredReplication, is_forced: bool,
     let Replication { instance, uid, active, phase, .. } = &stored.it;
     if is_forced || *phase == ReplicationPhase::Armed {
         let decide = |now: &StoredReplication| {
+            let is_forced = is_forced || now.it.is_forced;
             let claimed = Replication { is_forced, ..now.it.in_phase(ReplicationPhase::Claimed) };
             Ok([now.change_to(&claimed)].into_iter().unzip())
         };
-        records::commit_on_record(server, by, (stored, LaterVersions::InSamePhase), &decide).await?;
+        let phases = [*phase, ReplicationPhase::Armed, ReplicationPhase::Claimed];
+        records::commit_on_record(server, by, (stored, &phases), &decide).await?;
     }
     if is_forced && !stored.it.needs_lease() {
         must_freeze(server, &stored.it, by).await?;

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use super::promotion;
 use crate::collector::end_container;
 use crate::kept;
-use crate::records::{self, ALL_KINDS, LaterVersions, StoredReplication};
+use crate::records::{self, ALL_KINDS, StoredReplication};
 use crate::standby::files::{self, SnapshotSet};
 use crate::standby::{readiness, rounds};
 use crate::state::ReplicationService;
@@ -19,7 +19,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::data::KeptData;
 use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::instance::{EvacuationPolicy, InstanceSpec, PowerState, StopRequest, power, with_power};
-use seedbed_kinds::replication::{Replication, SwitchoverCause, Takeover};
+use seedbed_kinds::replication::{Replication, ReplicationPhase as Phase, SwitchoverCause, Takeover};
 use seedbed_model::{Change, ClusterState, Expect, Key, Object, Revision, Timestamp, millis};
 use seedbed_service::commit::{self, Changes, commit_changes};
 use seedbed_service::machine::failed;
@@ -37,6 +37,8 @@ const HOLD_DESCRIPTION: &str = "switchover";
 const STEP_MAX: Duration = Duration::from_secs(3700);
 /// The longest wait for the instances that it starts after, which may just have been switched over themselves.
 const PREREQUISITES_MAX: Duration = Duration::from_secs(60);
+/// How often the last increment is fetched. A scheduled snapshot or an expiry may change an object meanwhile.
+const ATTEMPTS_MAX: usize = 3;
 
 /// Switches an instance over, or waits for the switchover that is running. That goes on when the caller has left.
 pub async fn run(
@@ -126,7 +128,7 @@ async fn switch(
     record: &mut Replication,
     (by, cause): (&str, SwitchoverCause),
 ) -> Result<(), ApiError> {
-    let (server, key, me) = (&service.server, &record.instance.clone(), service.me());
+    let (server, key) = (&service.server, &record.instance.clone());
     if cause == SwitchoverCause::Evacuation {
         until_startable(server, key).await?;
     }
@@ -141,6 +143,20 @@ async fn switch(
         }
         stopped => stopped?,
     }
+    let mut attempts = 1..ATTEMPTS_MAX;
+    loop {
+        match finish(service, record, by).await {
+            Err(conflict) if conflict.status == 409 && attempts.next().is_some() => {
+                until_settled(server, record).await?
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
+/// Fetches the last increment of the stopped instance, and promotes the replica.
+async fn finish(service: &ReplicationService, record: &Replication, by: &str) -> Result<(), ApiError> {
+    let (server, key, me) = (&service.server, &record.instance, service.me());
     let state = records::read_current(&server.replica, &ALL_KINDS).await?;
     if !state
         .get(key)
@@ -239,15 +255,15 @@ pub async fn promote(
     }
     // A move to this member has configured the container already.
     end_container(&server.host, &stored.it.instance, stored.it.uid).await.map_err(failed)?;
-    let accepted = match stored.it.needs_lease() {
+    let phases: &[Phase] = match stored.it.needs_lease() {
         // The entry expects the stopped instance, so its lease does not matter.
-        _ if is_planned => LaterVersions::InAnyPhase,
+        _ if is_planned => &[Phase::Seeding, Phase::Ready, Phase::Armed, Phase::Claimed],
         // The wait was for this very claim.
-        true => LaterVersions::None,
-        false => LaterVersions::InSamePhase,
+        true => &[],
+        false => &[Phase::Ready],
     };
     let decide = |now: &StoredReplication| Ok(([&expect[..], &[now.unchanged()]].concat(), changes.clone()));
-    records::commit_on_record(server, by, (stored, accepted), &decide).await
+    records::commit_on_record(server, by, (stored, phases), &decide).await
 }
 
 /// Starts an instance again that a switchover has stopped.
