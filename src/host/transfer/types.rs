@@ -52,9 +52,9 @@ pub enum VolumePart {
 /// How a volume is read while a container may run with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExportMode {
-    /// For a user, while the container may write.
+    /// While the container may write.
     Live,
-    /// For a member: as it is at one moment, and with the files that were saved for rollbacks.
+    /// As it is at one moment.
     Consistent,
 }
 

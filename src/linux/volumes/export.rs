@@ -36,7 +36,7 @@ pub async fn export(
     held: Held,
 ) -> Result<ByteStream, HostError> {
     let place = VolumePaths::of(state, &desired.id)?;
-    let job = Export { users, id: desired.id.clone(), root: place.main(), place, export, mode };
+    let job = Export { users, id: desired.id.clone(), root: place.main(), place, export };
     // Once the stream has begun, another member only learns that it broke off.
     for section in job.export.sections.iter().chain([&Section::volume("")]) {
         let slot = job.slot(section)?;
@@ -51,7 +51,7 @@ pub async fn export(
     let (writer, reader) = pipe();
     task::spawn(async move {
         let (context, id) = (StepContext::detached(), job.id.clone());
-        let written = job.run(&driver, &writer, &StepGuard { context: &context, held }).await;
+        let written = job.run(&driver, mode, &writer, &StepGuard { context: &context, held }).await;
         if let Err(error) = written {
             tracing::warn!(volume = %id, %error, "an archive was not written to its end");
             writer.fail(io::Error::other(error)).await;
@@ -67,16 +67,21 @@ struct Export {
     /// Where the volume itself is read.
     root: VolumeSlot,
     export: VolumeExport,
-    mode: ExportMode,
 }
 
 impl Export {
-    async fn run(mut self, driver: &Driver, into: &PipeWriter, guard: &StepGuard<'_>) -> Result<(), HostError> {
+    async fn run(
+        mut self,
+        driver: &Driver,
+        mode: ExportMode,
+        into: &PipeWriter,
+        guard: &StepGuard<'_>,
+    ) -> Result<(), HostError> {
         let names: Vec<String> = self.export.sections.iter().filter_map(|section| section.snapshot.clone()).collect();
         for name in &names {
             driver.open(&self.place.snapshot(name)?).await?;
         }
-        let still = match self.mode == ExportMode::Consistent && names.len() < self.export.sections.len() {
+        let still = match mode == ExportMode::Consistent && names.len() < self.export.sections.len() {
             true => Still::begin(self.users.as_ref(), driver, self.root, guard).await?,
             false => Still::of(self.root),
         };
@@ -133,8 +138,8 @@ impl Export {
         // Without the record, templates would be rendered once more after a move. Instances of an image begin without one.
         let (rendered, declared) = (MetadataFile::rendered(), MetadataFile::declared_files());
         let own = [METADATA, rendered.name()].into_iter().filter(|_| self.export.image.is_none());
-        // The files that were saved for rollbacks may hold earlier secrets, so only members get them.
-        let own = own.chain((self.mode == ExportMode::Consistent).then(|| declared.name()));
+        // The files that were saved for rollbacks may hold earlier secrets.
+        let own = own.chain(self.export.is_for_member().then(|| declared.name()));
         let mut packer = Packer::new(archive, &at, prefix, shifted)?;
         own.chain([MetadataFile::TEMPLATES, files]).try_for_each(|top| packer.add(top))
     }
