@@ -120,6 +120,15 @@ expect 0 'until it is attached there again' seedbed rollback --timeout "${PATIEN
 deploy first /srv ''
 is_restored /srv
 
+section "a file that was changed while its volume was away from a stopped instance stays"
+revision=$(last_revision)
+deploy first /srv "$files"
+for path in /srv /mnt; do state=stopped deploy first $path "$files"; done
+echo newer >"$own"
+expect 0 '' seedbed rollback "$revision" --timeout "${PATIENCE}s"
+same "$(inside $app 'busybox cat /srv/own; echo mine >/srv/own')" newer
+is_restored /srv
+
 section "a trial does not replace the file of a new disk at a declared path"
 deploy first /mnt '/srv/own: {content: declared}'
 manifest first /srv '/srv/own: {content: declared}'

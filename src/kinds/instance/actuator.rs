@@ -139,7 +139,7 @@ impl Actuator<MemberServices> for InstanceActuator {
         if !local.known && matches!(step, Step::Resolve | Step::Fetch(_)) {
             cluster.backup_catalog.allow_empty(&local.key, local.uid)?;
         }
-        if step.starts_or_ends() || *step == Step::Container(ContainerStep::Configure) {
+        if step.starts_or_ends() || matches!(step, Step::Container(ContainerStep::Configure | ContainerStep::Plug)) {
             release_disks(member, local, step).await?;
         }
         let files = |root| MemberFiles::new(member, local, root);
@@ -237,16 +237,19 @@ impl Actuator<MemberServices> for InstanceActuator {
     }
 }
 
-/// Sees to the saved files of its disks, before a step that may detach them.
+/// Restores the saved files of its disks, or records that they wait, before a step that may detach a disk.
 async fn release_disks(member: &MemberServices, local: &Local<InstanceSpec>, step: &Step) -> Result<(), HostError> {
-    let root = findable(local).root;
+    let DesiredContainer { name, root, .. } = findable(local);
     let files = MemberFiles::new(member, local, &root);
-    // Nothing holds a stop back. The saved files then wait for their disk.
-    let stops = local.spec.state == Some(PowerState::Stopped)
-        || !matches!(step, Step::Container(ContainerStep::Configure | ContainerStep::Start));
-    let unless_it_stops = |error| if stops { Ok(()) } else { Err(error) };
-    files.restore_disks().await.or_else(unless_it_stops)?;
-    files.before_detaching().await.or_else(unless_it_stops)
+    let runs = member.host.containers.power_of(&name).await.is_ok_and(|power| power != Power::Stopped);
+    let released = if runs { files.restore_disks().await } else { files.before_detaching().await };
+    match step {
+        Step::Container(ContainerStep::Plug) if runs && released.is_ok() => files.before_detaching().await,
+        Step::Container(ContainerStep::Plug | ContainerStep::Start) => released,
+        Step::Container(ContainerStep::Configure) if runs && local.spec.state != Some(PowerState::Stopped) => released,
+        // Nothing holds back a stop, or the resize of a full root. The saved files then wait for their disk.
+        _ => Ok(()),
+    }
 }
 
 async fn start(

@@ -26,6 +26,10 @@ pub(super) async fn follow(
     disk: &str,
 ) -> Result<(), HostError> {
     let key_on = |disk: &str| format!("{disk}{SEPARATOR}{path}");
+    // A disk that has left and returned between two attempts is checked like any that returns.
+    if let Some(returned) = all.get(path).filter(|it| it.may_be_detached && it.disk == disk).cloned() {
+        all.extend([(path.to_owned(), returned.clone().on(String::new())), (key_on(disk), returned)]);
+    }
     let (left, waiting) = (all.get(path).filter(|it| it.disk != disk).cloned(), all.remove(&key_on(disk)));
     if left.is_none() && waiting.is_none() {
         return Ok(());

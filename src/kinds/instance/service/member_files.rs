@@ -5,7 +5,7 @@ use std::io::Cursor;
 
 use seedbed_host::{
     FileAttributes, FoundContent, FoundFile, Host, HostError, HostFuture, MemberServices, MetadataFile, NewContent,
-    NewFile, Power, Retirements, Stability, VolumeId,
+    NewFile, Retirements, Stability, VolumeId,
 };
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt as _;
@@ -101,7 +101,6 @@ impl<'a> MemberFiles<'a> {
     /// See [`FileSync::restore_disks`].
     pub async fn restore_disks(&self) -> Result<(), HostError> {
         if !self.local.spec.undone_files.is_empty()
-            && self.host.containers.power_of(&self.name).await.is_ok_and(|power| power != Power::Stopped)
             && let Some(stored) = self.record().await
             && let Err(error) = self.sync().restore_disks(stored).await
         {
