@@ -67,10 +67,11 @@ pub async fn run(args: &ConfirmArgs, session: &Session) -> Result<Exit, Failure>
         session.client.send(Method::DELETE, paths::CONFIRM, Bytes::new()).await.map_err(failure)?;
         session.screen.say("Objects that could not be rolled back are no longer shown.");
     } else if args.revert {
+        let earlier = state(session).await?.left;
         let pending: PendingApply =
             session.client.post(&format!("{}/revert", paths::CONFIRM), &json!({})).await.map_err(failure)?;
         session.screen.say(&format!("{} is being rolled back.", capital(&described(&pending))));
-        return Ok(rolled_back(session).await);
+        return Ok(rolled_back(session, earlier.as_ref()).await);
     } else {
         let pending: PendingApply = session.client.post(paths::CONFIRM, &json!({})).await.map_err(failure)?;
         if session.screen.format.is_for_programs() {
@@ -166,7 +167,7 @@ pub async fn ask(until: Timestamp, is_asking: bool, exit: Exit, session: &Sessio
             Ok(exit)
         }
         // The apply was not kept, so even a clean rollback is no success.
-        UserAnswer::Late => Ok(rolled_back(session).await.max(Exit::Timeout)),
+        UserAnswer::Late => Ok(rolled_back(session, None).await.max(Exit::Timeout)),
         UserAnswer::Left => {
             screen.say(&format!(
                 "\nIt is rolled back at {clock} unless you confirm it: seedbed confirm. To roll it back now: seedbed confirm --revert"
@@ -211,20 +212,19 @@ async fn wait(until: Timestamp, skew: Skew, session: &Session) -> UserAnswer {
     }
 }
 
-/// Waits for the end of a rollback, and reports it.
-async fn rolled_back(session: &Session) -> Exit {
+/// Waits for the end of a rollback, and reports it without what an `earlier` one has left.
+async fn rolled_back(session: &Session, earlier: Option<&LeftApply>) -> Exit {
     let mut back_since = None;
     let ended = tokio::time::timeout(ROLLBACK_LIMIT, async {
         loop {
-            match state(session).await {
-                Ok(ConfirmState { pending: None, left, taken_back })
-                    if left.is_none() || back_since.get_or_insert_with(Instant::now).elapsed() > REMOVAL_LIMIT =>
-                {
+            // The member may be changing its port, or the cluster may be electing a leader.
+            if let Ok(ConfirmState { pending: None, left, taken_back }) = state(session).await {
+                let left = left.filter(|left| earlier.is_none_or(|it| it.at != left.at));
+                if left.is_none() || back_since.get_or_insert_with(Instant::now).elapsed() > REMOVAL_LIMIT {
                     return (left, taken_back);
                 }
-                // The member may be changing its port, or the cluster may be electing a leader.
-                Ok(_) | Err(_) => tokio::time::sleep(POLL_INTERVAL).await,
             }
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     });
     match ended.await {

@@ -164,6 +164,8 @@ fn a_rollback_says_that_a_deleted_volume_returns_without_its_data() {
         lab.until("seedbed kept list | grep Kept");
         lab.sh(0, "seedbed kept delete --yes $(seedbed kept list -f csv | cut -d, -f1)", &[]);
         lab.sh(4, "seedbed confirm --revert", &["data/custom/a", "created again without it"]);
+        submit(lab, (0, "apply --confirm 10m"), "profiles: [{name: unrelated}]", &[]);
+        assert!(!lab.sh(0, "seedbed confirm --revert", &["Rolled back"]).contains("Not rolled back"));
         lab.sh(0, "seedbed confirm --dismiss", &[]);
         lab.until("seedbed status");
         submit(lab, (0, command), kept, &[]);
