@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// The wait ends when the rest has been blocked for this long, because it needs a member or a person.
 const BLOCKED_MAX: Duration = Duration::from_secs(2);
 
-/// The same once a large cluster has lost touch with its leader. The load of the apply itself can cause that, and the next
+/// The same once the cluster has lost touch with its leader. The load of the apply itself can cause that, and the next
 /// leader has to connect to every member.
 const DISRUPTED_MAX: Duration = Duration::from_secs(30);
 
@@ -119,9 +119,9 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
     Ok(Followed { ended, view: StatusView::of(&reply, goal.keys), elapsed: start.elapsed() })
 }
 
-/// Whether a large cluster lacks its leader, or more members than usually fail together.
+/// Whether a cluster lacks its leader, or a large one lacks more members than usually fail together.
 fn is_disrupted(members: usize, silent: usize, is_outdated: bool) -> bool {
-    members >= MANY_MEMBERS && (is_outdated || silent > members / 4)
+    is_outdated || members >= MANY_MEMBERS && silent > members / 4
 }
 
 fn steps_interval(members: usize) -> Duration {
@@ -272,11 +272,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_wide_outage_of_a_large_cluster_extends_the_wait() {
-        assert!(is_disrupted(50, 0, true), "no leader");
+    fn only_an_election_or_a_wide_outage_of_a_large_cluster_extends_the_wait() {
+        assert!(is_disrupted(3, 2, true), "no leader");
         assert!(is_disrupted(50, 30, false), "a new leader");
         assert!(!is_disrupted(50, 2, false), "dead members");
-        assert!(!is_disrupted(3, 2, true), "a small cluster");
+        assert!(!is_disrupted(3, 1, false), "a small cluster");
     }
 
     #[test]

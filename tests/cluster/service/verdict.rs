@@ -1,7 +1,8 @@
 //! Every display has the same verdict, and a trial says what it has not tried.
 
 use super::{answering, with_image};
-use crate::interplay::{apply, submit};
+use crate::interplay::{apply, import_images, submit};
+use crate::lab::with;
 
 const METRICS: &str =
     "curl -s --unix-socket $SEEDBED_DIR/unix.socket localhost/1.0/metrics | grep ^seedbed_object_verdict";
@@ -65,5 +66,29 @@ fn an_instance_that_waits_for_its_wave_keeps_its_keys_and_hides_them() {
         assert!(!shown.contains("hush-"), "{shown}");
         apply(lab, &site("hush-new", 204), &[]);
         lab.sh(1, "seedbed restart web-1 web-2; grep hush-old $SEEDBED_DIR/fake-containers.json", &[]);
+    });
+}
+
+#[test]
+fn an_apply_outlasts_a_slow_election() {
+    with(&["10.93.0.1", "10.93.0.2", "10.93.0.3"], |lab| {
+        lab.start_imagined();
+        let members = lab.list(&["node1", "node2", "node3"]);
+        for node in &lab.nodes {
+            node.run_ok(&["init", "--preseed", &members]);
+        }
+        lab.nodes[0].wait_members(3, "Online");
+        import_images(lab, &["box"]);
+        let site = "storage_pools: [{name: data, driver: dir}]
+instances: [{name: web, image: box, state: running, members: {node1: {}}, health: {tcp: 80, interval: 1s, grace: 5m},
+  devices: {root: {type: disk, path: /, pool: data}}}]";
+        let applying = lab.nodes[0].spawn(&["apply", &lab.write("site.yaml", site), "--timeout", "5m"]);
+        lab.until("seedbed status storage-pool/data && seedbed list | grep -i running");
+        lab.nodes[1..].iter().for_each(|node| node.signal("STOP"));
+        lab.until("seedbed status 2>&1 | grep 'Nothing can be changed now' && sleep 4");
+        lab.nodes[1..].iter().for_each(|node| node.signal("CONT"));
+        lab.until("seedbed file push --create-dirs site.yaml web/ports/80");
+        let ended = applying.wait_with_output().expect("its end");
+        assert!(ended.status.success(), "{ended:?}");
     });
 }
