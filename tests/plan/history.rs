@@ -1,11 +1,13 @@
 //! What applies leave behind, and the way back.
 
 use seedbed::kinds::records::history::{ApplyRecord, PriorObjects, RECORDS_MAX};
-use seedbed::model::{Command, Desired, Finding, Key, Object, Revision, Timestamp};
+use seedbed::model::{Command, Desired, Finding, Key, Level, Object, PlacementPolicy, Revision, Timestamp};
 use seedbed::plan::lxd::Stamp;
 use seedbed::plan::{
     Action, Context, Mode, Occasion, Plan, PriorState, RenderOptions, applied_changes, applies_since, revert,
 };
+use seedbed_model::Code;
+use serde_json::json;
 
 use crate::applies::{FIRST, SECOND, content, records, stamp, still_protected, typed};
 use crate::world::{Lcg, World, manifest};
@@ -246,4 +248,39 @@ fn an_entry_holds_what_is_to_be_and_not_what_was() {
     let with = bytes(&Command::Write(with));
     println!("{alone} bytes, {with} with what it takes to go back");
     assert!(with < alone * 5 / 4, "{with} bytes with what was, {alone} without");
+}
+
+#[test]
+fn a_rollback_names_the_files_that_were_replaced_below_level_3() {
+    let (mut world, image) = (World::with_members(1), "a".repeat(64));
+    world.put(&Key::new("image", &image), PlacementPolicy::Record, json!({}));
+    let push = |world: &mut World, level: u64, files: &str| {
+        let root = "root: {type: disk, path: /, pool: data}";
+        let web = format!("name: web, image: {image}, devices: {{{root}}}, files: {{{files}}}");
+        let site = manifest(&format!("storage_pools: [{{name: data, driver: dir}}]\ninstances: [{{{web}}}]"));
+        let plan = world.plan(&site, Mode::Declarative).expect("a plan");
+        let mut write = plan.write_remembered(stamp(world), Occasion::default(), world.state(), &[]);
+        seedbed_plan::kept::admit(&mut write, &plan.losses(world.state()), world.state(), Level(level))
+            .expect("no loss");
+        world.commit(&Command::Write(write));
+        let revision = world.state().revision;
+        world.settle();
+        revision
+    };
+    let warnings = |world: &World, revision| {
+        let notes = rollback_plan(world, revision).expect("a plan").notes.into_iter();
+        String::from_iter(notes.filter(|it| it.code == Code::NoRollback).map(|it| it.message))
+    };
+    let once = "apply: if-not-present";
+    let first = format!("/conf: {{content: a}}, /once: {{content: a, {once}}}, /enforced: {{content: a, {once}}}");
+    let first = push(&mut world, 2, &first);
+    let files = format!("/conf: {{content: b}}, /once: {{content: b, {once}}}, /enforced: {{content: b}}");
+    push(&mut world, 2, &format!("{files}, /between: {{content: b}}"));
+    let upgraded = push(&mut world, 2, &format!("{files}, /new: {{content: b}}"));
+    let expected = "content of /between, /enforced, /new may not be restored";
+    assert!(warnings(&world, first).contains(expected), "{}", warnings(&world, first));
+
+    push(&mut world, 3, &format!("{files}, /new: {{content: c}}, /later: {{content: c}}"));
+    assert!(warnings(&world, first).contains(expected), "{}", warnings(&world, first));
+    assert_eq!(warnings(&world, upgraded), "");
 }

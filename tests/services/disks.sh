@@ -129,6 +129,13 @@ expect 0 '' seedbed rollback "$revision" --timeout "${PATIENCE}s"
 same "$(inside $app 'busybox cat /srv/own; echo mine >/srv/own')" newer
 is_restored /srv
 
+section "it also stays if its declaration allowed the deletion"
+revision=$(last_revision)
+for path in /srv /mnt; do deploy first $path '/srv/own: {content: declared, delete: allow}'; done
+echo newer >"$own"
+expect 0 '' seedbed rollback "$revision" --timeout "${PATIENCE}s"
+same "$(inside $app 'busybox cat /srv/own; echo mine >/srv/own')" newer
+
 section "a trial does not replace the file of a new disk at a declared path"
 deploy first /mnt '/srv/own: {content: declared}'
 manifest first /srv '/srv/own: {content: declared}'

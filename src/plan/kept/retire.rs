@@ -6,6 +6,7 @@ use crate::AcceptedLosses;
 use crate::Overlay;
 use crate::membership::has_only_copy;
 use crate::rollback::history::record;
+use crate::rollback::unsaved_files;
 use crate::rules::references::add_references;
 use seedbed_kinds::data::{DataId, KeptData, KeptRecord, KeptStage, LossCause, Retirement};
 use seedbed_kinds::follow_up::FollowUp;
@@ -52,6 +53,7 @@ pub fn read_set(changes: &[Change], known: &PartialState) -> ReadSet {
 /// # Errors
 /// The first loss that is not accepted, or that protection forbids.
 pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState, level: Level) -> Result<(), String> {
+    unsaved_files::fit_to_level(write, level);
     // The log refuses such an entry, and its author decides again.
     let is_stale = |it: &Expect| it.version.zip(state.get(&it.key)).is_some_and(|(read, now)| read < now.version());
     if write.expect.iter().any(is_stale) || matches!(accepted, AcceptedLosses::Unchecked) {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::history::{RENAMED, linked_key, renames};
 use super::prior_state::PriorState;
+use super::unsaved_files::SAVES_FILES;
 use crate::change::{FieldChange, MemberRow};
 use crate::context::AddedEntry;
 use crate::diff::fields;
@@ -80,7 +81,7 @@ pub fn changes(
     before
         .objects
         .iter()
-        .filter(|row| linked_key(row).is_none() && AddedEntry::of_row(row).is_none())
+        .filter(|row| linked_key(row).is_none() && AddedEntry::of_row(row).is_none() && row.action != SAVES_FILES)
         .map(recalled)
         .collect()
 }

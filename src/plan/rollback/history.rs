@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::unsaved_files;
 use crate::change::{Action, PlannedChange};
 use crate::context::AddedEntry;
 use crate::lxd::Stamp;
@@ -166,7 +167,8 @@ impl Plan {
         records: &[Object],
     ) -> Vec<Change> {
         let was = |(key, action)| PriorView { object: state.get(&key), key, action };
-        let before: Vec<PriorView<'_>> = self.recorded_actions(state).into_iter().map(was).collect();
+        let rows = self.recorded_actions(state);
+        let before: Vec<PriorView<'_>> = unsaved_files::row(&rows, state).into_iter().chain(rows).map(was).collect();
         let mut counts = BTreeMap::new();
         self.changes.iter().for_each(|change| *counts.entry(change.action.word()).or_default() += 1);
         let named = self.changes.iter().take(NAMED_MAX).map(|change| change.key.clone()).collect();

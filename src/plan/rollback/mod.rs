@@ -18,4 +18,5 @@ pub mod three_way;
 pub mod trial;
 pub mod undo;
 pub(crate) mod undone_files;
+pub(crate) mod unsaved_files;
 pub mod witnesses;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::changed_paths::changed_between;
 use super::earlier_disks::EarlierDisk;
 use super::history::renames;
+use super::unsaved_files::{self, UnsavedChanges};
 use crate::context::AddedEntry;
 use crate::export::declare;
 use crate::kept::roots::replacing_declaration;
@@ -26,6 +27,7 @@ pub struct PriorState {
     pub(crate) added: BTreeMap<Key, Vec<AddedEntry>>,
     /// The paths that all but the last apply of each instance have changed.
     pub(super) paths: Vec<(DataId, String)>,
+    pub(super) unsaved: UnsavedChanges,
     pub(super) disks: Vec<EarlierDisk>,
 }
 
@@ -34,7 +36,7 @@ impl PriorState {
     pub fn before(applies: impl IntoIterator<Item = PriorObjects>) -> Self {
         let Self { mut objects, mut earlier_keys, added, .. } = Self::default();
         let applies = Vec::from_iter(applies);
-        let paths = changed_between(&applies);
+        let (paths, unsaved) = (changed_between(&applies), unsaved_files::changes(&applies));
         for apply in applies {
             for (earlier, new) in renames(&apply) {
                 let first = earlier_keys.remove(&earlier).unwrap_or(earlier);
@@ -47,7 +49,7 @@ impl PriorState {
                 objects.entry(key).or_insert(object);
             }
         }
-        Self { objects, earlier_keys, added, paths, disks: Vec::new() }
+        Self { objects, earlier_keys, added, paths, unsaved, disks: Vec::new() }
     }
 
     /// The previous object, or `Some(None)` when it did not exist; `None` when none of the applies changed it.
@@ -99,6 +101,7 @@ impl PriorState {
             earlier_keys: self.earlier_keys.clone(),
             added: self.added.clone(),
             paths: self.paths.clone(),
+            unsaved: self.unsaved.clone(),
             disks: self.disks.clone(),
         }
     }

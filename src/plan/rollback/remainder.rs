@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::prior_state::PriorState;
+use super::unsaved_files;
 use crate::change::{Action, PlannedChange};
 use crate::context::HostedBy;
 use crate::kept::{MovedPath, roots};
@@ -22,7 +23,7 @@ pub fn pools_being_left(plan: &Plan) -> BTreeSet<Key> {
     earlier.filter_map(|key| Some(Key::new(StoragePool::KIND, VolumeName::of(&key)?.pool))).collect()
 }
 
-/// The objects that return without their data, and the new pools that stay.
+/// The objects that return without their data or their files, and the new pools that stay.
 pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterState) -> Vec<RemainingChange> {
     let with_action = |action| {
         plan.changes.iter().filter(move |it| it.action == action && it.kept_data().is_none()).map(|it| &it.key)
@@ -52,7 +53,9 @@ pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterSt
         let why = format!("{why}; for a copy of that: seedbed kept restore {id} --as NAME");
         (is_missed && !returns).then(|| RemainingChange { key: was.key.clone(), why })
     });
-    empty.chain(rebuilt).chain(pools).chain(files_on_volumes(plan, hosts, state)).collect()
+    let on_members = past.existing().filter(|_| hosts == HostedBy::Seedbed);
+    let unsaved = on_members.filter_map(|was| unsaved_files::remaining(was, past, state));
+    empty.chain(rebuilt).chain(pools).chain(files_on_volumes(plan, hosts, state)).chain(unsaved).collect()
 }
 
 /// The new files whose volume leaves the instance, unless its member can restore them first.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::book::Page;
-use crate::instances::{FURNITURE, furnish};
+use crate::instances::{FURNITURE, equip, furnish};
 use crate::interplay::{import_images, revision};
 use crate::lab::{Lab, Node, PROGRAM, wait_for, with};
 use crate::maintenance::{upgrade, wait_instances, wait_whole, write_until};
@@ -110,6 +110,32 @@ fn the_data_and_the_history_of_6b3c8e9a_have_their_ids_at_level_3() {
         lab.until("seedbed config set storage.keep_deleted=1h");
         push("");
         lab.sh(0, &format!("seedbed rollback {first}; seedbed exec db -- cat /root/witness"), &["from_kept", "mine"]);
+    });
+}
+
+#[test]
+#[ignore = "make test-upgrade"]
+fn a_rollback_names_the_files_that_6b3c8e9a_has_replaced() {
+    let old = release("6b3c8e9a");
+    with(&THREE[..1], |lab| {
+        start_all_as(lab, &old);
+        let image = equip(lab);
+        lab.nodes[0].run_ok(&["image", "import", &image, "--alias", "busybox"]);
+        let push = |lab: &Lab, files: &str| {
+            let web = format!("{{name: web, image: busybox, state: running, files: {{{files}}}}}");
+            lab.write("site.yaml", &format!("instances: [{web}]"));
+            lab.sh(0, "seedbed apply site.yaml", &[]);
+            revision(lab)
+        };
+        let first = push(lab, "/conf: {content: good}");
+        let added = "/conf: {content: bad}, /goes: {content: x, delete: allow}, /stays: {content: x}";
+        push(lab, added);
+        restart_as(&mut lab.nodes[0], PROGRAM);
+        lab.until("seedbed config set storage.keep_deleted=1h");
+        push(lab, &format!("{added}, /later: {{content: x}}"));
+        lab.sh(0, &format!("seedbed rollback {first} 2>&1"), &["content of /goes, /stays may not be restored"]);
+        assert_eq!(lab.sh(0, "seedbed exec web -- cat /conf /stays", &[]), "goodx");
+        lab.sh(1, "seedbed file pull web/goes - || seedbed file pull web/later -", &[]);
     });
 }
 

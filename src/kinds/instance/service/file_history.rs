@@ -101,6 +101,11 @@ impl PathHistory {
         !self.saved.is_empty()
     }
 
+    /// Whether this disk has the declared text, and nothing is known of what that has replaced.
+    pub fn is_unsaved_on(&self, disk: &str) -> bool {
+        self.is_enforced && !self.has_saved() && self.disk == disk && !self.may_be_detached
+    }
+
     pub fn is_declared(&self) -> bool {
         !self.digest.is_empty()
     }

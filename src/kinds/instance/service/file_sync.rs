@@ -193,8 +193,12 @@ impl FileSync<'_> {
     /// Compares all paths that are not below one of the `mounts`.
     async fn work(&self, stored: Option<&SyncRecord>, mounts: &[String]) -> Result<FileWork, HostError> {
         let (files, mut before) = (self.files, stored.cloned().unwrap_or_default());
-        // `delete: allow` is rolled back too. Without a history, release 6b3c8e9a has written the file.
-        before.record.deletable.retain(|path, _| !(self.is_undone(path) && before.history.contains_key(path)));
+        // `delete: allow` is rolled back too. A file that release 6b3c8e9a has written can only be deleted.
+        let is_restored = |path: &String| {
+            self.is_undone(path)
+                && before.history.get(path).is_some_and(|it| !it.is_unsaved_on(&disk_of(path, &self.devices)))
+        };
+        before.record.deletable.retain(|path, _| !is_restored(path));
         let all = files.keys().chain(before.history.keys()).chain(before.record.deletable.keys());
         let paths: BTreeSet<String> =
             all.map(|it| file_disks::path_of(it).to_owned()).filter(|path| !is_below(path, mounts)).collect();
