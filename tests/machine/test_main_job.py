@@ -124,7 +124,8 @@ class FoundingDocument(ThreeMachines):
         identities = "zfs list -H -t snapshot -o guid -s guid -r data/containers"
         before = two.run(identities)
         self.type(one, "lxc stop --force c1 && lxc move c1 --target node3 --quiet")
-        self.assertEqual((three.run(identities), two.run(identities)), (before, ""))
+        # The snapshot of the last increment is deleted in the background.
+        until("its own snapshots alone", lambda: (three.run(identities), two.run(identities)) == (before, ""), 120)
         for name in ["c1", "c2", "c3"]:
             self.assertEqual(one.run(f"lxc file pull {name}/root/file -"), "early")
             one.run(f"lxc restore {name} late; lxc start {name}")
@@ -167,7 +168,9 @@ class FirstManifest(ThreeMachines):
         self.form()
         one.import_image("cloud")
         one.run("cat >web.yaml", WORKLOAD)
-        self.type(one, "seedbed apply web.yaml --timeout 15m")
+        # A busy guest can be silent for seconds, which ends the wait with exit code 4.
+        self.type(one, "seedbed apply web.yaml --timeout 15m || test $? = 4")
+        until("the converged instance", lambda: one.succeeds("seedbed status instance/web"), 900)
         # `cloud-init status` would take the emulated processor from cloud-init itself.
         result = "seedbed exec web -- cat /run/cloud-init/result.json"
         until("cloud-init", lambda: one.succeeds(result), 900)
