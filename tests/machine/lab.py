@@ -33,6 +33,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
+from architecture import ARCHITECTURE, KERNEL_NAME
+
 REPOSITORY = Path(__file__).resolve().parents[2]
 RELEASE: str = os.environ.get("MACHINE_RELEASE") or "bookworm"
 DEFAULT_CACHE: Path = REPOSITORY / "target" / ("machine" if RELEASE == "bookworm" else f"machine-{RELEASE}")
@@ -83,7 +85,8 @@ class Lan:
         for root in CACHE.glob("*.squashfs"):
             host("cp", "--reflink=auto", root, self.kit)
             metadata = (
-                f"architecture: x86_64\ncreation_date: 1700000000\nproperties: {{os: Debian, variant: {root.stem}}}\n"
+                f"architecture: {KERNEL_NAME}\ncreation_date: 1700000000\n"
+                f"properties: {{os: Debian, variant: {root.stem}}}\n"
             )
             (self.kit / "metadata.yaml").write_text(metadata)
             host("tar", "-C", self.kit, "-cJf", self.kit / f"{root.stem}.tar.xz", "--remove-files", "metadata.yaml")
@@ -158,12 +161,13 @@ class Guest:
         options = "cryptomgr.notests init_on_alloc=0 norandmaps mitigations=off nowatchdog tsc=reliable no_timer_check"
         # A second processor starts offline: on a busy machine, each would spin while it waits for the other.
         options += " maxcpus=1"
-        kernel = f"root=/dev/vda ro console=ttyS0 quiet systemd.show_status=1 net.ifnames=0 {options}"
+        kernel = f"root=/dev/vda ro console={ARCHITECTURE.console} quiet systemd.show_status=1 net.ifnames=0 {options}"
         kernel += f" systemd.hostname={self.name} LAN_ADDRESS={self.address}/24 LAN_ROUTER={ROUTER}"
         drives = [f"file={self.directory / disk},format=raw" for disk in ["vda", *EMPTY_DISKS]]
         host(
             *self.lan.enter,
-            *("qemu-system-x86_64", "-accel", "tcg,thread=single,tb-size=768"),
+            *ARCHITECTURE.emulator,
+            *("-accel", "tcg,thread=single,tb-size=768"),
             *("-smp", str(self.processors), "-m", "3072"),
             *(("-icount", "shift=0") if os.environ.get("MACHINE_SLOW") else ()),
             *("-nodefaults", "-display", "none", "-daemonize", "-pidfile", self.directory / "pid"),

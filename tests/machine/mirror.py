@@ -14,12 +14,12 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from architecture import ARCHITECTURE, KERNEL_NAME
 from lab import ROUTER, Guest, Lan, host
 
 NAME = "cloud-images.ubuntu.com"
-PRODUCT = "com.ubuntu.cloud:server:16.04:amd64"
+PRODUCT = f"com.ubuntu.cloud:server:16.04:{ARCHITECTURE.debian_name}"
 METADATA = """\
-architecture: x86_64
 creation_date: 1700000000
 properties: {os: ubuntu, release: xenial}
 templates:
@@ -35,7 +35,7 @@ def publish(releases: Path, root: Path) -> None:
     """Writes the files of the stream."""
     (releases / "templates").mkdir(parents=True)
     (releases / "templates/hosts.tpl").write_text("127.0.1.1 {{ container.name }}\n")
-    (releases / "metadata.yaml").write_text(METADATA)
+    (releases / "metadata.yaml").write_text(f"architecture: {KERNEL_NAME}\n{METADATA}")
     metadata, squashfs = releases / "lxd.tar.xz", releases / "root.squashfs"
     host("tar", "-C", releases, "-cJf", metadata, "--remove-files", "metadata.yaml", "templates")
     squashfs.symlink_to(root)
@@ -47,7 +47,8 @@ def publish(releases: Path, root: Path) -> None:
         "lxd.tar.xz": item(metadata, "lxd.tar.xz") | {"combined_squashfs_sha256": sha256(metadata, squashfs)},
         "squashfs": item(squashfs, "squashfs"),
     }
-    product = {"aliases": "16.04,x,xenial", "arch": "amd64", "os": "ubuntu", "release": "xenial", "version": "16.04"}
+    arch = ARCHITECTURE.debian_name
+    product = {"aliases": "16.04,x,xenial", "arch": arch, "os": "ubuntu", "release": "xenial", "version": "16.04"}
     products = {PRODUCT: product | {"versions": {"20211001": {"label": "release", "items": items}}}}
     entry = {"datatype": "image-downloads", "path": "streams/v1/download.json", "products": [PRODUCT]}
     (releases / "streams/v1").mkdir(parents=True)

@@ -3,17 +3,20 @@
 
 MACHINE_TESTS = cd tests/machine && MACHINE_DEB="$(CURDIR)/$(TEST_DEB)" python3 -m unittest --verbose
 STORAGE_MODULES := test_volumes test_pools test_kept
+QEMU_x86_64 := qemu-system-x86
+QEMU_aarch64 := qemu-system-arm
+QEMU_PACKAGE = $(QEMU_$(shell uname -m))
 
 .PHONY: test-machine test-machine-system test-machine-storage test-machine-smoke bench-machine machine-packages machine-smoke-guest machine-guest
 
 # QEMU's packages must be of one release, and the machine may have qemu-utils from the backports.
 machine-packages:
-	@[ "$$(uname -m)" = x86_64 ] || { echo "The guests are x86-64 and run the program built here: use an x86-64 machine." >&2; exit 1; }
-	@command -v qemu-system-x86_64 >/dev/null || ! dpkg-query -W -f='$${Version}' qemu-utils 2>/dev/null | grep -q '~bpo' || { \
+	@[ -n "$(QEMU_PACKAGE)" ] || { echo "No guest is defined for $$(uname -m): use an x86-64 or ARM64 machine." >&2; exit 1; }
+	@command -v "qemu-system-$$(uname -m)" >/dev/null || ! dpkg-query -W -f='$${Version}' qemu-utils 2>/dev/null | grep -q '~bpo' || { \
 	    . /etc/os-release && apt-get update -qq && DEBIAN_FRONTEND=noninteractive \
-	        apt-get install -qq -y --no-install-recommends -t "$$VERSION_CODENAME-backports" qemu-system-x86; \
+	        apt-get install -qq -y --no-install-recommends -t "$$VERSION_CODENAME-backports" $(QEMU_PACKAGE); \
 	}
-	$(MAKE) packages PACKAGES='mmdebstrap qemu-system-x86 squashfs-tools xz-utils openssh-client openssl python3 dpkg-dev busybox-static'
+	$(MAKE) packages PACKAGES='mmdebstrap $(QEMU_PACKAGE) squashfs-tools xz-utils openssh-client openssl python3 dpkg-dev busybox-static'
 
 machine-guest: machine-packages
 	tests/machine/build
