@@ -70,6 +70,13 @@ enum UndoSubject {
     Named(Key),
 }
 
+impl UndoSubject {
+    /// Its data and its key. LXD gives some objects no lasting id.
+    fn all(object: &Object) -> impl Iterator<Item = Self> {
+        DataId::of(object).map(Self::Data).into_iter().chain([Self::Named(object.key.clone())])
+    }
+}
+
 /// The change of one object by one apply.
 struct RecordedChange {
     was: Option<Object>,
@@ -82,7 +89,7 @@ pub struct Undo {
     /// The changes whose results are known, the oldest first.
     changes: BTreeMap<UndoSubject, Vec<RecordedChange>>,
     /// What the applies have added to each object, as far as its last declaration may lack that.
-    added: BTreeMap<Key, Vec<AddedEntry>>,
+    added: BTreeMap<UndoSubject, Vec<AddedEntry>>,
 }
 
 impl Undo {
@@ -178,7 +185,8 @@ impl Undo {
             let changes = self.changes.get(&self.subject(key, Some(target)));
             let written = || changes.into_iter().flatten().flat_map(|it| &it.wrote.content).map(|it| &it.spec);
             let mut others = AddedEntry::all(&target.spec, &now.spec);
-            let mut added = [key, &now.key].map(|it| self.added.get(it).cloned().unwrap_or_default()).concat();
+            let subjects = UndoSubject::all(target).chain([UndoSubject::Named(now.key.clone())]);
+            let mut added = Vec::from_iter(subjects.filter_map(|it| self.added.get(&it)).flatten().cloned());
             let is_recorded = !added.is_empty();
             added.retain(|it| it.is_in(&now.spec) && !it.is_in(&target.spec));
             added.extend(others.extract_if(.., |it| written().chain(&now.applied).any(|spec| it.is_in(spec))));
@@ -187,7 +195,7 @@ impl Undo {
             let declared = |it: &Object| directives::without(key, it.applied.clone().unwrap_or_default());
             if changes.is_none() && !is_recorded && !others.is_empty() && declared(now) == declared(target) {
                 let names = some_of(others.iter().map(AddedEntry::path));
-                let why = format!("it keeps {names}, which a person or the merge of an earlier release has added");
+                let why = format!("it keeps {names}, which a person or an earlier release has added");
                 left.push(RemainingChange { key: key.clone(), why });
             }
         }
@@ -238,14 +246,14 @@ impl Undo {
 }
 
 /// What these applies have merged into each object, and what all but the last have declared anew.
-fn added_entries(applies: &[PriorObjects]) -> BTreeMap<Key, Vec<AddedEntry>> {
-    let (mut added, mut first) = (BTreeMap::<Key, Vec<AddedEntry>>::new(), BTreeMap::<&Key, &Object>::new());
+fn added_entries(applies: &[PriorObjects]) -> BTreeMap<UndoSubject, Vec<AddedEntry>> {
+    let (mut added, mut first) = (BTreeMap::<_, Vec<AddedEntry>>::new(), BTreeMap::<&Key, &Object>::new());
     for (row, object) in applies.iter().flat_map(|it| &it.objects).filter_map(|it| Some((it, it.object.as_ref()?))) {
         let mut entries = AddedEntry::all(&first.entry(&row.key).or_insert(object).spec, &object.spec);
         entries.retain(|it| object.applied.as_ref().is_some_and(|declared| it.is_in(declared)));
         entries.extend(AddedEntry::of_row(row).unwrap_or_default());
-        if !entries.is_empty() {
-            added.entry(row.key.clone()).or_default().extend(entries);
+        for subject in UndoSubject::all(object).filter(|_| !entries.is_empty()) {
+            added.entry(subject).or_default().extend_from_slice(&entries);
         }
     }
     added

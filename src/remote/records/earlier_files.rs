@@ -1,6 +1,6 @@
 //! What the paths of an instance held before an apply, as declarations. The encrypted record of the apply has them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_kinds::instance::service::FILES;
 use seedbed_kinds::instance::service::file_sync::may_be_mounted;
@@ -56,10 +56,7 @@ pub async fn add(
     (inventory, history_key): (&Inventory, Option<HistoryKey>),
     writes: &BTreeMap<Key, Change>,
 ) {
-    let records =
-        inventory.history.iter().filter_map(|it| history_key.as_ref()?.decrypt(it.revision, it.undo.as_deref()?));
-    let commands: BTreeMap<_, _> =
-        records.flat_map(|it| it.commands).map(|it| (digest(ON_CHANGE, &json!(it)), it)).collect();
+    let (commands, mut seen) = (recorded_commands(inventory, history_key.as_ref()), BTreeSet::new());
     for Object { key, spec, .. } in
         prior.objects.iter_mut().filter_map(|it| it.object.as_mut()).filter(|it| effective::is_instance(&it.key))
     {
@@ -69,7 +66,9 @@ pub async fn add(
             (files::of(&put.spec), inventory.service(key).files.deletable, EarlierFiles::new());
         let answer = snapshot.objects.get(key).map_or(&Value::Null, |it| &it.shared);
         let devices = decode::value(&answer["expanded_devices"]).unwrap_or_default();
-        for path in next.keys().chain(deletable.keys()) {
+        // A further row of the same instance would only fill the record.
+        let is_first = seen.insert(key.clone());
+        for path in next.keys().chain(deletable.keys()).filter(|_| is_first) {
             // It was read from another disk than the one that gets the file.
             if moved.iter().any(|it| it.instance == planned.key && it.path == *path) {
                 all.insert(path.clone(), (PathUndo::Impossible, DeclaredFile::default()));
@@ -118,6 +117,12 @@ pub async fn add(
         // An earlier release removes this field before it plans.
         spec.0.insert(FILES.to_owned(), json!({ FIELD: all, DEVICES: answer["expanded_devices"] }));
     }
+}
+
+/// The commands of the earlier applies, by their digests.
+fn recorded_commands(inventory: &Inventory, history_key: Option<&HistoryKey>) -> BTreeMap<String, Vec<String>> {
+    let records = inventory.history.iter().filter_map(|it| history_key?.decrypt(it.revision, it.undo.as_deref()?));
+    records.flat_map(|it| it.commands).map(|it| (digest(ON_CHANGE, &json!(it)), it)).collect()
 }
 
 /// The commands that these declarations have.

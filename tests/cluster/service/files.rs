@@ -327,3 +327,18 @@ fn a_rollback_names_a_new_file_on_a_volume_that_it_detaches_from_a_stopped_insta
         lab.sh(0, &format!("seedbed stop web; {back}"), &["may keep the declared text at /srv/b until"]);
     });
 }
+
+#[test]
+fn a_rollback_removes_what_was_added_before_a_rename_by_hand() {
+    with_image(|lab| {
+        apply(lab, &site("/conf: {content: a}"), &[]);
+        let more = "config: {user.added: x}, devices: {added: {type: none}}, files:";
+        apply(lab, &site("/conf: {content: b}, /added: {content: x}").replace("files:", more), &[]);
+        lab.sh(0, "seedbed stop web; seedbed rename web shop; seedbed config set shop user.own=1", &[]);
+        lab.sh(0, "seedbed start shop; seedbed rollback", &[]);
+        let shown = lab.sh(0, "seedbed export instance/shop", &["user.own"]);
+        assert!(!shown.contains("added"), "{shown}");
+        assert_eq!(pull(lab, "shop/conf"), "a");
+        lab.sh(1, "seedbed file pull shop/added -", &[]);
+    });
+}
