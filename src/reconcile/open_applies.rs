@@ -158,8 +158,10 @@ impl ApplyJudge {
         let context = Context { here, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
         let entry = apply.roll_back(undo, &input, &context, self.rng.as_mut());
         let entry = entry.inspect_err(|error| tracing::error!(error, cause, "an apply cannot be rolled back")).ok();
-        let write = entry.filter(|it| !it.is_early || since.elapsed() >= HAND_OVER_MAX).map(|it| it.write);
-        Ok(write.inspect(|_| tracing::warn!(record = %record.key, cause, "an apply is rolled back")))
+        let Some(entry) = entry.filter(|it| !it.is_early || since.elapsed() >= HAND_OVER_MAX) else { return Ok(None) };
+        let left = (!entry.left.is_empty()).then(|| entry.left.join("; "));
+        tracing::warn!(record = %record.key, cause, left, "an apply is rolled back");
+        Ok(Some(entry.write))
     }
 
     /// Whether a record is the verdict of a deleted source, or the report of a rollback that has nothing more to show.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::history::{Occasion, record, spec_of};
 use super::prior_state::PriorState;
-use super::remainder::Rollback;
+use super::remainder::{self, Rollback};
 use super::revert::revert;
 
 use super::trial::{self, TrialProgress};
@@ -68,6 +68,8 @@ pub struct RollbackEntry {
     pub write: Write,
     /// Whether more could be rolled back once the members have finished a rename or a move.
     pub is_early: bool,
+    /// What it does not restore, for the log: the client of a trial may have left.
+    pub left: Vec<String>,
 }
 
 impl OpenApply {
@@ -184,10 +186,12 @@ impl OpenApply {
             let refused =
                 rollback.plan.changes.iter().map(|it| RemainingChange { key: it.stored_key(), why: why.clone() });
             let plan = revert(&PriorState::default(), input.state, context, rng).map_err(text)?;
-            self.entry(&Rollback { plan, left: refused.chain(rollback.left).collect() }, input)
+            rollback = Rollback { plan, left: refused.chain(rollback.left.drain(..)).collect() };
+            self.entry(&rollback, input)
         })?;
+        let left = rollback.left.iter().map(|it| remainder::warning(it).message).collect();
         // An unconfirmed apply may have locked its user out, so its rollback waits for nothing.
-        Ok(RollbackEntry { write, is_early: is_early && !self.needs_confirmation() })
+        Ok(RollbackEntry { write, left, is_early: is_early && !self.needs_confirmation() })
     }
 
     /// The entry of a rollback, unless the check of losses refuses it.

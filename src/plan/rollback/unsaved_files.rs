@@ -76,7 +76,7 @@ pub(super) fn remaining(was: &Object, past: &PriorState, state: &ClusterState) -
     paths.retain(|path| target.get(*path).is_none_or(DeclaredFile::is_written_once));
     let names = some_of(paths.iter().map(|path| printable(path).to_string()));
     let why = format!(
-        "the earlier content of {names} may not be restored, because release 0.3.0 does not save it; \
+        "the earlier content of {names} may not be restored, because it was replaced before the upgrade to level 3; \
          check each path, and correct it with `seedbed file push` or `seedbed file delete`"
     );
     (!paths.is_empty()).then(|| RemainingChange { key: was.key.clone(), why })

@@ -71,6 +71,7 @@ profiles: [{{name: {name}, devices: {{eth0: {{type: nic, network: {name}}}}}{mor
         let failing = format!("{}instances: [{{name: bad, {}}}]", site("new", ", renamed_from: old"), answering(500));
         let shown = submit(lab, (1, "apply --rollback"), &failing, &["instance/bad was not rolled back"]);
         assert_eq!(shown.matches("was not rolled back").count(), 1, "{shown}");
+        assert!(lab.nodes[0].log().contains("left=\"instance/bad: "), "{}", lab.nodes[0].log());
         submit(lab, (0, "plan"), &site("old", ""), &[]);
         assert!(!lab.sh(0, "seedbed network list; seedbed profile list", &["old"]).contains("new"));
     });
