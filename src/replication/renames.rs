@@ -35,7 +35,7 @@ pub async fn follow(service: &ReplicationService, state: &ClusterState) -> Resul
 }
 
 /// A part before its last rename or move, if it was in the same pool.
-fn earlier(part: &ReplicatedPart, state: &ClusterState) -> Option<ReplicatedPart> {
+pub fn earlier(part: &ReplicatedPart, state: &ClusterState) -> Option<ReplicatedPart> {
     let data::Predecessor { key, uid } =
         data::predecessors(state.get(&part.key)?).pop().filter(|it| it.key != part.key)?;
     let id = VolumeName::of(&key)

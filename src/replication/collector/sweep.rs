@@ -145,7 +145,11 @@ fn needed(me: &MemberName, state: &ClusterState) -> BTreeSet<VolumeId> {
             record.is_some_and(|it| it.uid == files.instance.uid && it.phase != ReplicationPhase::Seeding);
         let is_replicated = settings.is_some_and(|it| files.member == me || !has_replica && it.members.contains(me));
         if is_replicated || files.instance.is_moving() && files.instance.placements.contains_key(me) {
-            parts.extend(files.parts().unwrap_or_default());
+            let present = files.parts().unwrap_or_default();
+            // On ZFS, the captured pieces have the earlier name until the member has renamed their volume.
+            let is_pending = |it: &&ReplicatedPart| state.get(&it.key).is_some_and(|it| !it.is_converged());
+            parts.extend(present.iter().filter(is_pending).filter_map(|it| renames::earlier(it, state)));
+            parts.extend(present);
         }
     }
     let own = || state.objects.values().filter(|object| object.placements.contains_key(me));
@@ -155,4 +159,29 @@ fn needed(me: &MemberName, state: &ClusterState) -> BTreeSet<VolumeId> {
     let copied = own().filter(|it| !it.may_hold_data() && it.spec.0.contains_key("transfer"));
     let copied = copied.filter_map(|it| Some(data::volume_of(it, state)?.id));
     parts.into_iter().map(|part| part.volume.id).chain(promoted).chain(copied).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use seedbed_model::{Key, Object, PlacementPhase, Spec};
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_pieces_of_an_earlier_name_stay_until_the_rename_is_done() {
+        let (me, root) = (MemberName("node1".to_owned()), json!({"type": "disk", "path": "/", "pool": "data"}));
+        let spec = json!({"config": {"replication.members": "node1,node2"}, "devices": {"root": root}});
+        let mut renamed = Object { phase: Phase::Created, ..Object::blank(Key::new("instance", "new")) };
+        renamed.spec = Spec::of(&spec).expect("a spec");
+        data::inherit(&mut renamed.spec, &Object::blank(Key::new("instance", "old")));
+        for (phase, names) in [(PlacementPhase::Pending, "new old"), (PlacementPhase::Created, "new")] {
+            let condition = json!({"state": "ready", "reason": "", "since": 0});
+            let placement = json!({"config": {}, "phase": phase, "observed": 0, "condition": condition});
+            renamed.placements.insert(me.clone(), serde_json::from_value(placement).expect("a placement"));
+            let state =
+                ClusterState { objects: [(renamed.key.clone(), renamed.clone())].into(), ..ClusterState::default() };
+            assert_eq!(Vec::from_iter(needed(&me, &state).into_iter().map(|it| it.name)).join(" "), names);
+        }
+    }
 }
