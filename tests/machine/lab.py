@@ -107,6 +107,7 @@ class Guest:
     def __init__(self, lan: Lan, name: str, processors: int = 2) -> None:
         self.lan, self.name, self.processors = lan, name, processors
         self.address = ADDRESSES[name]
+        self.counts_instructions: bool = bool(os.environ.get("MACHINE_SLOW"))
         self.directory = lan.directory / name
         self.console = self.directory / "console.log"
         # The path of a socket has at most 107 bytes, which a deep checkout would exceed.
@@ -169,7 +170,7 @@ class Guest:
             *ARCHITECTURE.emulator,
             *("-accel", "tcg,thread=single,tb-size=768"),
             *("-smp", str(self.processors), "-m", "3072"),
-            *(("-icount", "shift=0") if os.environ.get("MACHINE_SLOW") else ()),
+            *(("-icount", "shift=0") if self.counts_instructions else ()),
             *("-nodefaults", "-display", "none", "-daemonize", "-pidfile", self.directory / "pid"),
             *("-kernel", CACHE / "vmlinuz", "-initrd", CACHE / "initrd", "-append", kernel),
             *("-chardev", f"file,id=console,path={self.console},append=on", "-serial", "chardev:console"),

@@ -3,11 +3,12 @@
 
 MACHINE_TESTS = cd tests/machine && MACHINE_DEB="$(CURDIR)/$(TEST_DEB)" python3 -m unittest --verbose
 STORAGE_MODULES := test_volumes test_pools test_kept
+CLUSTER_MODULES := test_failover test_main_job test_tutorials
 QEMU_x86_64 := qemu-system-x86
 QEMU_aarch64 := qemu-system-arm
 QEMU_PACKAGE = $(QEMU_$(shell uname -m))
 
-.PHONY: test-machine test-machine-system test-machine-storage test-machine-smoke bench-machine machine-packages machine-smoke-guest machine-guest
+.PHONY: test-machine test-machine-system test-machine-storage test-machine-clusters test-machine-smoke bench-machine machine-packages machine-smoke-guest machine-guest
 
 # QEMU's packages must be of one release, and the machine may have qemu-utils from the backports.
 machine-packages:
@@ -26,11 +27,16 @@ machine-smoke-guest: machine-packages
 test-machine: machine-guest test-package
 	$(MACHINE_TESTS) $(if $(ONLY),-k '$(ONLY)')
 
-# The same tests in two parts.
+# The same tests in three parts.
 test-machine-storage: machine-guest test-package
 	$(MACHINE_TESTS) $(STORAGE_MODULES)
 test-machine-system: machine-guest test-package
-	$(MACHINE_TESTS) $(filter-out $(STORAGE_MODULES),$(basename $(notdir $(wildcard tests/machine/test_*.py))))
+	$(MACHINE_TESTS) $(filter-out $(STORAGE_MODULES) $(CLUSTER_MODULES),$(basename $(notdir $(wildcard tests/machine/test_*.py))))
+# Three emulated members keep their deadlines only with a release.
+test-machine-clusters: machine-guest
+	mkdir -p $(dir $(TEST_DEB))
+	$(MAKE) deb DEB=$(TEST_DEB) DEB_OPTIONS=--fast
+	$(MACHINE_TESTS) $(CLUSTER_MODULES)
 
 # The events of a whole machine under a replicated instance.
 .PHONY: test-machine-failover

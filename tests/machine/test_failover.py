@@ -1,8 +1,9 @@
 """Replication, failover and moves on ZFS. The scripts of tests/failover form three members within one guest."""
 
 import shutil
+import unittest
 
-from lab import REPOSITORY, GuestTest
+from lab import REPOSITORY, Guest, Lan
 
 SECONDS_MAX = 3600
 
@@ -191,11 +192,17 @@ expect 0 '' seedbed kept delete "$(kept_id law918-new node2)" --yes
 """
 
 
-class Failover(GuestTest):
+class Failover(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        super().setUpClass()
-        kit = cls.guest.lan.kit
+        lan = Lan()
+        cls.addClassCleanup(lan.remove)
+        cls.guest, kit = Guest(lan, "node1"), lan.kit
+        # In real time, the heartbeats of three members take most of an emulated processor.
+        cls.guest.counts_instructions = True
+        cls.guest.power_on()
+        cls.guest.wait()
+        cls.guest.install()
         for folder in ("lab", "failover"):
             shutil.copytree(REPOSITORY / "tests" / folder, kit / "tests" / folder, dirs_exist_ok=True)
         (kit / "member").write_text(PROGRAM)
@@ -203,7 +210,6 @@ class Failover(GuestTest):
         for tool in filter(None, map(shutil.which, ("busybox", "arping"))):
             shutil.copy(tool, kit)
         cls.guest.run("for tool in busybox arping; do [ ! -e /kit/$tool ] || cp /kit/$tool /usr/local/bin/; done")
-        cls.addClassCleanup(cls.guest.run, "rm -f /usr/local/bin/busybox /usr/local/bin/arping")
 
     def passes(self, script):
         (self.guest.lan.kit / "tests/failover/on-zfs.sh").write_text(script + NOTHING_IS_LEFT)
