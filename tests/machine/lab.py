@@ -66,7 +66,8 @@ def until(what: str, condition: Callable[[], T], seconds: float = 300) -> T:
 class Lan:
     """The network namespace of some guests, and the directory with their disks."""
 
-    def __init__(self, directory: Path | None = None) -> None:
+    def __init__(self, directory: Path | None = None, clock_rate: float = 1) -> None:
+        self._clock_rate, self._begun = clock_rate, time.time()
         self.directory = directory or Path(tempfile.mkdtemp(prefix="run-", dir=CACHE))
         self.namespace = "sbm-" + hashlib.sha256(bytes(self.directory)).hexdigest()[:8]
         self.enter = ["nsenter", f"--net=/run/netns/{self.namespace}"]
@@ -90,6 +91,15 @@ class Lan:
             )
             (self.kit / "metadata.yaml").write_text(metadata)
             host("tar", "-C", self.kit, "-cJf", self.kit / f"{root.stem}.tar.xz", "--remove-files", "metadata.yaml")
+
+    def clock(self) -> list[str]:
+        """The prefix of a command that gives an emulator the common clock of these guests."""
+        if self._clock_rate == 1:
+            return []
+        # It starts a day ahead, so that the certificates which this machine issues later are valid.
+        offset = 86400 - (time.time() - self._begun) * (1 - self._clock_rate)
+        library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+        return ["env", f"LD_PRELOAD={library}", f"FAKETIME={offset:+.0f} x{self._clock_rate}"]
 
     def ip(self, command: str) -> None:
         host("ip", "-n", self.namespace, *command.split())
@@ -167,6 +177,7 @@ class Guest:
         drives = [f"file={self.directory / disk},format=raw" for disk in ["vda", *EMPTY_DISKS]]
         host(
             *self.lan.enter,
+            *self.lan.clock(),
             *ARCHITECTURE.emulator,
             *("-accel", "tcg,thread=single,tb-size=768"),
             *("-smp", str(self.processors), "-m", "3072"),

@@ -17,7 +17,7 @@ machine-packages:
 	    . /etc/os-release && apt-get update -qq && DEBIAN_FRONTEND=noninteractive \
 	        apt-get install -qq -y --no-install-recommends -t "$$VERSION_CODENAME-backports" $(QEMU_PACKAGE); \
 	}
-	$(MAKE) packages PACKAGES='mmdebstrap $(QEMU_PACKAGE) squashfs-tools xz-utils openssh-client openssl python3 dpkg-dev busybox-static'
+	$(MAKE) packages PACKAGES='mmdebstrap $(QEMU_PACKAGE) squashfs-tools xz-utils openssh-client openssl python3 dpkg-dev busybox-static libfaketime'
 
 machine-guest: machine-packages
 	tests/machine/build
@@ -32,7 +32,7 @@ test-machine-storage: machine-guest test-package
 	$(MACHINE_TESTS) $(STORAGE_MODULES)
 test-machine-system: machine-guest test-package
 	$(MACHINE_TESTS) $(filter-out $(STORAGE_MODULES) $(CLUSTER_MODULES),$(basename $(notdir $(wildcard tests/machine/test_*.py))))
-# Three emulated members keep their deadlines only with a release.
+# An unoptimised program is too slow for three emulated members.
 test-machine-clusters: machine-guest
 	mkdir -p $(dir $(TEST_DEB))
 	$(MAKE) deb DEB=$(TEST_DEB) DEB_OPTIONS=--fast

@@ -37,7 +37,8 @@ instances:
 
 class ThreeMachines(unittest.TestCase):
     def setUp(self):
-        self.lan = Lan()
+        # In real time, an emulated member that sends an image misses its heartbeats.
+        self.lan = Lan(clock_rate=0.2)
         self.addCleanup(self.lan.remove)
         self.guests = [Guest(self.lan, name, processors=1) for name in ADDRESSES]
         with ThreadPoolExecutor() as threads:
