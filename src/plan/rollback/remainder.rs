@@ -54,7 +54,10 @@ pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterSt
         (is_missed && !returns).then(|| RemainingChange { key: was.key.clone(), why })
     });
     let on_members = past.existing().filter(|_| hosts == HostedBy::Seedbed);
-    let unsaved = on_members.filter_map(|was| unsaved_files::remaining(was, past, state));
+    let unsaved = on_members.filter_map(|was| {
+        let now = state.get(past.last_key(&was.key)).or(state.get(&was.key));
+        unsaved_files::remaining(was, now, &past.unsaved)
+    });
     empty.chain(rebuilt).chain(pools).chain(files_on_volumes(plan, hosts, state)).chain(unsaved).collect()
 }
 

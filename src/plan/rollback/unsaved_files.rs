@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::prior_state::PriorState;
 use crate::headline::some_of;
 use crate::rules::effective::is_instance;
 use seedbed_kinds::data::DataId;
@@ -63,10 +62,8 @@ pub(super) fn changes(applies: &[PriorObjects]) -> UnsavedChanges {
 }
 
 /// The paths of the earlier instance that neither a declaration nor a saved file restores.
-pub(super) fn remaining(was: &Object, past: &PriorState, state: &ClusterState) -> Option<RemainingChange> {
-    let id = DataId::of(was)?;
-    let changes = past.unsaved.get(&id)?;
-    let now = state.get(past.last_key(&was.key)).or(state.get(&was.key));
+pub(super) fn remaining(was: &Object, now: Option<&Object>, all: &UnsavedChanges) -> Option<RemainingChange> {
+    let changes = all.get(&DataId::of(was)?)?;
     let [target, present] = [was, now.unwrap_or(was)].map(|it| files::of(&it.spec));
     let mut paths = BTreeSet::new();
     for UnsavedChange { before, after } in changes {
