@@ -169,9 +169,7 @@ class FirstManifest(ThreeMachines):
         self.form()
         one.import_image("cloud")
         one.run("cat >web.yaml", WORKLOAD)
-        # A busy guest can be silent for seconds, which ends the wait with exit code 4.
-        self.type(one, "seedbed apply web.yaml --timeout 15m || test $? = 4")
-        until("the converged instance", lambda: one.succeeds("seedbed status instance/web"), 900)
+        self.type(one, "seedbed apply web.yaml --timeout 15m")
         # `cloud-init status` would take the emulated processor from cloud-init itself.
         result = "seedbed exec web -- cat /run/cloud-init/result.json"
         until("cloud-init", lambda: one.succeeds(result), 900)
