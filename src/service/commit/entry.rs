@@ -1,5 +1,7 @@
 //! Log entries: how they are stamped and submitted.
 
+use futures_util::future::BoxFuture;
+
 use crate::error::store_failed;
 use crate::peers::request_origin;
 use crate::replica::Replica;
@@ -35,22 +37,28 @@ pub fn entry(replica: &Replica, by: &str, (expect, changes): Changes) -> Write {
 ///
 /// # Errors
 /// When the cluster takes no writes, when a project forbids the entry, and when it would break an instance.
-pub async fn submit(server: &ServerCore, mut write: Write, losses: &AcceptedLosses) -> Result<Submitted, ApiError> {
-    super::level_check::admit(&server.replica, &write)?;
-    super::ciphertext_check::admit(&server.replica.store(), &write)?;
-    server.marks.mark_copies(&server.replica.node(), &mut write).map_err(store_failed)?;
-    super::loss_check::admit(&server.replica.store(), &mut write, losses)?;
-    write
-        .expect
-        .extend(receiving_members(&write.changes, &|key| server.replica.store().get(key)).map_err(store_failed)?);
-    super::instance_check::admit(&server.replica.store(), &mut write)?;
-    let _turn = server.admission.admit(&server.replica.store(), &mut write).await?;
-    let command = request_origin::with_origin(Command::Write(write));
-    match server.replica.store().submit(command).await.map_err(store_failed)? {
-        Reply::Applied { revision } => Ok(Submitted::Applied(revision)),
-        Reply::Refused { faults } => Ok(Submitted::Refused(faults)),
-        Reply::Nothing => Err(ApiError::failed("the log did not accept the command")),
-    }
+pub fn submit<'a>(
+    server: &'a ServerCore,
+    mut write: Write,
+    losses: &'a AcceptedLosses,
+) -> BoxFuture<'a, Result<Submitted, ApiError>> {
+    Box::pin(async move {
+        super::level_check::admit(&server.replica, &write)?;
+        super::ciphertext_check::admit(&server.replica.store(), &write)?;
+        server.marks.mark_copies(&server.replica.node(), &mut write).map_err(store_failed)?;
+        super::loss_check::admit(&server.replica.store(), &mut write, losses)?;
+        write
+            .expect
+            .extend(receiving_members(&write.changes, &|key| server.replica.store().get(key)).map_err(store_failed)?);
+        super::instance_check::admit(&server.replica.store(), &mut write)?;
+        let _turn = server.admission.admit(&server.replica.store(), &mut write).await?;
+        let command = request_origin::with_origin(Command::Write(write));
+        match server.replica.store().submit(command).await.map_err(store_failed)? {
+            Reply::Applied { revision } => Ok(Submitted::Applied(revision)),
+            Reply::Refused { faults } => Ok(Submitted::Refused(faults)),
+            Reply::Nothing => Err(ApiError::failed("the log did not accept the command")),
+        }
+    })
 }
 
 /// Submits changes once, for loops that read the state again by themselves.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use tokio::time::{Instant, timeout_at};
 
 use super::progress::{Progress, progress, progress_with};
@@ -64,41 +65,56 @@ pub async fn settle_applied(store: &Store, keys: &[Key], limit: Duration) -> Res
 ///
 /// # Errors
 /// Those outcomes that are errors; 504 when `limit` is over first.
-pub async fn wait(
-    store: &Store,
-    keys: &[Key],
+pub fn wait<'a>(
+    store: &'a Store,
+    keys: &'a [Key],
     limit: Duration,
-    outcome: impl Fn(Option<&Object>) -> Option<Result<(), ApiError>>,
-) -> Result<(), ApiError> {
-    let kinds: BTreeSet<&str> = keys.iter().map(|key| key.kind.as_str()).collect();
-    let mut changes = store.changes(&kinds.into_iter().collect::<Vec<_>>());
-    let (mut waiting, deadline): (BTreeSet<Key>, _) = (keys.iter().cloned().collect(), Instant::now() + limit);
-    let (mut seen, mut errors) = (None, Vec::new());
-    loop {
-        changes.mark_seen();
-        let changed = read_changes(store, &waiting, seen).map_err(store_failed)?;
-        seen = Some(changed.revision);
-        for (key, object) in &changed.objects {
-            if waiting.contains(key)
-                && let Some(outcome) = outcome(object.as_ref())
-            {
-                waiting.remove(key);
-                errors.extend(outcome.err());
+    outcome: impl Fn(Option<&Object>) -> Option<Result<(), ApiError>> + Send + 'a,
+) -> BoxFuture<'a, Result<(), ApiError>> {
+    wait_for_all(store, keys, limit, Box::new(outcome))
+}
+
+type OutcomeCheck<'a> = Box<dyn Fn(Option<&Object>) -> Option<Result<(), ApiError>> + Send + 'a>;
+
+/// Not generic, so that the loop is compiled once for all callers.
+fn wait_for_all<'a>(
+    store: &'a Store,
+    keys: &'a [Key],
+    limit: Duration,
+    outcome: OutcomeCheck<'a>,
+) -> BoxFuture<'a, Result<(), ApiError>> {
+    Box::pin(async move {
+        let kinds: BTreeSet<&str> = keys.iter().map(|key| key.kind.as_str()).collect();
+        let mut changes = store.changes(&kinds.into_iter().collect::<Vec<_>>());
+        let (mut waiting, deadline): (BTreeSet<Key>, _) = (keys.iter().cloned().collect(), Instant::now() + limit);
+        let (mut seen, mut errors) = (None, Vec::new());
+        loop {
+            changes.mark_seen();
+            let changed = read_changes(store, &waiting, seen).map_err(store_failed)?;
+            seen = Some(changed.revision);
+            for (key, object) in &changed.objects {
+                if waiting.contains(key)
+                    && let Some(outcome) = outcome(object.as_ref())
+                {
+                    waiting.remove(key);
+                    errors.extend(outcome.err());
+                }
+            }
+            if waiting.is_empty() {
+                return all(errors);
+            }
+            match timeout_at(deadline, changes.changed()).await {
+                Ok(Ok(())) => {}
+                Ok(Err(_)) => return Err(ApiError::unavailable("the daemon is shutting down")),
+                Err(_) => {
+                    let names: Vec<String> = waiting.iter().map(Key::to_string).collect();
+                    let (names, s) = (names.join(", "), limit.as_secs());
+                    let text = format!("stored, but not on every member yet after {s} s: {names}");
+                    return Err(ApiError::new(504, text));
+                }
             }
         }
-        if waiting.is_empty() {
-            return all(errors);
-        }
-        match timeout_at(deadline, changes.changed()).await {
-            Ok(Ok(())) => {}
-            Ok(Err(_)) => return Err(ApiError::unavailable("the daemon is shutting down")),
-            Err(_) => {
-                let names: Vec<String> = waiting.iter().map(Key::to_string).collect();
-                let (names, s) = (names.join(", "), limit.as_secs());
-                return Err(ApiError::new(504, format!("stored, but not on every member yet after {s} s: {names}")));
-            }
-        }
-    }
+    })
 }
 
 /// The waited objects at first, then those of them that have changed since the last read.
