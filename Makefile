@@ -114,6 +114,7 @@ soak: simulations hostile soak-clusters
 simulations: packages toolchain
 	SEEDBED_FIRST_SEED=$(SEED) SEEDBED_SIM_SEEDS=$(SIM_SEEDS) tests/cargo test --test simulation every_seed -- --nocapture
 	SEEDBED_FIRST_SEED=$(SEED) SEEDBED_SIM_SEEDS=$(SIM_SEEDS) tests/cargo test --test plan kept::histories
+	SEEDBED_FIRST_SEED=$(SEED) SEEDBED_SIM_SEEDS=$(SIM_SEEDS) tests/cargo test --lib two_copies_never_run
 	PROPTEST_RNG_SEED=$(SEED) tests/cargo test --test manifests --test plan
 
 # Hostile inputs of their full size.

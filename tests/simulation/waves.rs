@@ -151,9 +151,10 @@ fn expected(case: &Case) -> BTreeSet<&MemberName> {
 }
 
 #[test]
-fn a_change_stops_where_too_many_fail_and_comes_to_all_members_where_they_do_not() {
+fn every_seed_stops_where_too_many_fail_and_reaches_all_members_otherwise() {
     let (mut stopped, mut complete) = (0, 0);
-    for seed in 0..SEEDS {
+    let first = crate::number_of("SEEDBED_FIRST_SEED").unwrap_or(0);
+    for seed in first..first + SEEDS {
         let mut dice = Seeded::new(seed, "waves");
         let mut case = Case::new(&mut dice);
         case.run(&mut dice);

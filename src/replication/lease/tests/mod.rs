@@ -1,6 +1,7 @@
 //! A seeded simulation of the lease protocol that tries to make two copies of an instance run.
 //!
-//! It covers one tenure: the active member, two possible standbys and the log. `SEEDBED_SIM_SEEDS` sets the number of seeds.
+//! It covers one tenure: the active member, two possible standbys and the log. `SEEDBED_SIM_SEEDS` sets the number of seeds,
+//! and `SEEDBED_FIRST_SEED` the first one.
 
 mod active;
 mod faults;
@@ -17,8 +18,10 @@ use world::{ACTIVE, SimMilestone, SimMutation, SimWorld};
 const SEEDS: u64 = 1_500;
 
 #[expect(clippy::disallowed_methods, reason = "the environment is how seeds are given on the command line")]
-fn seeds() -> u64 {
-    std::env::var("SEEDBED_SIM_SEEDS").map_or(SEEDS, |text| text.parse().expect("SEEDBED_SIM_SEEDS is a number"))
+fn seeds() -> std::ops::Range<u64> {
+    let number = |name| std::env::var(name).map_or(0, |text| text.parse::<u64>().expect("a number"));
+    let first = number("SEEDBED_FIRST_SEED");
+    first..first + number("SEEDBED_SIM_SEEDS").max(SEEDS)
 }
 
 fn assert_one_copy(world: &SimWorld, seed: u64) {
@@ -28,7 +31,7 @@ fn assert_one_copy(world: &SimWorld, seed: u64) {
 #[test]
 fn two_copies_never_run_under_random_faults() {
     let mut counts = BTreeMap::new();
-    for seed in 0..seeds().max(SEEDS) {
+    for seed in seeds() {
         let world = random(seed, None);
         assert_one_copy(&world, seed);
         for milestone in world.reached.keys() {
@@ -43,7 +46,7 @@ fn two_copies_never_run_under_random_faults() {
 
 #[test]
 fn two_copies_never_run_in_variations_of_the_attacks() {
-    for (seed, mutation) in (0..seeds() / 2).zip(SimMutation::ALL.into_iter().cycle()) {
+    for (seed, mutation) in seeds().take(seeds().count() / 2).zip(SimMutation::ALL.into_iter().cycle()) {
         assert_one_copy(&disturbed(seed, &attack_on(mutation), None), seed);
     }
 }
