@@ -63,7 +63,7 @@ impl Renderer {
     }
 }
 
-/// The outputs of a run: text after each set, reports for programs at the end.
+/// The outputs of a run: the screen after each set, files at the end. A later set may name one of them as its input.
 pub struct Outputs<'a> {
     reports: &'a [ReportOption],
     pub screen: Screen,
@@ -73,6 +73,8 @@ pub struct Outputs<'a> {
     sarif_allowed: bool,
     /// The files of `--report text=FILE`.
     texts: Vec<(&'a Path, File)>,
+    /// What they are to get.
+    text: String,
 }
 
 impl<'a> Outputs<'a> {
@@ -81,14 +83,15 @@ impl<'a> Outputs<'a> {
         let mut texts = Vec::new();
         for file in reports.iter().filter(|report| report.format.is_none()).filter_map(|report| report.file.as_deref())
         {
-            texts.push((file, File::create(file).map_err(|cause| unwritable(file, &cause))?));
+            let opened = File::options().write(true).create(true).truncate(false).open(file);
+            texts.push((file, opened.map_err(|cause| unwritable(file, &cause))?));
         }
         let mut on_stdout = reports.iter().filter(|report| report.file.is_none()).peekable();
         let shows_text = match on_stdout.peek() {
             None => !screen.format.is_for_programs(),
             Some(_) => on_stdout.any(|report| report.format.is_none()),
         };
-        Ok(Self { reports, screen, shows_text, sarif_allowed, texts })
+        Ok(Self { reports, screen, shows_text, sarif_allowed, texts, text: String::new() })
     }
 
     pub fn renderer(&self) -> Renderer {
@@ -99,8 +102,16 @@ impl<'a> Outputs<'a> {
         if self.shows_text {
             self.screen.write(&rendered.screen)?;
         }
-        for (path, file) in &mut self.texts {
-            file.write_all(rendered.file.as_bytes()).map_err(|cause| unwritable(path, &cause))?;
+        self.text += &rendered.file;
+        Ok(())
+    }
+
+    pub fn write_texts(&self) -> Result<(), Failure> {
+        for (path, file) in &self.texts {
+            let emptied = if path.is_file() { file.set_len(0) } else { Ok(()) };
+            emptied
+                .and_then(|()| (&*file).write_all(self.text.as_bytes()))
+                .map_err(|cause| unwritable(path, &cause))?;
         }
         Ok(())
     }

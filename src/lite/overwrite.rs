@@ -15,7 +15,28 @@ use seedbed_terminal::layers::LayerArgs;
 pub fn check(option: &str, file: &Path, paths: &[String], layers: &LayerArgs) -> Result<(), Failure> {
     let Some(output) = identity(file) else { return Ok(()) };
     let all = [inputs(paths, layers, may_be_in_directory(file)), included(file, paths, layers)].concat();
-    match all.iter().find(|input| identity(input) == Some(output)) {
+    refuse(option, output, &all)
+}
+
+/// Checks the same file against what loaded manifests name, which covers secrets and streams.
+///
+/// # Errors
+/// The same.
+pub fn check_loaded(option: &str, file: &Path, input: &Input) -> Result<(), Failure> {
+    let Some(output) = identity(file) else { return Ok(()) };
+    let mut all = input.reading.included.clone();
+    for source in &input.sources {
+        let mut text = source.text.clone();
+        for (name, value) in input.reading.variables.iter().flatten() {
+            text = text.replace(&format!("${{{name}}}"), value);
+        }
+        all.extend(secret_files(&text));
+    }
+    refuse(option, output, &all)
+}
+
+fn refuse(option: &str, output: (u64, u64), inputs: &[PathBuf]) -> Result<(), Failure> {
+    match inputs.iter().find(|input| identity(input) == Some(output)) {
         Some(input) => Err(Failure::usage(format!("{option} would write to the input {}", input.display()))
             .hint(format!("give {option} another file"))),
         None => Ok(()),
@@ -70,7 +91,37 @@ fn included(file: &Path, paths: &[String], layers: &LayerArgs) -> Vec<PathBuf> {
     Input::gather(paths, layers, &options).map(|input| input.reading.included).unwrap_or_default()
 }
 
+/// The absolute paths of secrets, keys and certificates. The text is searched, because a manifest with errors gets a report too.
+fn secret_files(text: &str) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for line in text.lines().filter(|line| !line.trim_start().starts_with('#')) {
+        for marker in ["file:/", "auth.ssh_key", "auth.age_key", "cluster_certificate_path"] {
+            for (at, _) in line.match_indices(marker).filter(|(at, _)| !line[..*at].ends_with(char::is_alphanumeric)) {
+                let rest = line[at + marker.trim_end_matches('/').len()..].trim_start_matches([':', ' ', '"', '\'']);
+                let path = rest.split(['"', '\'', ',', '}', '#']).next().unwrap_or_default().trim_end();
+                // `file://` begins a URL.
+                files.extend((path.starts_with('/') && !path.starts_with("//")).then(|| path.into()));
+            }
+        }
+    }
+    files
+}
+
 /// The device and the inode of a regular file.
 fn identity(path: &Path) -> Option<(u64, u64)> {
     path.metadata().ok().filter(|it| it.is_file()).map(|it| (it.dev(), it.ino()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_references_and_keys_name_secret_files() {
+        let named = "a: file:/a b # note\r\nb: {c: 'file:/c', \"auth.ssh_key\": \"/d\"}\ncluster_certificate_path: /e";
+        assert_eq!(secret_files(named), ["/a b", "/c", "/d", "/e"].map(PathBuf::from));
+        for text in ["logfile: /dev/stdout", "logfile:/a", "file: /a", "git: file:///a", "# file:/a"] {
+            assert!(secret_files(text).is_empty(), "{text}");
+        }
+    }
 }

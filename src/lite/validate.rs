@@ -104,8 +104,15 @@ impl ValidateArgs {
         if self.each { self.paths.chunks(1).collect() } else { vec![&self.paths] }
     }
 
+    /// The files to write, each with its option.
+    fn outputs(&self) -> impl Iterator<Item = (&str, &PathBuf)> {
+        let reports = self.report.iter().filter_map(|report| Some(("--report", report.file.as_ref()?)));
+        reports.chain(self.summary.iter().map(|file| ("--summary", file)))
+    }
+
     fn gather(&self, set: &[String], options: &Options) -> Result<Input, Failure> {
         let mut input = Input::gather(set, &self.layers, options)?;
+        self.outputs().try_for_each(|(option, file)| overwrite::check_loaded(option, file, &input))?;
         if self.fail_on() == FailOn::Warning {
             input.demote_advisories();
         }
@@ -164,8 +171,7 @@ struct Validation<'a> {
 
 impl<'a> Validation<'a> {
     fn begin(args: &'a ValidateArgs, screen: Screen) -> Result<Self, Failure> {
-        let reports = args.report.iter().filter_map(|report| Some(("--report", report.file.as_ref()?)));
-        for (option, file) in reports.chain(args.summary.iter().map(|file| ("--summary", file))) {
+        for (option, file) in args.outputs() {
             overwrite::check(option, file, &args.paths, &args.layers)?;
         }
         let has_reports = args.summary.is_some() || args.report.iter().any(|report| report.format.is_some());
@@ -189,6 +195,7 @@ impl<'a> Validation<'a> {
 
     fn finish(self) -> Result<Exit, Failure> {
         let Self { args, output, mut total, start } = self;
+        output.write_texts()?;
         if !total.is_something {
             // Findings that were shown already are not repeated.
             return Err(nothing(&args.paths, if args.each { &[] } else { &total.findings }));

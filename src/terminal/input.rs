@@ -27,7 +27,8 @@ pub struct Input {
 pub struct Reading {
     /// The number of sources in each layer.
     layers: Vec<usize>,
-    variables: Option<Variables>,
+    /// The variables that they were loaded with.
+    pub variables: Option<Variables>,
     /// Whether an existing file could not be read: that is a finding, not missing input.
     has_unreadable: bool,
     /// Where the files are that the manifests name; `None` when the caller reads them.

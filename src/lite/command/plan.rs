@@ -14,6 +14,7 @@ use seedbed_model::{Finding, Severity};
 use seedbed_plan::{Action, Plan};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::Input;
 use seedbed_terminal::layers::LayerArgs;
 use seedbed_terminal::screen::{Format, Table};
 
@@ -68,24 +69,28 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
         return Err(Failure::usage("--out and --summary name the same file").hint("give each its own file"));
     }
     let inputs: Vec<String> = args.paths.iter().chain(&args.base.base).cloned().collect();
-    for (option, file) in [("--out", &args.keep.out), ("--summary", &args.summary)] {
+    let outputs = [("--out", &args.keep.out), ("--summary", &args.summary)];
+    for (option, file) in outputs {
         file.iter().try_for_each(|file| overwrite::check(option, file, &inputs, &args.layers))?;
     }
     // A file that cannot be written is reported before a plan is saved.
     args.summary.iter().try_for_each(|file| append(file, ""))?;
     let mut summary = None;
-    let shown = show(args, session, &mut summary).await;
+    let input = match args.base.base {
+        Some(_) => args.base.gather(&args.paths, &args.layers, session),
+        None => apply::as_source::gather(&args.paths, &args.layers, &args.how, session).await,
+    };
+    for (option, file) in outputs {
+        file.iter().zip(&input).try_for_each(|(file, input)| overwrite::check_loaded(option, file, input))?;
+    }
+    let shown = async { show(args, input?, session, &mut summary).await }.await;
     let summary = summary.or_else(|| shown.as_ref().err().map(|failure| markdown::failure(&failure.message, &[])));
     let written = args.summary.as_ref().zip(summary).map(|(file, text)| append(file, &text)).transpose();
     shown.and_then(|exit| written.map(|_| exit))
 }
 
 /// Sets `summary` as soon as there are errors in the manifest or a plan, if the arguments ask for one.
-async fn show(args: &PlanArgs, session: &Session, summary: &mut Option<String>) -> Result<Exit, Failure> {
-    let input = match args.base.base {
-        Some(_) => args.base.gather(&args.paths, &args.layers, session)?,
-        None => apply::as_source::gather(&args.paths, &args.layers, &args.how, session).await?,
-    };
+async fn show(args: &PlanArgs, input: Input, session: &Session, summary: &mut Option<String>) -> Result<Exit, Failure> {
     let errors: Vec<Finding> =
         input.loaded.findings.iter().filter(|it| it.severity == Severity::Error).cloned().collect();
     let input = input.checked(&args.paths, session.screen).inspect_err(|failure| {
