@@ -21,6 +21,8 @@ use seedbed_service::{ServerCore, store_failed};
 
 /// How long a member may take to delete kept data.
 const DELETE_MAX: Duration = Duration::from_secs(600);
+/// How long a restore waits for the member to note its end.
+const RELEASE_MAX: Duration = Duration::from_secs(10);
 
 /// The record with this id.
 pub fn find(server: &ServerCore, id: &str) -> Result<(Object, KeptData), ApiError> {
@@ -64,8 +66,8 @@ pub async fn restore(
     commit::commit(server, Consistency::Linearizable, &mut decision).await.map(|(_, keys)| keys)
 }
 
-/// Waits until these objects have their files.
-pub async fn until_restored(server: &ServerCore, keys: &[Key], handle: &OperationHandle) -> Outcome {
+/// Waits until these objects have their files, and the kept data with this id is free for the next request.
+pub async fn until_restored(server: &ServerCore, id: &str, keys: &[Key], handle: &OperationHandle) -> Outcome {
     for key in keys {
         let unfinished = |error: ApiError| ApiError {
             message: format!("{}; its member tries again: seedbed status {key}", error.message),
@@ -73,6 +75,11 @@ pub async fn until_restored(server: &ServerCore, keys: &[Key], handle: &Operatio
         };
         follow(server, key, handle).await.map_err(unfinished)?;
     }
+    let is_free = |now: Option<&Object>| {
+        now.and_then(KeptData::of).is_none_or(|kept| kept.stage != KeptStage::Restoring).then_some(Ok(()))
+    };
+    let _restored_anyway =
+        commit::wait(&server.replica.store(), &[Key::new(KeptData::KIND, id)], RELEASE_MAX, is_free).await;
     Ok([("restored".to_owned(), keys.iter().map(Key::to_string).collect())].into_iter().collect_map())
 }
 

@@ -161,8 +161,9 @@ async fn export_kept(
 async fn restore_kept((State(service), Extension(caller)): RouteInput, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let server = Arc::clone(&service.server);
-    let keys = kept::restore(&server, &parse::<KeptRestorePost>(&body)?, &caller.audit()).await?;
-    let work = async move |handle| kept::until_restored(&service.server, &keys, &handle).await;
+    let post: KeptRestorePost = parse(&body)?;
+    let keys = kept::restore(&server, &post, &caller.audit()).await?;
+    let work = async move |handle| kept::until_restored(&service.server, &post.id, &keys, &handle).await;
     ApiResponse::operation(&server.operations.start(server.subject("Restoring kept data"), work))
 }
 

@@ -70,7 +70,7 @@ fn pruned_data_returns_by_a_revert_by_a_command_and_by_a_rollback() {
         prune(202);
         lab.sh(
             0,
-            &format!("seedbed kept restore {DB_ID} --as old; seedbed info old; seedbed delete old"),
+            &format!("seedbed kept restore {DB_ID} --as old && seedbed kept export {DB_ID} >/dev/null && seedbed info old && seedbed delete old"),
             &["witness"],
         );
         until_kept(lab, 2);
