@@ -274,13 +274,21 @@ mod tests {
     fn an_option_has_the_same_forms_in_every_command() {
         let parsed = |line: String| format!("{:?}", Verb::from_arg_matches(&matches(&words(&line)).expect(&line)));
         for command in ["seedbed apply site", "seedbed watch site", "seedbed source set site"] {
-            for (one, other) in
-                [("--canary", "--canary=1"), ("--canary n,25% --rollback 1h30m", "--canary=n,25% --rollback=1h30m")]
-            {
+            for (one, other) in [
+                ("--canary", "--canary=1"),
+                ("--canary n,25% --rollback 1h30m", "--canary=n,25% --rollback=1h30m"),
+                ("--merge", "--merge on"),
+                ("--prune off --rollback off", "--prune=off --rollback=off"),
+            ] {
                 assert_eq!(parsed(format!("{command} {one}")), parsed(format!("{command} {other}")));
             }
         }
         assert_eq!(parsed("seedbed apply --canary 2".into()), parsed("seedbed apply 2 --canary".into()));
+        assert_eq!(parsed("seedbed apply a --prune=off --merge=off".into()), parsed("seedbed apply a".into()));
+        assert_eq!(
+            parsed("seedbed apply --source s --prune a".into()),
+            parsed("seedbed apply a --source s --prune on".into())
+        );
         assert_eq!(parsed("seedbed diff a".into()), parsed("seedbed plan a".into()));
         assert!(!parsed("seedbed exec web -- deploy --canary 2".into()).contains("=2"));
     }
@@ -291,6 +299,10 @@ mod tests {
             ("seedbed delete -f web", "--force"),
             ("seedbed stop web -f", "--force"),
             ("seedbed apply -f a.yaml", "without it"),
+            ("seedbed apply a --dry-run", "seedbed plan"),
+            ("seedbed source set s --merge off --max-deletes x", "--max-deletes"),
+            ("seedbed apply a --prune", "--source"),
+            ("seedbed restore Cargo.toml", "backup import"),
         ] {
             assert!(matches(&words(line)).expect_err(line).to_string().contains(hint), "{line}");
         }

@@ -35,7 +35,7 @@ const EXAMPLES: &[&str] = &[
     "apply site/ --confirm 60s",
     "apply site/ --from-backups --timeout 1h",
     "export --remote lxd",
-    "watch site/ --source site --prune",
+    "watch site/ --remote lxd --source site --prune",
     "source add site --git https://git.example.org/ops/site.git --ref main",
     "drift site/",
     "init --auto",

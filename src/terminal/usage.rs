@@ -3,8 +3,9 @@
 use std::ffi::OsString;
 use std::path::Path;
 
+use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{ArgMatches, Command};
+use clap::{Arg, ArgAction, ArgMatches, Command};
 
 /// The options that `-h` shows of the commands with many, and of their subcommands.
 const COMMON_OPTIONS: [(&str, &str); 5] = [
@@ -28,39 +29,77 @@ pub fn matches(
     program: &dyn Fn() -> Command,
     brief: fn(Command) -> Command,
 ) -> Result<ArgMatches, clap::Error> {
-    let joined = with_joined_values(arguments).and_then(|it| program().try_get_matches_from(it).ok());
-    if let Some(joined) = joined.filter(|it| COMMON_OPTIONS.iter().any(|(name, _)| it.subcommand_name() == Some(name)))
-    {
-        return Ok(joined);
-    }
-    let has = |word: &str| arguments.iter().any(|it| it == word);
-    program().try_get_matches_from(arguments).or_else(|mut error| {
-        if arguments.len() == 1 || error.kind() == ErrorKind::DisplayHelp && has("-h") {
+    let joined_error = match with_joined_values(arguments).map(|it| program().try_get_matches_from(it)) {
+        Some(Ok(joined)) if COMMON_OPTIONS.iter().any(|(name, _)| joined.subcommand_name() == Some(name)) => {
+            return Ok(joined);
+        }
+        joined => joined.and_then(Result::err),
+    };
+    program().try_get_matches_from(arguments).or_else(|error| {
+        let mut error = joined_error.unwrap_or(error);
+        if arguments.len() == 1 || error.kind() == ErrorKind::DisplayHelp && arguments.iter().any(|it| it == "-h") {
             return with_common_options(brief(program()), None).try_get_matches_from(arguments);
         }
-        let is_of_format = error.get(ContextKind::InvalidArg).is_some_and(|it| it.to_string().starts_with("--format"));
-        let meant = if ["delete", "rm", "remove", "stop", "restart"].into_iter().any(has) {
-            Some("to force it, write --force")
-        } else {
-            ["validate", "plan", "diff", "apply"].into_iter().any(has).then_some("name the manifests without it")
-        };
-        if let Some(meant) = meant.filter(|_| is_of_format && has("-f")) {
+        if let Some(hint) = hint(&error, arguments) {
             error.remove(ContextKind::SuggestedValue);
-            error.insert(
-                ContextKind::Suggested,
-                ContextValue::StyledStrs(vec![format!("-f is --format; {meant}").into()]),
-            );
+            error.remove(ContextKind::SuggestedArg);
+            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![hint.into()]));
         }
         Err(error)
     })
 }
 
-/// Turns `--canary 2` and `--rollback 5m` into the form with `=`; `None` if there are none. Their values are optional, so a word
+/// What to write instead of a form that other programs have.
+fn hint(error: &clap::Error, arguments: &[OsString]) -> Option<&'static str> {
+    let has = |words: &[&str]| words.iter().any(|word| arguments.iter().any(|it| it == word));
+    let refused = error.get(ContextKind::InvalidArg)?.to_string();
+    let is_short_format = refused.starts_with("--format") && has(&["-f"]);
+    match refused.as_str() {
+        _ if is_short_format && has(&["delete", "rm", "remove", "stop", "restart"]) => {
+            Some("-f is --format; to force it, write --force")
+        }
+        _ if is_short_format && has(&["validate", "plan", "diff", "apply"]) => {
+            Some("-f is --format; name the manifests without it")
+        }
+        "--dry-run" if has(&["apply"]) => Some("to see the changes without applying them: seedbed plan"),
+        "--dry-run" if has(&["rollback"]) => Some("at a terminal, it shows its plan and asks first"),
+        _ if has(&["restore"])
+            && error.kind() != ErrorKind::UnknownArgument
+            && arguments.iter().skip(2).any(|it| Path::new(it).is_file()) =>
+        {
+            Some("to restore the database: seedbed restore --database FILE; an export: seedbed backup import FILE")
+        }
+        _ => None,
+    }
+}
+
+/// Options that are written alone, or with `on` or `off`.
+pub trait Switch {
+    /// Makes the option one of them. Its value is a `bool`.
+    #[must_use]
+    fn switch(self) -> Self;
+}
+
+impl Switch for Arg {
+    fn switch(self) -> Self {
+        self.action(ArgAction::Set)
+            .required(false)
+            .value_name("WHETHER")
+            .num_args(0..=1)
+            .require_equals(true)
+            .default_missing_value("on")
+            .hide_default_value(true)
+            .value_parser(PossibleValuesParser::new(["on", "off"]).map(|word| word == "on"))
+    }
+}
+
+/// Turns `--canary 2`, `--prune on` and `--rollback 5m` into the form with `=`; `None` if there are none. Their values are optional, so a word
 /// that names a file stays a path.
 fn with_joined_values(arguments: &[OsString]) -> Option<Vec<OsString>> {
     let is_value = |option: &OsString, word: &str| match option.to_str() {
         Some("--canary") => word.parse::<usize>().is_ok() || word.contains(['%', ',']),
         Some("--rollback") => word == "off" || seedbed_model::read_duration(word).is_some(),
+        Some("--prune" | "--merge" | "--strict") => ["on", "off"].contains(&word),
         _ => false,
     };
     let mut joined: Vec<OsString> = Vec::new();

@@ -22,6 +22,7 @@ use seedbed_model::{CollectMap as _, decode};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::variable;
+use seedbed_terminal::usage::Switch as _;
 
 const SOURCES: &str = "/1.0/sources";
 
@@ -119,9 +120,6 @@ struct AddArgs {
     /// How often to poll for changes; less than 1s counts as 1s
     #[arg(long, value_name = "TIME", default_value = "30s")]
     interval: String,
-    /// Keep the keys that an earlier revision set and a later one does not
-    #[arg(long)]
-    merge: bool,
     #[command(flatten)]
     limits: Limits,
     #[command(flatten)]
@@ -165,6 +163,9 @@ impl Grants {
 /// Limits for what a source does by itself.
 #[derive(Args, Debug)]
 struct Limits {
+    /// Keep the keys that an earlier revision set and a later one does not
+    #[arg(long, switch())]
+    merge: Option<bool>,
     /// Delete objects that it has applied and no longer declares: on or off
     #[arg(long, value_name = "WHETHER", num_args = 0..=1, default_missing_value = "on", value_parser = ["on", "off"])]
     prune: Option<String>,
@@ -200,7 +201,8 @@ impl Limits {
         let failures = self.max_failures.map(|max| ("max_failures".to_owned(), json!(max)));
         let named: Vec<&String> = self.windows.iter().filter(|window| !window.is_empty()).collect();
         let windows = (!self.windows.is_empty()).then(|| ("windows".to_owned(), json!(named)));
-        [prune, max, heal, canary, failures, windows].into_iter().flatten().collect_map()
+        let merge = self.merge.map(|merge| ("merge".to_owned(), json!(merge)));
+        [merge, prune, max, heal, canary, failures, windows].into_iter().flatten().collect_map()
     }
 }
 
@@ -291,7 +293,6 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
     let mut set = |field: &str, value: Value| drop(spec.insert(field.to_owned(), value));
     set("name", json!(args.name));
     set("interval", json!(args.interval));
-    set("merge", json!(args.merge));
     set("layers", json!(args.layers));
     if let Some(path) = &args.path {
         let absolute = std::path::absolute(path).map_err(|cause| Failure::because("find the directory", &cause))?;

@@ -13,21 +13,22 @@ use seedbed_model::{Canary, Desired, Finding, Revision, Selection, SyncPolicy};
 use seedbed_sync::target::SecretsInPlan;
 use seedbed_sync::{reference_notes, withhold_references};
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::usage::Switch as _;
 
 /// How manifests are applied.
 #[derive(Args, Clone, Debug, Default)]
 pub struct How {
     /// Keep the keys that an earlier manifest set and this one does not
-    #[arg(long)]
+    #[arg(long, switch(), default_value = "off")]
     pub merge: bool,
-    /// Take over objects of a source: for --source NAME, or without it for no source
+    /// Take objects from the source that owns them; they then belong to --source, or to no source
     #[arg(long)]
     pub take_over: bool,
     /// Apply on behalf of this source, with its variables and layers; it owns the objects from then on
     #[arg(long, value_name = "NAME")]
     pub source: Option<String>,
     /// Delete the objects of the source that are no longer declared
-    #[arg(long, requires = "source")]
+    #[arg(long, switch(), default_value = "off", requires_if("on", "source"))]
     pub prune: bool,
     /// Refuse to apply anything if more than this many objects would be deleted
     #[arg(long, requires = "prune", value_name = "N", default_value_t = DELETES_MAX)]

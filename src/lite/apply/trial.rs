@@ -18,19 +18,23 @@ const POLL_LIMIT: Duration = Duration::from_secs(10);
 /// The option.
 #[derive(Args, Debug, Default)]
 pub struct RollbackArgs {
-    /// Roll back automatically when an object fails, or is not healthy within TIME (10m by default)
+    /// Roll back automatically when an object fails, or is not healthy within TIME (10m by default); off to disable it
     #[arg(long, value_name = "TIME", value_parser = time, num_args = 0..=1, require_equals = true, default_missing_value = "10m")]
     rollback: Option<Duration>,
 }
 
+/// `off` is zero, which no trial can have.
 fn time(text: &str) -> Result<Duration, String> {
+    if text == "off" {
+        return Ok(Duration::ZERO);
+    }
     Trial::read_time(text).ok_or_else(|| format!("write {}", Trial::TIME_RULE))
 }
 
 impl RollbackArgs {
     /// The time of the trial, if one is requested.
     pub fn time(&self) -> Option<Duration> {
-        self.rollback
+        self.rollback.filter(|time| !time.is_zero())
     }
 }
 

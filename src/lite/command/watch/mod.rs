@@ -27,6 +27,7 @@ use seedbed_sync::Verdict;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
+use seedbed_terminal::usage::Switch as _;
 
 /// The shortest `--interval`.
 const INTERVAL_MIN: Duration = Duration::from_millis(500);
@@ -44,7 +45,7 @@ pub struct WatchArgs {
     #[command(flatten)]
     rollback: crate::apply::RollbackArgs,
     /// Apply nothing while a submodule or a linked directory is unread, or --ref names both a branch and a tag
-    #[arg(long)]
+    #[arg(long, switch(), default_value = "off")]
     strict: bool,
     /// Apply once and exit; the exit code is that of an apply
     #[arg(long)]
