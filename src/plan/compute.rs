@@ -241,7 +241,8 @@ fn input<'a>(
 
 fn unknown_source(input: &PlanInput<'_>) -> Option<Finding> {
     let source = input.context.source().filter(|source| !ownership::source_exists(source, input.state))?;
-    Some(Code::UnknownReference.error(format!("there is no source `{source}`")))
+    let help = format!("to let the cluster follow these manifests: seedbed source add {source} --path DIR");
+    Some(Code::UnknownReference.error(format!("there is no source `{source}`")).helping(help))
 }
 
 /// The comparison of the declared objects with the stored ones.

@@ -51,19 +51,26 @@ pub fn mask<'a>(fields: &mut [FieldChange], declarations: impl IntoIterator<Item
     fields.iter_mut().filter(|field| paths.contains(&field.path)).for_each(FieldChange::mask);
 }
 
-/// A warning for each secret that has left its declaration and stays, which release 47866fb4 unset.
+/// A warning for each secret that has left its declaration and stays.
 pub fn kept(input: &PlanInput<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for (key, declared) in input.wanted.iter().filter(|_| input.hosts == HostedBy::Seedbed) {
+    // On LXD and Incus, the secrets of instances and profiles are unset like other keys.
+    let may_list = |key: &Key| directives::has(key, SECRETS);
+    for (key, declared) in input.wanted.iter().filter(|(key, _)| input.hosts == HostedBy::Seedbed || !may_list(key)) {
         let Some(stored) = input.state.get(key).filter(|it| !ownership::is_left_alone(declared, Some(it))) else {
             continue;
         };
         let left = undeclared_secrets(stored, &declared.spec, ownership::mode(declared, input.context.mode));
-        findings.extend(left.into_iter().filter(|(_, was_marked)| !was_marked).map(|(name, _)| {
-            let text = format!("the secret `{name}` of {key} is no longer declared, and keeps its value");
-            let text = format!("{text}; to remove it, write `{name}: \"\"`; to keep it, list it under `secrets`");
-            Code::AmbiguousInput.warning(text).at(declared.at.clone())
-        }));
+        let undone = input.undone.and_then(|all| all.get(key)).into_iter().flatten();
+        let is_rolled_back = |name: &str| undone.clone().any(|it| it.path() == format!("config.{name}"));
+        findings.extend(left.into_iter().filter(|(name, was_marked)| !was_marked && !is_rolled_back(name)).map(
+            |(name, _)| {
+                let text = format!("the secret `{name}` of {key} is no longer declared, and keeps its value");
+                let keep = if may_list(key) { "; to keep it, list it under `secrets`" } else { "" };
+                let text = format!("{text}; to remove it, write `{name}: \"\"`{keep}");
+                Code::AmbiguousInput.warning(text).at(declared.at.clone())
+            },
+        ));
     }
     findings
 }

@@ -55,6 +55,8 @@ pub struct Reader {
     last_commit: Option<CommitSummary>,
     /// Why the last repair from the set in force has failed. The same error is logged once.
     repair_error: Option<String>,
+    /// Whether the log says that this reader lacks the set in force.
+    has_logged_missing_set: bool,
     /// See [`RoundFacts::manual_before`].
     manual_before: Option<ManualApply>,
 }
@@ -88,6 +90,7 @@ impl Reader {
             ambiguity: None,
             last_commit: None,
             repair_error: None,
+            has_logged_missing_set: false,
             manual_before: None,
         }
     }
@@ -244,6 +247,10 @@ impl Reader {
     /// Repairs drift from the set in force while the newest one cannot be read or applied.
     async fn repair(&mut self) {
         let may_heal = self.spec.heal() == Heal::On && self.spec.closed_until(self.server.replica.now()).is_none();
+        let lacks_set = may_heal && self.status.last_success.is_some() && self.rounds.in_force().is_none();
+        if lacks_set && !std::mem::replace(&mut self.has_logged_missing_set, true) {
+            tracing::warn!(source = %self.name, "cannot recreate deleted objects until it has read a valid set again");
+        }
         if self.outside.is_on_trial
             || !may_heal
             || self.rounds.is_paused(Instant::now())

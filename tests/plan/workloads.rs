@@ -182,6 +182,17 @@ fn a_rename_with_other_changes_gets_a_note() {
 }
 
 #[test]
+fn a_pruning_source_warns_of_renames_when_it_may_first_delete_data() {
+    let (mut world, sync_policy) = with_source();
+    let changed = SITE.replace("name: db", "name: db, description: new");
+    for (site, expected) in [(SITE.replace(", delete: allow", "").as_str(), 0), (SITE, 1), (&changed, 0)] {
+        let notes = applied(&mut world, &sync_policy, site).notes;
+        let of_db = notes.iter().filter(|it| it.code == "SB078" && it.message.contains("instance/red:db"));
+        assert_eq!(of_db.count(), expected, "{notes:?}");
+    }
+}
+
+#[test]
 fn every_deletion_of_data_is_named_and_counted() {
     let (mut world, sync_policy) = with_source();
     applied(&mut world, &sync_policy, SITE);

@@ -13,6 +13,7 @@ use crate::without_effect;
 use seedbed_api::paths;
 use seedbed_kinds::tables::key_table;
 use seedbed_model::Key;
+use seedbed_plan::hazards;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -127,6 +128,9 @@ pub async fn run(args: &ConfigArgs, session: &Session) -> Result<Exit, Failure> 
                 let pairs = from_input(pairs(words)?)?;
                 let changes = pairs.iter().map(|(key, value)| (key.clone(), json!(value)));
                 change(session, target, |config| config.extend(changes)).await?;
+                for warning in pairs.iter().filter_map(|(name, value)| hazards::lasting_tokens(name, value)) {
+                    session.screen.say(&format!("warning: {}", warning.message));
+                }
                 without_effect::warn(&Key::server(), &Value::Null, pairs, session.screen);
             }
         },

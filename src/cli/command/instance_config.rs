@@ -5,8 +5,8 @@ use hyper::Method;
 use serde_json::json;
 
 use super::noun::pairs;
-use crate::instance::InProject;
-use crate::session::Session;
+use crate::instance::{InProject, say_warnings};
+use crate::session::{Session, failure};
 use seedbed_api::{Instance, InstancePut};
 use seedbed_model::{Config, decode};
 use seedbed_terminal::exit::Exit;
@@ -119,7 +119,13 @@ impl InstanceConfig {
     /// # Errors
     /// An error of the daemon, also when somebody else has changed it meanwhile.
     pub async fn save(self, session: &Session) -> Result<(), Failure> {
-        session.change(Method::PUT, &self.path, &json!(self.instance.put), self.etag.as_deref()).await
+        let (client, body) = (&session.client, json!(self.instance.put).to_string().into());
+        let answer =
+            client.send_matching(Method::PUT, &self.path, body, self.etag.as_deref()).await.map_err(failure)?;
+        if let Some(operation) = answer.operation() {
+            say_warnings(session, &client.wait(&operation).await.map_err(failure)?);
+        }
+        Ok(())
     }
 
     fn own_device(&mut self, DeviceName { name, device }: &DeviceName) -> Result<&mut Config, Failure> {

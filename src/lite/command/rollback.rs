@@ -5,8 +5,12 @@ use clap::Args;
 use super::apply::{self, ApplyArgs, CommitArgs};
 use super::history;
 use crate::session::Session;
+use seedbed_kinds::records::confirmation::{GIVEN_UP, UNCONFIRMED};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+
+/// How the history describes rollbacks.
+const ROLLBACKS: [&str; 4] = ["back to revision", "rolled back", UNCONFIRMED, GIVEN_UP];
 
 /// The arguments of `seedbed rollback`.
 #[derive(Args, Debug)]
@@ -24,10 +28,21 @@ pub struct RollbackCommandArgs {
 pub async fn run(args: &RollbackCommandArgs, session: &Session) -> Result<Exit, Failure> {
     let revision = match args.revision {
         Some(revision) => revision,
-        None => history::all(session).await?[1]["revision"].as_u64().ok_or_else(|| {
-            Failure::new(Exit::Failed, "the history has no earlier apply to return to")
-                .hint("to list the applies: seedbed history")
-        })?,
+        None => before_last(session).await?,
     };
     apply::run(&ApplyArgs::back_to(revision, args.commit.clone()), session).await
+}
+
+/// The revision of the apply before the last one.
+async fn before_last(session: &Session) -> Result<u64, Failure> {
+    let applies = history::all(session).await?;
+    let is_rollback = |text: &str| ROLLBACKS.iter().any(|start| text.starts_with(start));
+    // The history of LXD or Incus has this text as the reason.
+    if applies[0][if session.lxd().is_some() { "reason" } else { "why" }].as_str().is_some_and(is_rollback) {
+        session.screen.say("warning: this undoes a rollback; to go further back: seedbed rollback REVISION");
+    }
+    applies[1]["revision"].as_u64().ok_or_else(|| {
+        Failure::new(Exit::Failed, "the history has no earlier apply to return to")
+            .hint("to list the applies: seedbed history")
+    })
 }

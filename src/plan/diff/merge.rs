@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use serde_json::{Map, Value};
 
 use crate::context::Mode;
-use seedbed_kinds::directives::{self, SECRETS};
+use seedbed_kinds::directives;
 use seedbed_kinds::instance::service::{FILES, HEALTH};
 use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_kinds::{Kind, secrets};
@@ -83,11 +83,10 @@ pub fn merge_stored(kind: &dyn Kind, stored: &Object, declared: &Spec, mode: Mod
     directives::without(&stored.key, merged)
 }
 
-/// The stored keys with the name of a secret that have left the declaration of an instance or a profile, each with whether
+/// The stored keys with the name of a secret that have left the declaration of an object, each with whether
 /// the last declaration listed it under `secrets`.
 pub fn undeclared_secrets<'a>(stored: &'a Object, declared: &Spec, mode: Mode) -> Vec<(&'a str, bool)> {
-    let applied =
-        stored.applied.as_ref().filter(|_| mode == Mode::Declarative && directives::has(&stored.key, SECRETS));
+    let applied = stored.applied.as_ref().filter(|_| mode == Mode::Declarative);
     let Some(applied) = applied else { return Vec::new() };
     let has = |spec: &Spec, key: &str| spec.config_entries().any(|(it, _)| it == key);
     let marks = |spec: &Spec, key: &str| secrets::marked(spec).any(|it| it == key);

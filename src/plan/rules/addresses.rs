@@ -38,11 +38,20 @@ fn claims(spec: &InstanceSpec) -> Vec<Claim<'_>> {
 /// The addresses in the devices of an instance itself, as `validate` compares them.
 fn reserved(spec: &Spec) -> Vec<(String, String)> {
     let devices = spec.0.get("devices").and_then(|devices| BTreeMap::<String, Config>::deserialize(devices).ok());
+    in_devices(devices.unwrap_or_default())
+}
+
+/// The devices of a stored instance, with those of its profiles.
+pub fn all_devices(instance: &Object, state: &ClusterState) -> BTreeMap<String, Config> {
+    instance.spec.read().map(|spec| expanded(&instance.key, &spec, state).devices).unwrap_or_default()
+}
+
+fn in_devices(devices: BTreeMap<String, Config>) -> Vec<(String, String)> {
     let of_device = |device: Config| {
         let claims = KEYS.iter().filter_map(|key| claim(&device, key));
         claims.map(|(network, address)| (network.to_owned(), address)).collect::<Vec<_>>()
     };
-    devices.into_iter().flat_map(BTreeMap::into_values).flat_map(of_device).collect()
+    devices.into_values().flat_map(of_device).collect()
 }
 
 /// Adds the users of the networks on which a declared instance may get an address, or take one to another member.
@@ -56,6 +65,39 @@ pub fn read(reads: &mut ReadSet, key: &Key, declared: &Declared, stored: Option<
     wanted.extend(stored.filter(|_| held.is_none()).into_iter().flat_map(|it| reserved(&it.spec)));
     wanted.retain(|it| held.as_ref().is_none_or(|held| !held.contains(it)));
     reads.referring.extend(wanted.into_iter().map(|(network, _)| (Network::KIND.into(), network)));
+}
+
+/// Adds what [`duplicates`] reads.
+pub fn read_neighbours(reads: &mut ReadSet, instance: &Object, known: &ClusterState) {
+    let own = in_devices(all_devices(instance, known));
+    let has_one = |profile: &&Object| reserved(&profile.spec).iter().any(|it| own.contains(it));
+    reads
+        .referring
+        .extend(known.of_kind(Profile::KIND).filter(has_one).map(|it| (it.key.kind.clone(), it.key.name.clone())));
+    reads.referring.extend(own.into_iter().map(|(network, _)| (Network::KIND.into(), network)));
+}
+
+/// A warning for each address that another instance has on the same member. That one is not named: it may be in a project that
+/// the caller cannot see.
+pub fn duplicates(instance: &Object, state: &ClusterState) -> Vec<String> {
+    let (key, of) = (&instance.key, |it: &Object| in_devices(all_devices(it, state)));
+    let taken: Vec<_> = neighbours(instance, state).flat_map(of).collect();
+    let warning = |(network, address): (String, String)| {
+        format!(
+            "{key} has the address {address} of another instance on `{network}`; change it before both run: \
+             seedbed config device set {} DEVICE KEY=VALUE{}",
+            key.name,
+            key.project.option()
+        )
+    };
+    of(instance).into_iter().filter(|it| taken.contains(it)).map(warning).collect()
+}
+
+/// The other instances on the member of an instance.
+fn neighbours<'a>(instance: &'a Object, state: &'a ClusterState) -> impl Iterator<Item = &'a Object> {
+    state.of_kind(Instance::KIND).filter(|other| {
+        other.key != instance.key && other.assigned().any(|(member, _)| instance.placements.contains_key(member))
+    })
 }
 
 /// An error for each instance that gets an address which another one keeps on the same member.
@@ -150,11 +192,7 @@ pub fn has_earlier_address(instance: &InstanceSpec) -> bool {
 /// Replaces each address of `restored` that another instance has taken. The interface keeps its `present` address on that
 /// network, or gets a dynamic one.
 pub fn avoid_taken(restored: &mut InstanceSpec, (stored, present): (&Object, &InstanceSpec), state: &ClusterState) {
-    let is_neighbour = |other: &&Object| {
-        other.key != stored.key && other.assigned().any(|(member, _)| stored.placements.contains_key(member))
-    };
-    let neighbours: Vec<InstanceSpec> =
-        state.of_kind(Instance::KIND).filter(is_neighbour).filter_map(|it| it.spec.read().ok()).collect();
+    let neighbours: Vec<InstanceSpec> = neighbours(stored, state).filter_map(|it| it.spec.read().ok()).collect();
     let own = claims(present);
     let taken: Vec<Claim<'_>> = neighbours.iter().flat_map(claims).filter(|it| !own.contains(it)).collect();
     for (name, device) in &mut restored.devices {

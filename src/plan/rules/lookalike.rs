@@ -4,12 +4,13 @@
 use crate::change::{Action, PlannedChange};
 use crate::context::WantedObjects;
 use crate::diff::merge::{APPLIED_HERE, APPLIED_MEMBERS};
+use crate::headline::some_of;
 use crate::succession::earlier_name;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::data::holds_data;
+use seedbed_kinds::data::{DataId, holds_data};
 use seedbed_kinds::directives::{REBUILD, RENAMED_FROM, RESTART, SECRETS};
 use seedbed_kinds::{self as kinds, Kind};
-use seedbed_model::{Change, Code, Finding, Key, Object, Put, Severity, Spec};
+use seedbed_model::{Change, ClusterState, Code, Finding, Key, Object, Put, Severity, Spec};
 
 /// Declared fields that say nothing of what an object is.
 const INCIDENTAL: [&str; 7] = ["description", "state", REBUILD, RESTART, SECRETS, APPLIED_HERE, APPLIED_MEMBERS];
@@ -63,6 +64,18 @@ pub fn notes<'a>(
         Some(Finding { severity: Severity::Note, place: new.at.clone(), ..Code::LikelyRename.warning(text) })
     };
     pruned.filter(|old| holds_data(old)).filter_map(note).collect()
+}
+
+/// The note for the objects whose data a source may prune from now on. Its next set is applied before anybody reads [`notes`].
+pub fn newly_deletable(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Option<Finding> {
+    let gains = |(planned, change): &&(PlannedChange, Change)| {
+        DataId::applies_to(&planned.key)
+            && matches!(change, Change::Put(put) if put.management.as_ref().is_some_and(|it| it.may_delete))
+            && state.get(&planned.key).is_none_or(|it| !it.management.may_delete)
+    };
+    let names = some_of(changes.iter().filter(gains).map(|(planned, _)| planned.key.to_string()));
+    let text = format!("{names}: with `delete: allow`, a rename without `renamed_from` can delete the data too");
+    (!names.is_empty()).then(|| Finding { severity: Severity::Note, ..Code::LikelyRename.warning(text) })
 }
 
 fn resembles(old: &Object, new: &Put) -> bool {

@@ -84,6 +84,7 @@ pub fn prune(
         return Err(vec![too_many(source, &pruned, deletes_max, input.hosts)]);
     }
     notes.extend(lookalike::notes(pruned.values().copied(), changes, input.wanted));
+    notes.extend(lookalike::newly_deletable(changes, input.state));
     let keys = reversed(&pruned);
     let with_companion = |key: &Key| {
         let companion = kinds::companion(key).and_then(|companion| input.state.get(&companion));

@@ -22,6 +22,7 @@ pub mod runtime;
 mod sockets;
 pub mod update;
 pub mod view;
+pub mod warnings;
 
 use serde_json::{Map, json};
 

@@ -10,6 +10,7 @@ use axum::{Extension, Router};
 use serde::Deserialize;
 use serde_json::{Map, json};
 
+use crate::instances::warnings;
 use crate::instances::{self, place};
 use crate::routes::state::WorkloadRouteState;
 use crate::state::Workloads;
@@ -94,7 +95,8 @@ pub async fn import(
     let import_request = ImportRequest { kind, project: query.project(), name, pool };
     let begun = Import::begin(&workloads, &caller, &import_request, stream_of(StreamedBody(body))).await?;
     let (subject, here) = (subject(server, "Restoring backup", &begun.key, &query), Arc::clone(&workloads));
-    let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(|()| Map::new());
+    let shown = with_warnings(warnings::of(server, &begun.key));
+    let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(|()| shown);
     Ok(ApiResponse::operation(&server.operations.start(subject, finish))?.into_response())
 }
 

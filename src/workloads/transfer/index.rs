@@ -121,7 +121,16 @@ impl Index {
     pub fn contents(self, wanted: BackupType) -> Result<(Described, Vec<Described>), ApiError> {
         let kind = if self.kind.is_empty() { BackupType::Container.word() } else { &self.kind };
         if kind != wanted.word() {
-            return Err(refusal(&format!("it has the type `{}`, not `{}`", shown(kind.as_bytes()), wanted.word())));
+            let hint = match kind {
+                "custom" => "; to import a volume: seedbed storage volume import POOL FILE",
+                "container" => "; to import an instance: seedbed backup import FILE",
+                _ => "",
+            };
+            return Err(refusal(&format!(
+                "it has the type `{}`, not `{}`{hint}",
+                shown(kind.as_bytes()),
+                wanted.word()
+            )));
         }
         if self.optimized {
             return Err(refusal("it is in the format of a storage driver: export it without --optimized-storage"));

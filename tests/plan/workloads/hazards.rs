@@ -72,3 +72,17 @@ fn a_disk_filter_gets_a_warning_until_the_named_disks_are_taken() {
     let mut world = World::with_members(1);
     assert_eq!([named, both.as_str()].map(|text| warnings(&mut world, text, "may take that disk")), [0, 0]);
 }
+
+#[test]
+fn the_consent_to_wipe_a_disk_gets_a_warning_when_it_is_given() {
+    for steps in [[(true, 1), (true, 0)], [(false, 0), (false, 0)]] {
+        let mut world = World::with_members(1);
+        for (step, (wipe, expected)) in steps.into_iter().enumerate() {
+            let own = format!("source: /dev/sdb, source.wipe: {wipe}");
+            let text = format!(
+                "storage_pools: [{{name: a, description: v{step}, driver: btrfs, members: {{node1: {{{own}}}}}}}]"
+            );
+            assert_eq!(warnings(&mut world, &text, "erases /dev/sdb on node1"), expected, "{text}");
+        }
+    }
+}

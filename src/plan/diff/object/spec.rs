@@ -31,7 +31,7 @@ impl ObjectDiff<'_> {
             added.remove_from(&mut merged);
         }
         // Every export of an LXD or Incus lists the secrets that it leaves out.
-        if self.input.hosts == HostedBy::Lxd {
+        if self.input.hosts == HostedBy::Lxd && kinds::directives::has(self.key, kinds::directives::SECRETS) {
             for (name, _) in undeclared_secrets(stored, &self.declared.spec, self.mode) {
                 kinds::secrets::take(&mut merged, name);
             }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::moving::replacing;
 use crate::images::pull::secret_in;
@@ -14,7 +14,7 @@ use crate::instances::place::{self, member_of};
 use crate::instances::replace::Replacement;
 use crate::instances::runtime::{self, Detail};
 use crate::instances::view::View;
-use crate::instances::{create, progress, subject};
+use crate::instances::{create, progress, subject, warnings};
 use seedbed_api::{ApiError, InstancesPost, SourceType, paths};
 use seedbed_http::server::filter::ObjectFilter;
 use seedbed_http::server::query::RequestQuery;
@@ -26,6 +26,7 @@ use seedbed_model::{Key, ProjectName};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::blocking::block_in_place;
 use seedbed_service::error::store_failed;
+use seedbed_service::operations::handle::with_warnings;
 use seedbed_service::peers::request_origin;
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
@@ -85,7 +86,10 @@ pub fn in_project(project: &ProjectName) -> String {
 fn create_from_remote(server: &Arc<ServerCore>, caller: Caller, launch: RemoteLaunch) -> ApiResult {
     let (here, origin) = (Arc::clone(server), request_origin::now().unwrap_or_default());
     let operation = server.operations.start(subject(server, "Creating instance", &launch.key), |handle| {
-        request_origin::within(origin, async move { launch.run(&here, &caller, &handle).await.map(|()| Map::new()) })
+        request_origin::within(origin, async move {
+            let key = launch.key.clone();
+            launch.run(&here, &caller, &handle).await.map(|()| with_warnings(warnings::of(&here, &key)))
+        })
     });
     ApiResponse::operation(&operation)
 }
@@ -108,7 +112,7 @@ pub async fn create((State(server), Extension(caller), query): CollectionRequest
         create::create(&server, &caller, query.project(), server.replica.named_member(query.target()), &post).await?;
     let (subject, here) = (subject(&server, "Creating instance", &key), Arc::clone(&server));
     let operation = server.operations.start(subject, async move |handle| {
-        progress::follow_new(&here, &caller, &key, &handle).await.map(|()| Map::new())
+        progress::follow_new(&here, &caller, &key, &handle).await.map(|()| with_warnings(warnings::of(&here, &key)))
     });
     ApiResponse::operation(&operation)
 }

@@ -13,7 +13,7 @@ use super::{Here, InstanceRequest, moving, on_its_member};
 use crate::instances::place::{self, InstanceLocation};
 use crate::instances::runtime::{self, RuntimeState};
 use crate::instances::view::{View, tagged};
-use crate::instances::{power, progress, rename, subject, update};
+use crate::instances::{power, progress, rename, subject, update, warnings};
 use crate::snapshots;
 use seedbed_api::{ApiError, InstancePost};
 use seedbed_host::Power;
@@ -61,14 +61,18 @@ pub async fn replace(
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
     let path = place::path(query.project(), &name);
-    place::require_online(&server, &path.object(&server.replica.store())?)?;
+    let stored = path.object(&server.replica.store())?;
+    place::require_online(&server, &stored)?;
     let ((key, warnings), description) = match update::snapshot_to_restore(&body)? {
         Some((snapshot, is_disk_only)) => {
             (snapshots::restore(&server, &caller, &path, &snapshot, is_disk_only).await?, "Restoring snapshot")
         }
         None => {
+            let known = warnings::of(&server, &stored.key);
             let key = update::update(&server, &caller, &path, (&method, &headers), &body).await?;
-            ((key, Vec::new()), "Updating instance")
+            let mut gained = warnings::of(&server, &key);
+            gained.retain(|it| !known.contains(it));
+            ((key, gained), "Updating instance")
         }
     };
     if method == Method::PATCH {
