@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_kinds::follow_up::ReplacedInstance;
 use seedbed_model::{ClusterState, CollectMap as _, Key, Object, Timestamp, millis};
 use seedbed_service::operations::handle::{Outcome, with_warnings};
 use serde_json::json;
@@ -49,10 +50,16 @@ pub fn ready_set<'a>(key: &Key, state: &'a ClusterState) -> Result<BackupSet<'a>
         )));
     }
     coverage::writable(state, set.target().unwrap_or_default())?;
-    if let Some(it) = set.objects().find(|it| !has_files(it) || it.is_moving() || BackupRestore::is_open(it)) {
+    if let Some(it) = set.objects().find(|it| !has_files(it) || is_moving(it) || BackupRestore::is_open(it)) {
         return Err(ApiError::conflict(format!("{} is being created, moved or restored; see: seedbed status", it.key)));
     }
     Ok(set)
+}
+
+/// Whether an object moves to another member, or is the unused copy of a move to another pool. That copy continues the series of
+/// its original only once it has taken over: an earlier backup would begin a series that no retention ends.
+fn is_moving(object: &Object) -> bool {
+    object.is_moving() || ReplacedInstance::of(&object.spec).is_some() && object.spec.text("state").is_empty()
 }
 
 /// Backs up an instance or a volume of this member, and records the result.
@@ -261,4 +268,24 @@ async fn upload(
     };
     stop.send_replace(true);
     uploading.await.map_err(|_| ApiError::conflict(cause))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use seedbed_model::Spec;
+
+    #[test]
+    fn the_copy_of_a_move_is_backed_up_once_it_has_taken_over_or_is_used() {
+        let key = Key::new("instance", "db");
+        let replaces = json!({"replaces": {"key": key, "uid": 7, "terms": {"generation": 1, "name": "db"}}});
+        for (spec, expected) in [
+            (json!({"follow_up": replaces}), true),
+            (json!({"follow_up": replaces, "state": "running"}), false),
+            (json!({}), false),
+        ] {
+            let copy = Object { spec: Spec::of(&spec).expect("a map"), ..Object::blank(key.clone()) };
+            assert_eq!(is_moving(&copy), expected, "{spec}");
+        }
+    }
 }
