@@ -130,11 +130,17 @@ fn by_hand() -> impl Strategy<Value = Vec<(Key, Config)>> {
     proptest::collection::vec(one, 1..5)
 }
 
+/// One spelling for the generated values that have two. An apply compares by meaning, and keeps the stored spelling.
+fn meaning<'a>(name: &str, value: &'a str) -> &'a str {
+    if (name, value) == ("ipv4.nat", "yes") { "true" } else { value }
+}
+
 /// What one object is to all members and to each. What the system may choose freely is the same whatever it chose, and
 /// so is what a member keeps once it has made it.
 pub fn comparable(world: &World, key: &Key, declared: &Declared) -> Option<(Value, Vec<Config>)> {
     let object = world.state().get(key)?;
     let mut config = object.spec.config();
+    config.iter_mut().for_each(|(name, value)| *value = meaning(name, value).to_owned());
     let asked = declared.spec.config();
     for name in ["ipv4.address", "ipv6.address"] {
         let is_open = matches!(asked.value(name), None | Some("auto"));
@@ -219,7 +225,8 @@ proptest! {
                 let is_told_twice = second.objects.keys().filter(|other| home(other) == home(key)).count() > 1;
                 let Some(object) = world.state().get(key).filter(|_| !is_told_twice) else { continue };
                 for (name, value) in asked(declared) {
-                    prop_assert_eq!(object.spec.config().get(&name).cloned(), Some(value), "{} {}", key, name);
+                    let stored = object.spec.config().get(&name).map(|it| meaning(&name, it).to_owned());
+                    prop_assert_eq!(stored.as_deref(), Some(meaning(&name, &value)), "{} {}", key, name);
                 }
             }
         }
