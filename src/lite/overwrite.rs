@@ -1,12 +1,18 @@
 //! Refuses an output file that is also an input of the command, or another of its outputs.
 
+use std::fs::File;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use seedbed_manifest::{Options, Source, read_paths};
+use seedbed_manifest::{Options, Source, Variables, read_at_most, read_paths};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
 use seedbed_terminal::layers::LayerArgs;
+
+/// How many possible ends of one path are tried. A manifest in JSON can be a single line.
+const ENDS_MAX: usize = 16;
+/// The largest file that is searched although it cannot be loaded.
+const UNREADABLE_BYTES_MAX: u64 = 16 << 20;
 
 /// Checks the file of an option, such as `--out`, against the manifests, the files that they name, and those of variables.
 ///
@@ -14,7 +20,15 @@ use seedbed_terminal::layers::LayerArgs;
 /// A usage error when the command reads that file, under any name.
 pub fn check(option: &str, file: &Path, paths: &[String], layers: &LayerArgs) -> Result<(), Failure> {
     let Some(output) = identity(file) else { return Ok(()) };
-    let all = [inputs(paths, layers, may_be_in_directory(file)), included(file, paths, layers)].concat();
+    let (texts, mut all) = (texts(paths, layers), inputs(paths, layers, may_be_in_directory(file)));
+    let has_stream = inputs(paths, layers, false).iter().any(|it| is_stream(it));
+    let variables = if has_stream { None } else { layers.variables().ok().and_then(|(all, _)| all) };
+    all.extend(texts.iter().flat_map(|text| secret_files(&expanded(text, variables.as_ref()))));
+    // Most outputs spare the parsing.
+    if !has_stream && texts.iter().any(|text| mentions(text, file)) {
+        let options = Options { only_findings: true, ..Options::default() };
+        all.extend(Input::gather(paths, layers, &options).map(|input| input.reading.included).unwrap_or_default());
+    }
     refuse(option, output, &all)
 }
 
@@ -26,13 +40,49 @@ pub fn check_loaded(option: &str, file: &Path, input: &Input) -> Result<(), Fail
     let Some(output) = identity(file) else { return Ok(()) };
     let mut all = input.reading.included.clone();
     for source in &input.sources {
-        let mut text = source.text.clone();
-        for (name, value) in input.reading.variables.iter().flatten() {
-            text = text.replace(&format!("${{{name}}}"), value);
-        }
-        all.extend(secret_files(&text));
+        all.extend(secret_files(&expanded(&source.text, input.reading.variables.as_ref())));
     }
     refuse(option, output, &all)
+}
+
+/// Whether manifests that could not be loaded may name a file that has content. Their variables are unknown.
+pub fn may_be_named(file: &Path, paths: &[String], layers: &LayerArgs) -> bool {
+    let Some(output) = identity(file).filter(|_| file.metadata().is_ok_and(|it| it.len() > 0)) else { return false };
+    let may_be_it = |path: &PathBuf| path.to_string_lossy().contains("${") || identity(path) == Some(output);
+    inputs(paths, layers, false).iter().any(|it| is_stream(it))
+        || texts(paths, layers).iter().any(|text| mentions(text, file) || secret_files(text).iter().any(may_be_it))
+}
+
+/// Whether a path can be read only once.
+fn is_stream(path: &Path) -> bool {
+    path == Path::new(Source::STDIN)
+        || path.starts_with("/dev/stdin")
+        || path.exists() && !(path.is_file() || path.is_dir())
+}
+
+fn mentions(text: &str, file: &Path) -> bool {
+    text.contains(&*file.file_name().unwrap_or_default().to_string_lossy())
+}
+
+/// The manifests that are not streams, including those with a wrong encoding.
+fn texts(paths: &[String], layers: &LayerArgs) -> Vec<String> {
+    let mut texts = Vec::new();
+    for path in paths.iter().chain(&layers.overlays).filter(|it| !is_stream(Path::new(it))) {
+        let read = read_paths(std::slice::from_ref(path), None);
+        texts.extend(read.sources.into_iter().map(|it| it.text));
+        for place in read.findings.iter().flat_map(|it| &it.place).filter(|it| Path::new(&it.file).is_file()) {
+            let bytes = File::open(&place.file).and_then(|file| read_at_most(file, UNREADABLE_BYTES_MAX));
+            texts.extend(bytes.ok().flatten().map(|it| String::from_utf8_lossy(&it).into_owned()));
+        }
+    }
+    texts
+}
+
+fn expanded(text: &str, variables: Option<&Variables>) -> String {
+    variables
+        .into_iter()
+        .flatten()
+        .fold(text.to_owned(), |text, (name, value)| text.replace(&format!("${{{name}}}"), value))
 }
 
 fn refuse(option: &str, output: (u64, u64), inputs: &[PathBuf]) -> Result<(), Failure> {
@@ -76,31 +126,20 @@ fn inputs(paths: &[String], layers: &LayerArgs, with_directories: bool) -> Vec<P
     inputs
 }
 
-/// The files that the manifests name. They are parsed only if they mention the name of `file`, and never from a stream,
-/// which can be read only once.
-fn included(file: &Path, paths: &[String], layers: &LayerArgs) -> Vec<PathBuf> {
-    let is_stream = |path: &PathBuf| path.starts_with("/dev/stdin") || !(path.is_file() || path.is_dir());
-    let name = file.file_name().unwrap_or_default().to_string_lossy();
-    let mentions = |paths: &[String]| read_paths(paths, None).sources.iter().any(|it| it.text.contains(&*name));
-    if inputs(paths, layers, false).iter().any(is_stream)
-        || !paths.chunks(1).chain(layers.overlays.chunks(1)).any(mentions)
-    {
-        return Vec::new();
-    }
-    let options = Options { only_findings: true, ..Options::default() };
-    Input::gather(paths, layers, &options).map(|input| input.reading.included).unwrap_or_default()
-}
-
 /// The absolute paths of secrets, keys and certificates. The text is searched, because a manifest with errors gets a report too.
+/// A character that can end a value can also be part of it, so a path is listed with each of its possible ends.
 fn secret_files(text: &str) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for line in text.lines().filter(|line| !line.trim_start().starts_with('#')) {
-        for marker in ["file:/", "auth.ssh_key", "auth.age_key", "cluster_certificate_path"] {
+        for marker in ["file:/", "file:$", "auth.ssh_key", "auth.age_key", "cluster_certificate_path"] {
             for (at, _) in line.match_indices(marker).filter(|(at, _)| !line[..*at].ends_with(char::is_alphanumeric)) {
-                let rest = line[at + marker.trim_end_matches('/').len()..].trim_start_matches([':', ' ', '"', '\'']);
-                let path = rest.split(['"', '\'', ',', '}', '#']).next().unwrap_or_default().trim_end();
+                let rest =
+                    line[at + marker.trim_end_matches(['/', '$']).len()..].trim_start_matches([':', ' ', '"', '\'']);
                 // `file://` begins a URL.
-                files.extend((path.starts_with('/') && !path.starts_with("//")).then(|| path.into()));
+                if rest.starts_with(['/', '$']) && !rest.starts_with("//") {
+                    let ends = rest.match_indices(['"', '\'', ',', '}', '#']).map(|(end, _)| end).chain([rest.len()]);
+                    files.extend(ends.take(ENDS_MAX).map(|end| rest[..end].trim_end().into()));
+                }
             }
         }
     }
@@ -119,7 +158,10 @@ mod tests {
     #[test]
     fn only_references_and_keys_name_secret_files() {
         let named = "a: file:/a b # note\r\nb: {c: 'file:/c', \"auth.ssh_key\": \"/d\"}\ncluster_certificate_path: /e";
-        assert_eq!(secret_files(named), ["/a b", "/c", "/d", "/e"].map(PathBuf::from));
+        let found = secret_files(&format!("{named}\nf: 'file:/f,#1' # note"));
+        for path in ["/a b", "/c", "/d", "/e", "/f,#1"] {
+            assert!(found.contains(&path.into()), "{path}: {found:?}");
+        }
         for text in ["logfile: /dev/stdout", "logfile:/a", "file: /a", "git: file:///a", "# file:/a"] {
             assert!(secret_files(text).is_empty(), "{text}");
         }

@@ -83,6 +83,14 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
     for (option, file) in outputs {
         file.iter().zip(&input).try_for_each(|(file, input)| overwrite::check_loaded(option, file, input))?;
     }
+    if let Some(file) =
+        args.summary.as_ref().filter(|it| input.is_err() && overwrite::may_be_named(it, &inputs, &args.layers))
+    {
+        session
+            .screen
+            .say(&format!("warning: no summary is written, because the manifests may name {}", file.display()));
+        return input.map(|_| Exit::Failed);
+    }
     let shown = async { show(args, input?, session, &mut summary).await }.await;
     let summary = summary.or_else(|| shown.as_ref().err().map(|failure| markdown::failure(&failure.message, &[])));
     let written = args.summary.as_ref().zip(summary).map(|(file, text)| append(file, &text)).transpose();
