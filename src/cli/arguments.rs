@@ -278,7 +278,7 @@ mod tests {
                 ("--canary", "--canary=1"),
                 ("--canary n,25% --rollback 1h30m", "--canary=n,25% --rollback=1h30m"),
                 ("--merge", "--merge on"),
-                ("--prune off --rollback off", "--prune=off --rollback=off"),
+                ("--prune=off --rollback off", "--prune=off --rollback=off"),
             ] {
                 assert_eq!(parsed(format!("{command} {one}")), parsed(format!("{command} {other}")));
             }
@@ -288,6 +288,10 @@ mod tests {
         assert_eq!(
             parsed("seedbed apply --source s --prune a".into()),
             parsed("seedbed apply a --source s --prune on".into())
+        );
+        assert_eq!(
+            parsed("seedbed source set s --prune off".into()),
+            parsed("seedbed source set s --prune=off".into())
         );
         assert_eq!(parsed("seedbed diff a".into()), parsed("seedbed plan a".into()));
         assert!(!parsed("seedbed exec web -- deploy --canary 2".into()).contains("=2"));
@@ -302,6 +306,8 @@ mod tests {
             ("seedbed apply a --dry-run", "seedbed plan"),
             ("seedbed source set s --merge off --max-deletes x", "--max-deletes"),
             ("seedbed apply a --prune", "--source"),
+            ("seedbed apply a --source s --prune off", "write --prune=off"),
+            ("seedbed watch a --prune off", "write --prune=off"),
             ("seedbed restore Cargo.toml", "backup import"),
         ] {
             assert!(matches(&words(line)).expect_err(line).to_string().contains(hint), "{line}");

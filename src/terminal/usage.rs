@@ -20,6 +20,9 @@ const FEW_OPTIONS: usize = 10;
 /// The global options that `-h` shows.
 const COMMON_GLOBALS: [&str; 2] = ["remote", "format"];
 
+/// A script with that form would begin to prune on the day when a directory `off` appears.
+const PRUNE_OFF: &str = "`--prune off` would prune, and read `off` as a path\nhint: write --prune=off\n";
+
 /// Reads a command line. `program` builds the grammar, and `brief` shortens its list of commands for `-h`.
 ///
 /// # Errors
@@ -31,6 +34,10 @@ pub fn matches(
 ) -> Result<ArgMatches, clap::Error> {
     let joined_error = match with_joined_values(arguments).map(|it| program().try_get_matches_from(it)) {
         Some(Ok(joined)) if COMMON_OPTIONS.iter().any(|(name, _)| joined.subcommand_name() == Some(name)) => {
+            let has_paths = matches!(joined.subcommand_name(), Some("plan" | "apply" | "watch"));
+            if has_paths && arguments.windows(2).any(|it| it == ["--prune", "off"]) && !Path::new("off").exists() {
+                return Err(clap::Error::raw(ErrorKind::NoEquals, PRUNE_OFF));
+            }
             return Ok(joined);
         }
         joined => joined.and_then(Result::err),
