@@ -225,7 +225,10 @@ impl SchemaError<'_, '_> {
 
     fn wrong_type(&self, kind: &TypeKind) -> Finding {
         let wanted = wanted(kind);
-        let found = self.node().map_or("nothing", found);
+        let found = match self.node().map_or("nothing", found) {
+            "text" if wanted == "text" => "a number or a boolean",
+            found => found,
+        };
         let what = match self.path.last() {
             Some(step) if step.parse::<usize>().is_err() => format!("`{step}`"),
             Some(_) => self.spoken(),

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::namesakes::{named, namesakes};
 use super::successor::{Succession, earlier_name};
-use crate::context::PlanInput;
+use crate::context::{HostedBy, PlanInput};
 use crate::diff::subject::PlanFindings;
 use crate::maintenance::held;
 use crate::rules::{ownership, references};
@@ -206,11 +206,15 @@ fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Op
     };
     let delete =
         if power::is_up(stored) { "delete --force".to_owned() } else { format!("{} delete", kind.words().noun) };
+    let delete = match input.hosts {
+        HostedBy::Seedbed => format!("seedbed {delete} {}", kind.arguments(new)),
+        HostedBy::Lxd => format!("delete {new} with `lxc` or `incus`"),
+    };
     let finding = Code::ImpossibleRename.error(format!("{new} is renamed from {}, but both exist", old.key));
     let finding = match input.wanted.iter().find(takes_its_data) {
         Some((next, _)) => finding.helping(in_two_applies(new, next)),
         None => finding
-            .helping(format!("to replace {new} with it: seedbed {delete} {}", kind.arguments(new)))
+            .helping(format!("to replace {new} with it: {delete}"))
             .helping(format!("to keep {new} as it is: remove `renamed_from`")),
     };
     Some(finding.at(declared.place(&[RENAMED_FROM])))
