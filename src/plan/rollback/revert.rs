@@ -177,9 +177,15 @@ impl Plan {
         let previous = |key: &Key| past.object(key).flatten();
         let is_protected = |it: &&PlannedChange| state.get(&it.stored_key()).is_some_and(|now| now.management.protect);
         let protected: BTreeSet<Key> = self.changes.iter().filter(is_protected).map(|it| it.key.clone()).collect();
-        // No rollback removes protection.
+        let has_other_data = |it: &&PlannedChange| {
+            let now = state.get(&it.stored_key()).filter(|now| !now.management.may_delete);
+            now.zip(previous(&it.key)).is_some_and(|(now, previous)| DataId::of(now) != DataId::of(previous))
+        };
+        let replaced: BTreeSet<Key> = self.changes.iter().filter(has_other_data).map(|it| it.key.clone()).collect();
+        // No rollback removes protection, or gives `delete: allow` to other data of the same name.
         let management = |previous: &Object| Management {
             protect: previous.management.protect || protected.contains(&previous.key),
+            may_delete: previous.management.may_delete && !replaced.contains(&previous.key),
             ..previous.management.clone()
         };
         let is_same = |key: &Key| match (previous(key), state.get(key)) {
