@@ -16,5 +16,6 @@ storage_volumes:
 - name: cache
   pool: data
   delete: allow        # a source that prunes may delete it with its files
+  prune: strict        # but not in an apply that creates another volume
   members:
     "*": {}            # one of this name on every member

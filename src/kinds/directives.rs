@@ -12,6 +12,8 @@ pub const RENAMED_FROM: &str = "renamed_from";
 pub const REBUILD: &str = "rebuild";
 /// Whether an apply restarts an instance that needs it.
 pub const RESTART: &str = "restart";
+/// Whether pruning is refused while another declaration may be meant to get the data.
+pub const PRUNE: &str = "prune";
 /// The keys whose values are secret.
 pub const SECRETS: &str = "secrets";
 
@@ -26,13 +28,15 @@ pub const COUNT: &str = "count";
 pub const IMAGE: &str = "image";
 
 const ALLOW: &str = "allow";
+const STRICT: &str = "strict";
 
 /// The directives of a kind.
 pub fn of(kind: &str) -> &'static [&'static str] {
     match kind {
-        "instance" => &[RENAMED_FROM, REBUILD, RESTART, SECRETS, SPREAD],
+        "instance" => &[RENAMED_FROM, REBUILD, RESTART, SECRETS, SPREAD, PRUNE],
         "profile" => &[RENAMED_FROM, SECRETS],
-        "network" | custom_volume::KIND => &[RENAMED_FROM],
+        custom_volume::KIND => &[RENAMED_FROM, PRUNE],
+        "network" => &[RENAMED_FROM],
         _ => &[],
     }
 }
@@ -53,6 +57,11 @@ pub fn allows(declared: &Spec, directive: &str) -> bool {
     declared.text(directive) == ALLOW
 }
 
+/// Whether a declaration says `prune: strict`.
+pub fn prunes_strictly(declared: Option<&Spec>) -> bool {
+    declared.is_some_and(|it| it.text(PRUNE) == STRICT)
+}
+
 /// The JSON Schema of a directive.
 pub fn schema(kind: &str, directive: &str) -> Value {
     let permission = |description: &str| json!({ "type": "string", "enum": ["deny", ALLOW], "default": "deny", "description": description });
@@ -62,6 +71,10 @@ pub fn schema(kind: &str, directive: &str) -> Value {
             "Whether another image replaces the root. Its files are deleted; volumes, snapshots and MAC addresses stay.",
         ),
         RESTART => permission("Whether an apply restarts the instance when a change of it or of a profile needs that."),
+        PRUNE => json!({
+            "type": "string", "enum": ["normal", STRICT], "default": "normal",
+            "description": "`strict` limits `delete: allow`: pruning is refused if the same apply creates an object of this kind, or another source cannot be read.",
+        }),
         SPREAD => json!({
             "type": "string", "enum": [Key::MEMBER, FAILURE_DOMAIN],
             "description": "Places a new instance on the member, or in the failure domain, with the fewest instances of its `count`.",

@@ -126,7 +126,7 @@ fn with_returning(
     if !findings.has_error() {
         changes.extend(lost::companions(&input, &changes));
         roots::add_turns(past.iter().flat_map(|it| it.existing()), &assumed, &mut changes);
-        match prune(desired, &input, &changes, &successions.leaving()) {
+        match prune(desired, &input, &changes, &successions.leaving(), returning) {
             Ok(Pruned { changes: deletions, notes }) => {
                 changes.extend(deletions);
                 findings.all.extend(notes);
@@ -201,6 +201,8 @@ fn check_changes(
         findings.all.extend(addresses::clashes(changes, input.state));
         findings.all.extend(addresses::shared_by_profiles(changes, input.state));
         findings.all.extend(hazards::check(changes, input.state));
+    } else if input.context.sync_policy.is_some() {
+        findings.all.extend(hazards::of_any_product(changes, input.state));
     }
 }
 

@@ -9,8 +9,11 @@ use super::manifests;
 use super::requests::{set_source_status, source_status, with_request};
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::directives::prunes_strictly;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
-use seedbed_model::{Change, ClusterState, Code, CollectMap as _, Desired, Expect, Finding, Key, Management, Object};
+use seedbed_model::{
+    Change, ClusterState, Code, CollectMap as _, Desired, Expect, Finding, Key, Management, Object, Phase,
+};
 use seedbed_plan::{namesakes, with_management};
 use seedbed_service::{ServerCore, commit_once, keys_of_source, store_failed, typed};
 use seedbed_sync::{GitLock, ScanFailure, SetLoader};
@@ -46,13 +49,20 @@ impl PruningSource<'_> {
             // Without its manifests, a source that was refused any object may need every one.
             let may_need = self.is_beside(&spec) || self.is_refused(name)?;
             let declared = self.declared_by(&spec).await;
+            // An empty directory may be a disk that is not mounted.
+            let is_unknown = declared.as_ref().is_none_or(|it| it.objects.is_empty());
             let declared = declared.map(|desired| self.claimed(name, &desired, &dropped)).transpose()?;
             let is_theirs = |it: &Object| declared.as_ref().map_or(may_need, |all| all.contains(&it.key.unlocated()));
             if declared.is_some() && self.is_beside(&spec) {
                 self.give(dropped.extract_if(.., |it| is_theirs(it)).collect(), &other).await?;
             }
-            let at_risk = dropped.iter().filter(|it| it.management.may_delete && is_theirs(it));
-            errors.extend(at_risk.map(|it| refusal(&it.key, name, declared.is_some())));
+            for object in dropped.iter().filter(|it| it.management.may_delete) {
+                if is_theirs(object) {
+                    errors.push(refusal(&object.key, name, declared.is_some()));
+                } else if is_unknown && prunes_strictly(object.applied.as_ref()) && object.phase != Phase::Deleting {
+                    errors.push(strict_refusal(&object.key, name));
+                }
+            }
         }
         match errors.is_empty() {
             true => Ok(()),
@@ -148,4 +158,12 @@ fn refusal(key: &Key, other: &str, is_certain: bool) -> Finding {
             .helping(format!("if it has: seedbed adopt {key} --source {other}"))
             .helping(format!("otherwise correct that source first: seedbed source sync {other}")),
     }
+}
+
+fn strict_refusal(key: &Key, other: &str) -> Finding {
+    let unread = "whose manifests are missing, invalid or on another member";
+    Code::NotPruned
+        .error(format!("{key} has `prune: strict`, and may have moved to the source `{other}`, {unread}"))
+        .helping(format!("if it has: seedbed adopt {key} --source {other}"))
+        .helping("to delete it, correct that source, or declare the object with `prune: normal` before you remove it")
 }

@@ -4,12 +4,13 @@ mod hazards;
 mod interfaces;
 mod reach;
 mod start_order;
+mod strict_pruning;
 mod successions;
 mod takeovers;
 
 use seedbed::kinds::instance::{LAST_POWER, PowerState};
 use seedbed::manifest::{self, EmitOptions};
-use seedbed::model::{Canary, Config, Key, PlacementPolicy, SyncPolicy};
+use seedbed::model::{Canary, Config, Key, PlacementPolicy, Severity, SyncPolicy};
 use seedbed::plan::lxd::{ApiRequest, Stamp, set_power};
 use seedbed::plan::{self, Action, Mode, Plan};
 use serde_json::json;
@@ -170,14 +171,14 @@ fn a_removal_that_looks_like_a_rename_or_a_move_is_refused_with_a_hint() {
 }
 
 #[test]
-fn a_rename_with_other_changes_gets_a_note() {
+fn a_rename_with_other_changes_gets_a_warning() {
     let (mut world, sync_policy) = with_source();
     applied(&mut world, &sync_policy, SITE);
     for (to, expected) in [("name: other", 1), ("name: other, renamed_from: ''", 0)] {
         let site = SITE.replace("name: db", to).replace("/, pool: data", "/, pool: fast");
         let plan = world.plan_as(&sync_policy, &manifest(&site), Mode::Declarative).expect(to);
         let notes = plan.notes.iter().filter(|it| it.code == "SB078" && it.message.ends_with("renamed_from: db"));
-        assert_eq!(notes.count(), expected, "{:?}", plan.notes);
+        assert_eq!(notes.filter(|it| it.severity == Severity::Warning).count(), expected, "{:?}", plan.notes);
     }
 }
 

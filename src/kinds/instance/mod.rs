@@ -115,7 +115,7 @@ pub struct InstanceSpec {
     /// Free text.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub description: String,
-    /// What it is. Only LXD and Incus run virtual machines.
+    /// The type of the instance. Only LXD and Incus run virtual machines.
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "types")]
     pub instance_type: Option<String>,

@@ -3,7 +3,7 @@
 use super::grant;
 use crate::data::KEEP_DELETED;
 use crate::device::unsupported::filter_key;
-use crate::directives::SPREAD;
+use crate::directives::{self, PRUNE, SPREAD};
 use crate::instance::service::health::{ANNOUNCE, MIN_HEALTHY};
 use crate::instance::service::{AFTER, FILES, HEALTH, order};
 use crate::replication::{self, TARGET_INSTANCE};
@@ -56,6 +56,7 @@ fn of_level_3(key: &Key, spec: &Spec) -> Vec<Vec<String>> {
             .into_iter()
             .flatten()
             .any(|(name, it)| [MIN_HEALTHY, ANNOUNCE].contains(&name.as_str()) || is_new_time(it)),
+        (_, PRUNE) => directives::has(key, PRUNE),
         (_, "interval") => is_new_time(value),
         ("instance", AFTER) => order::names(spec).any(|it| order::split(it).1.is_some()),
         ("webhook", "events") => {

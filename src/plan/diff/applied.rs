@@ -3,7 +3,7 @@
 use super::merge::is_unset;
 use super::placement::DeclaredConfigs;
 use crate::context::Mode;
-use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS};
+use seedbed_kinds::directives::{self, IMAGE, PRUNE, REBUILD, RENAMED_FROM, RESTART, SECRETS};
 use seedbed_kinds::{self as kinds, secrets};
 use seedbed_model::{CollectMap as _, Declared, Key, MemberName, Object, Spec};
 
@@ -38,14 +38,24 @@ pub fn applied(
     Some(applied)
 }
 
+/// The declaration to store for an object whose content stays. `prune` follows the manifest, like the `delete` that it limits.
+pub fn with_prune(stored: &Object, declared: &Spec) -> Option<Spec> {
+    (directives::prunes_strictly(Some(declared)) != directives::prunes_strictly(stored.applied.as_ref())).then(|| {
+        let mut applied = stored.applied.clone().unwrap_or_default();
+        applied.0.remove(PRUNE);
+        applied.0.extend(declared.0.get(PRUNE).map(|value| (PRUNE.to_owned(), value.clone())));
+        applied
+    })
+}
+
 /// A declaration that is merged leaves only its directives, and the image that `rebuild` is about.
 fn with_directives(key: &Key, declared: &Spec, stored: Option<&Object>) -> Option<Spec> {
     let is_declared = |directive: &str| directives::has(key, directive) && declared.0.contains_key(directive);
-    if ![REBUILD, RESTART, SECRETS].into_iter().any(is_declared) {
+    if ![PRUNE, REBUILD, RESTART, SECRETS].into_iter().any(is_declared) {
         return None;
     }
     let mut applied = stored.and_then(|stored| stored.applied.clone()).unwrap_or_default();
-    let is_kept = |field: &str| [REBUILD, RESTART].contains(&field) || field == IMAGE && is_declared(REBUILD);
+    let is_kept = |field: &str| [PRUNE, REBUILD, RESTART].contains(&field) || field == IMAGE && is_declared(REBUILD);
     applied.0.extend(declared.0.clone().into_iter().filter(|(field, _)| is_kept(field)));
     secrets::mark(&mut applied, secrets::marked(declared).map(str::to_owned));
     Some(applied)

@@ -102,6 +102,14 @@ pub fn of_management(before: Option<&Management>, after: &Management) -> Vec<Fie
     differing.map(|(path, before, after)| FieldChange::new(path, before, after)).collect()
 }
 
+/// The difference in `prune`, if an object gets the declaration `after`.
+pub fn of_prune(before: Option<&Spec>, after: Option<&Spec>) -> Option<FieldChange> {
+    let strict =
+        |it: Option<&Spec>| Some(it?.text(directives::PRUNE).to_owned()).filter(|_| directives::prunes_strictly(it));
+    let (before, after) = (strict(before), strict(after.or(before)));
+    (before != after).then(|| FieldChange::new(directives::PRUNE, before, after))
+}
+
 fn changes(
     key: &Key,
     before: &BTreeMap<String, String>,

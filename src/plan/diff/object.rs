@@ -43,7 +43,7 @@ pub fn change(
     let Ownership { management, is_left_alone } =
         ownership::decide(key, declared, stored, input).map_err(|finding| vec![*finding])?;
     if is_left_alone {
-        return Ok(stored.map_or(DiffOutcome::Unchanged, |stored| management_change(stored, management, declared)));
+        return Ok(stored.map_or(DiffOutcome::Unchanged, |it| management_change(it, management, declared, input)));
     }
     if let Some(outcome) = excluded(key, declared, stored)? {
         return Ok(outcome);
@@ -268,6 +268,7 @@ impl ObjectDiff<'_> {
         let mut planned = self.planned(action, &spec, computed, &placed);
         planned.restarts = planned.stops();
         planned.impact = if planned.restarts.is_empty() { Impact::Live } else { Impact::Restart };
+        planned.fields.extend(fields::of_prune(self.stored.and_then(|it| it.applied.as_ref()), applied.as_ref()));
         let stage = if planned.is_blocked() { Stage::Define } else { Stage::Live };
         // A waiting definition needs a stored declaration, because the leader creates only declared objects later.
         let is_known = self.stored.is_some_and(|object| object.applied.is_some());

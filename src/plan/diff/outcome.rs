@@ -1,10 +1,12 @@
 //! The result of comparing one declared object, and the results that need no comparison of its content.
 
+use super::applied::with_prune;
 use super::fields;
 use super::subject::ObjectFinding;
 use crate::change::{Action, PlannedChange};
+use crate::context::PlanInput;
 use crate::rules::ownership;
-use seedbed_model::{Change, Code, Declared, Finding, Key, Management, MemberName, Object, Phase, Severity};
+use seedbed_model::{Change, Code, Declared, Finding, Key, Management, MemberName, Object, Phase, Put, Severity};
 
 /// The result of comparing one declared object.
 pub enum DiffOutcome {
@@ -28,16 +30,25 @@ pub fn lost_note(object: &Object, declared: &Declared, how: &str) -> DiffOutcome
 }
 
 /// The content of the object stays; only its management may change.
-pub fn management_change(stored: &Object, management: Management, declared: &Declared) -> DiffOutcome {
-    if stored.management == management || stored.phase == Phase::Deleting {
+pub fn management_change(
+    stored: &Object,
+    management: Management,
+    declared: &Declared,
+    input: &PlanInput<'_>,
+) -> DiffOutcome {
+    let is_owner = input.context.source().is_some_and(|source| management.source.as_deref() == Some(source));
+    let applied = with_prune(stored, &declared.spec).filter(|_| is_owner && !input.held.contains_key(&stored.key));
+    if stored.management == management && applied.is_none() || stored.phase == Phase::Deleting {
         return DiffOutcome::Unchanged;
     }
-    let planned = PlannedChange {
+    let mut planned = PlannedChange {
         fields: fields::of_management(Some(&stored.management), &management),
         at: Some(declared.at.clone()),
         ..PlannedChange::of(stored, Action::Adopt)
     };
-    DiffOutcome::Changed(Box::new(planned), Box::new(Change::Put(ownership::with_management(stored, management))))
+    planned.fields.extend(fields::of_prune(stored.applied.as_ref(), applied.as_ref()));
+    let put = ownership::with_management(stored, management);
+    DiffOutcome::Changed(Box::new(planned), Box::new(Change::Put(Put { applied: applied.or(put.applied), ..put })))
 }
 
 // Members are created and removed only by joining and leaving, and an object that is being removed cannot change.

@@ -12,7 +12,7 @@ use crate::kept::roots::replacing_declaration;
 use crate::rules::order::order;
 use crate::succession::earlier_name;
 use seedbed_kinds::data::{DataId, holds_data};
-use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
+use seedbed_kinds::directives::{self, IMAGE, PRUNE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune};
 use seedbed_model::{ApplyMode, ClusterState, CollectMap as _, Declared, Desired, Key, Object, Phase};
@@ -138,7 +138,7 @@ impl PriorState {
                 .get(&key)
                 .is_some_and(|now| now.management.apply != object.management.apply && now.spec != object.spec);
             declared.policy.apply.take_if(|it| is_changed && matches!(it, ApplyMode::IfNotPresent | ApplyMode::Ignore));
-            let kept = [RESTART, SECRETS, SPREAD].into_iter().filter(|directive| directives::has(&key, directive));
+            let kept = [PRUNE, RESTART, SECRETS, SPREAD].into_iter().filter(|it| directives::has(&key, it));
             declared
                 .spec
                 .0

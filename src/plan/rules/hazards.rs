@@ -18,16 +18,24 @@ use seedbed_model::{
 
 const TOKEN_EXPIRIES: [&str; 2] = ["cluster.join_token_expiry", "core.remote_token_expiry"];
 
-/// The warnings of the changes.
+/// The warnings of the changes that hold for LXD and Incus too.
+pub fn of_any_product(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec<Finding> {
+    let of_server = changes.iter().filter(|(planned, _)| planned.key == Key::server()).flat_map(|(it, _)| &it.fields);
+    let tokens = of_server.filter_map(|it| lasting_tokens(it.path.strip_prefix("config.")?, it.after.as_deref()?));
+    puts(changes).into_iter().filter_map(|put| wiped_disks(put, state)).chain(tokens).collect()
+}
+
+fn puts(changes: &[(PlannedChange, Change)]) -> Vec<&Put> {
+    changes.iter().filter_map(|(_, it)| if let Change::Put(put) = it { Some(put) } else { None }).collect()
+}
+
+/// The warnings of the changes of a Seedbed cluster.
 pub fn check(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec<Finding> {
     let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
-    let puts: Vec<&Put> =
-        changes.iter().filter_map(|(_, it)| if let Change::Put(put) = it { Some(put) } else { None }).collect();
+    let puts = puts(changes);
     let mut warnings = Vec::from_iter(contested_disk(&puts, state));
     warnings.extend(puts.iter().filter_map(|put| distant_target(put, state)));
-    warnings.extend(puts.iter().filter_map(|put| wiped_disks(put, state)));
-    let of_server = changes.iter().filter(|(planned, _)| planned.key == Key::server()).flat_map(|(it, _)| &it.fields);
-    warnings.extend(of_server.filter_map(|it| lasting_tokens(it.path.strip_prefix("config.")?, it.after.as_deref()?)));
+    warnings.extend(of_any_product(changes, state));
     // Most plans are spared a copy of the state.
     if puts.iter().map(|it| &it.spec).chain(state.objects.values().map(|it| &it.spec)).any(hazards::may_have) {
         warnings.extend(of_instances(&all, state));

@@ -10,6 +10,7 @@ use crate::context::{HostedBy, PlanInput};
 use crate::diff::implied::features;
 use crate::diff::{fields, locations};
 use crate::impact::liveness::offline;
+use crate::kept::returning::Returning;
 use crate::overlay::Overlay;
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::certificate::{Certificate, is_declared_only_for_lxd};
@@ -35,7 +36,7 @@ pub struct Pruned {
 }
 
 /// Finds the objects to prune. `changes` are the other changes of the plan. The `leaving` objects still use others, although
-/// the state of `input` lacks them.
+/// the state of `input` lacks them. It has the `returning` ones, although they are yet to be created.
 ///
 /// # Errors
 /// When more objects would be deleted than the sync policy allows at once, or a removal looks like a rename. Nothing of the manifest is applied then.
@@ -44,6 +45,7 @@ pub fn prune(
     input: &PlanInput<'_>,
     changes: &[(PlannedChange, Change)],
     leaving: &[&Object],
+    returning: &[Returning<'_>],
 ) -> Result<Pruned, Vec<Finding>> {
     let Some(SyncPolicy { source: Some(source), prune: Some(deletes_max), .. }) = input.context.sync_policy else {
         return Ok(Pruned::default());
@@ -54,8 +56,9 @@ pub fn prune(
         let text = format!("the set declares nothing: {} of {source} stay", named(undeclared.keys()));
         return Ok(Pruned { changes: Vec::new(), notes: vec![note(text)] });
     }
-    let lookalikes =
-        lookalike::check(undeclared.values().copied().filter(|it| it.phase != Phase::Deleting), changes, input.wanted);
+    let stored = undeclared.values().copied().filter(|it| it.phase != Phase::Deleting);
+    let returning: Vec<Key> = returning.iter().map(|it| it.object.key.clone()).collect();
+    let lookalikes = lookalike::check(stored, changes, &returning, input.wanted);
     if !lookalikes.is_empty() {
         return Err(lookalikes);
     }
@@ -84,7 +87,7 @@ pub fn prune(
         return Err(vec![too_many(source, &pruned, deletes_max, input.hosts)]);
     }
     notes.extend(lookalike::notes(pruned.values().copied(), changes, input.wanted));
-    notes.extend(lookalike::newly_deletable(changes, input.state));
+    notes.extend(lookalike::newly_deletable(changes, input.wanted, input.state));
     let keys = reversed(&pruned);
     let with_companion = |key: &Key| {
         let companion = kinds::companion(key).and_then(|companion| input.state.get(&companion));

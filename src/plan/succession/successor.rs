@@ -6,6 +6,7 @@
 use serde_json::json;
 
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::directives::prunes_strictly;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
 use seedbed_kinds::instance::{InstanceIdentity, RootOrigin};
 use seedbed_kinds::storage_volume::{OtherVolume, VolumeOrigin};
@@ -78,7 +79,8 @@ impl Succession<'_> {
         if new.placement_policy == PlacementPolicy::One {
             InstanceIdentity::keep_trigger(self.old, &mut new.spec);
         }
-        // The declaration was for the earlier name.
+        // The declaration was for the earlier name. `delete: allow` does not outlast the `prune` that has limited it.
+        new.management.may_delete &= !prunes_strictly(self.old.applied.as_ref());
         Put { applied: None, management: Some(new.management.clone()), ..unchanged(&new) }
     }
 

@@ -139,3 +139,48 @@ fn a_volume_is_not_pruned_while_the_files_of_a_source_beside_it_cannot_be_listed
         lab.sh(0, &format!("{sync}; seedbed storage volume list data"), &["v/marker"]);
     });
 }
+
+#[test]
+fn a_strict_volume_is_not_pruned_while_any_other_source_cannot_be_read() {
+    with_simulated(|lab| {
+        let volume =
+            |name: &str, prune: &str| format!("- {{name: {name}, pool: data, delete: allow, prune: {prune}}}\n");
+        let rest = "profiles: [{name: web}]\n";
+        let strict = format!("{rest}storage_volumes:\n{}", volume("v", "strict"));
+        follow(lab, &format!("{strict}{}", volume("w", "normal")));
+        lab.write("other.yaml", "profiles: [{name: other, misspelt: true}]\n");
+        lab.sh(1, "seedbed source add other --path other.yaml; seedbed source sync other", &["misspelt"]);
+        sync(lab, 0, &strict, &[]);
+        lab.until("seedbed storage volume show data w 2>&1 | grep 'not found'");
+        sync(lab, 1, rest, &["may have moved to the source `other`"]);
+        lab.sh(1, "rm other.yaml; seedbed source sync site", &["may have moved to the source `other`"]);
+        lab.sh(0, "seedbed storage volume show data v", &[]);
+        lab.write("other.yaml", "profiles: [{name: other}]\n");
+        lab.sh(0, "seedbed source sync other; seedbed source sync site", &[]);
+        lab.until("seedbed storage volume show data v 2>&1 | grep 'not found'");
+    });
+}
+
+#[test]
+fn a_strict_instance_gives_way_to_no_returning_or_adopted_one() {
+    with_simulated(|lab| {
+        let site = |fields: &str| format!("instances: [{{{fields}, delete: allow}}]\n");
+        lab.sh(0, "seedbed config set storage.keep_deleted=7d", &[]);
+        follow(lab, &site("name: a"));
+        sync(lab, 0, &site("name: b, renamed_from: '', prune: strict"), &[]);
+        lab.until("seedbed kept list | grep -w Kept");
+        sync(lab, 1, &site("name: a"), &["instance/b has `prune: strict`"]);
+        super::submit(lab, (0, "apply"), &site("name: c"), &[]);
+        super::submit(lab, (5, "apply --source site --prune"), &site("name: c"), &["instance/b has `prune: strict`"]);
+    });
+}
+
+#[test]
+fn the_permission_to_delete_does_not_outlast_strict_pruning_unnoticed() {
+    with_simulated(|lab| {
+        let site = |fields: &str| format!("instances: [{{name: a, delete: allow, {fields}}}]\n");
+        super::submit(lab, (0, "apply"), &site("prune: strict"), &[]);
+        super::submit(lab, (0, "plan"), &site("prune: normal"), &["prune: strict -> (none)"]);
+        assert!(!lab.sh(0, "seedbed rename a b; seedbed export", &["name: b"]).contains("delete: allow"));
+    });
+}

@@ -28,6 +28,7 @@ class Draw(random.Random):
         # Control groups are named after containers, and all labs of a machine share them.
         self._prefix, self._names, self._claimed = f"law{seed % 1000}", 0, set()
         self._service_stream = random.Random(f"services {seed}")
+        self._prune_stream = random.Random(f"prune {seed}")
         self.edit_weights = self.skewed(edits.WEIGHTS)
 
     def skewed(self, weights):
@@ -76,11 +77,18 @@ class Draw(random.Random):
         entry = self.site.entries.get(identity)
         return services.additions(self._service_stream, self.site, entry.file) if entry else []
 
+    def pruning(self, identity):
+        """Edits of `prune` in the file of an object."""
+        stream, entry = self._prune_stream, self.site.entries.get(identity)
+        data = self.site.of("instances", "storage_volumes") if entry else []
+        chosen = [it for it in data if self.site.entries[it].file == entry.file and stream.random() < 0.15]
+        return [["set", it, "prune", stream.choice(["strict", "strict", "normal", None])] for it in chosen]
+
     def edit(self, changes, **arguments):
         changes = list(changes)
         if self.site.edited(changes) != self.site:
             way = self.choice(WAYS_TO_A_SERVER if self.is_remote else WAYS)
-            changes += self.services(changes[0][1])
+            changes += self.services(changes[0][1]) + self.pruning(changes[0][1])
             self.step("edit", edits=changes, way=way, follow_hints=self.chance(0.7), **arguments)
 
 
