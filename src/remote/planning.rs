@@ -15,6 +15,7 @@ use crate::state::past::{self, ServerPast};
 use crate::state::service::stored_key;
 use crate::{mapping, product, refusals, restarts, state};
 use seedbed_api::PlanRequest;
+use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
@@ -25,7 +26,7 @@ use seedbed_model::{
     Timestamp, printable,
 };
 use seedbed_plan::{
-    Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd,
+    Action, ConsequenceKind, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd,
     roll_back_for_lxd, select,
 };
 use seedbed_sync::TargetError;
@@ -175,6 +176,7 @@ pub fn plan(
         }
     };
     let mut plan = plan.of_part(&selected).with_users(&state);
+    name_deleted_data(&mut plan, &state);
     order_networks(&mut plan);
     hint_for_members(&mut plan);
     plan.changes.iter_mut().for_each(|change| add_effects(change, snapshot));
@@ -187,6 +189,7 @@ pub fn plan(
     findings.extend(obstacles::of_instances(&plan, &writes(&plan), &state));
     findings.extend(product::changes::refused(&plan, desired, &state, &snapshot.info));
     findings.extend(product::keys::unknown(&plan, desired, &state, &snapshot.info));
+    findings.extend(request.back_to.and_then(|_| cautions::of_rollback(&writes(&plan), &inventory)));
     findings.extend(cautions::of_plan(&plan, request, &inventory, snapshot));
     plan.notes.extend(findings.extract_if(.., |finding| !finding.is_error()));
     let is_new = |it: &Finding| findings.iter().all(|known| known.message != it.message);
@@ -194,6 +197,13 @@ pub fn plan(
     plan.barred.extend(findings.into_iter().chain(retyped));
     plan.digest = plan.digest();
     Ok((plan, state))
+}
+
+/// The generations of a server cannot tell a saved plan that an object was replaced by an equal one. These ids can.
+fn name_deleted_data(plan: &mut Plan, state: &ClusterState) {
+    for loss in plan.consequences.iter_mut().filter(|it| it.kind == ConsequenceKind::DataDeleted) {
+        loss.data_id = state.get(&loss.key).and_then(DataId::of).map(|id| id.to_string());
+    }
 }
 
 /// Replaces the planner's hints about members, which name commands for a Seedbed cluster.

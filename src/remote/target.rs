@@ -89,7 +89,8 @@ impl LxdTarget {
     /// # Errors
     /// When the server cannot be read, or refuses the inventory.
     pub async fn tidy(&self, request: &PlanRequest) -> Result<(), TargetError> {
-        let is_due = |last: &mut LastRead| Inventory::of(&last.snapshot).is_ok_and(|it| is_untidy(&it, request));
+        let is_due =
+            |last: &mut LastRead| Inventory::of(&last.snapshot).is_ok_and(|it| is_untidy(&it, request, &last.snapshot));
         if self.last.lock().take_if(is_due).is_none() {
             return Ok(());
         }

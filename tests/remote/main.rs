@@ -18,6 +18,7 @@ mod ovn;
 mod ownership;
 mod pitfalls;
 mod releases;
+mod replaced_data;
 mod rollbacks;
 mod server;
 mod service;

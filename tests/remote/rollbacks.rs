@@ -47,12 +47,12 @@ fn a_client_warns_of_what_it_cannot_guarantee() {
         assert_has(&server.apply(&first, "--source site"), &["recorded in the project shop"]);
         server.apply(&site("two"), "--source site");
         assert_has(&server.seedbed(0, "rollback"), &["a controller of the source `site`"]);
-        let has_identity = server.sh("lxc storage volume show data v").contains("created_at: 2");
         server.write("last.yaml", &site("one"));
         let shown =
             server.sh("SEEDBED_CONF=$PWD/elsewhere seedbed --remote local apply last.yaml --source site --prune 2>&1");
         assert_has(&shown, &["one history.key"]);
-        assert_eq!(shown.contains("gives volumes no identity"), !has_identity, "{shown}");
+        assert!(!shown.contains("recreated by hand"), "{shown}");
+        assert_has(&server.apply("config: {core.remote_token_expiry: 5m}", ""), &["`m` means months"]);
     });
 }
 

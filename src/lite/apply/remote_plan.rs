@@ -36,6 +36,9 @@ pub struct RemotePlan {
     request: PlanRequest,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     not_in_force: Vec<Finding>,
+    /// The ids of the data that it deletes. The files of earlier releases lack them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    deleted: Vec<String>,
 }
 
 /// Fails for manifests with a secret that is no reference, because the file would have it.
@@ -76,7 +79,8 @@ pub fn keep(
         (lxd.info.fingerprint.clone(), invocation.title.clone(), DisplayTime::here().after(expires));
     let request = PlanRequest { desired: unresolved, ..invocation.request() };
     let (mut value, not_in_force) = (json!(plan), invocation.not_in_force.clone());
-    value[FIELD] = json!(RemotePlan { server, title, expires_at, digest: plan.digest.clone(), request, not_in_force });
+    let (digest, deleted) = (plan.digest.clone(), deleted_data(plan));
+    value[FIELD] = json!(RemotePlan { server, title, expires_at, digest, request, not_in_force, deleted });
     saved::write(path, &value).map_err(|cause| Failure::because(format!("write {}", path.display()), &cause))?;
     let remote = session.remote.remote_url.as_deref().unwrap_or_default();
     session.screen.say(&format!(
@@ -120,8 +124,13 @@ impl RemotePlan {
     /// When they differ.
     pub fn check(&self, plan: &Plan) -> Result<(), Failure> {
         let why = || stale(Exit::Stale, "the server has changed since the plan was made".to_owned());
-        (plan.digest == self.digest).then_some(()).ok_or_else(why)
+        let has_same_data = self.deleted.is_empty() || self.deleted == deleted_data(plan);
+        (plan.digest == self.digest && has_same_data).then_some(()).ok_or_else(why)
     }
+}
+
+fn deleted_data(plan: &Plan) -> Vec<String> {
+    plan.consequences.iter().filter_map(|it| it.data_id.clone()).collect()
 }
 
 fn stale(exit: Exit, message: String) -> Failure {

@@ -1,8 +1,9 @@
 //! Warnings for what a client cannot guarantee on a server. Pure.
 
+use std::collections::BTreeMap;
+
 use seedbed_api::PlanRequest;
-use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_model::{Code, Finding};
+use seedbed_model::{Change, Code, Finding, Key};
 use seedbed_plan::{Action, Plan, PlannedChange};
 
 use crate::records::inventory::Inventory;
@@ -10,14 +11,11 @@ use crate::snapshot::ServerSnapshot;
 
 /// Those of a plan.
 pub fn of_plan(plan: &Plan, request: &PlanRequest, inventory: &Inventory, snapshot: &ServerSnapshot) -> Vec<Finding> {
-    let mut warnings = Vec::from_iter(request.back_to.and_then(|_| of_rollback(plan, inventory)));
+    let mut warnings = Vec::new();
     for key in plan.changes.iter().filter(|it| it.action == Action::Delete).map(|it| &it.key) {
-        // LXD 5.0.2 dates every volume to the year 1.
-        if VolumeName::of(key).is_some()
-            && inventory.get(key).is_some_and(|it| it.uuid.is_none() && it.created_at.is_none_or(|at| at <= 0))
-        {
+        if inventory.needs_mark(key, snapshot) {
             let text =
-                format!("{key}: the server gives volumes no identity, so one that was recreated by hand is pruned too");
+                format!("{key}: no apply has marked this volume yet, so it is pruned even if it was recreated by hand");
             warnings.push(Code::HandEdits.warning(text));
         }
     }
@@ -48,8 +46,12 @@ fn of_oci_rebuild(change: &PlannedChange, request: &PlanRequest, snapshot: &Serv
     Some(Code::NotAppliedToLxd.warning(text).helping(help))
 }
 
-fn of_rollback(plan: &Plan, inventory: &Inventory) -> Option<Finding> {
-    let source = plan.changes.iter().find_map(|it| inventory.get(&it.stored_key())?.management.source.as_ref())?;
+/// That of a rollback with these writes.
+pub fn of_rollback(writes: &BTreeMap<Key, Change>, inventory: &Inventory) -> Option<Finding> {
+    let source = writes.iter().find_map(|(key, change)| {
+        let restored = if let Change::Put(put) = change { put.management.as_ref() } else { None };
+        inventory.get(key).and_then(|it| it.management.source.as_ref()).or_else(|| restored?.source.as_ref())
+    })?;
     let text =
         format!("a controller of the source `{source}` would undo this rollback: stop it, or revert its manifests");
     Some(Code::OtherSource.warning(text))

@@ -39,6 +39,9 @@ pub const LISTEN_ADDRESS: &str = "listen_address";
 /// The field of an entry of `images`, and the key of a pool, that names where its content is.
 pub const SOURCE: &str = "source";
 
+/// The key that tells a volume from a later one of its name, on a server that cannot. Plans and exports omit it.
+pub const VOLUME_MARK: &str = "user.seedbed.id";
+
 pub const CONTENT_TYPE: &str = "content_type";
 pub const FILESYSTEM: &str = "filesystem";
 
@@ -145,6 +148,7 @@ pub static ALL: [ApiKind; 18] = [
             spec.0.retain(|field, value| !is_usual(field, value));
             // Incus copies this key from the disk that attaches the volume, and refuses it in a request.
             seedbed_kinds::secrets::take(spec, "dependent");
+            seedbed_kinds::secrets::take(spec, VOLUME_MARK);
         },
         ..USUAL
     },

@@ -80,6 +80,9 @@ pub struct InventoryEntry {
     /// The same for a volume without one: the time of its creation, where the server has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub created_at: Option<i64>,
+    /// The mark that an apply has given to a volume without either.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mark: Option<String>,
     /// Whether an apply has changed the instance, and has not restarted it yet.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub awaits_restart: bool,
@@ -130,6 +133,7 @@ impl Inventory {
             entry.uuid.as_deref().zip(uuid(snapshot, &key)).is_none_or(|(then, now)| then == now)
                 && entry.created_at.zip(created_at(snapshot, &key)).is_none_or(|(then, now)| then == now)
         });
+        inventory.check_marks(snapshot);
         inventory.services.retain(|key, _| answer(snapshot, key).is_some());
         inventory.outdated.retain(|key, then| key.parse().is_ok_and(|key| started_at(snapshot, &key) == Some(then)));
         Ok(inventory)
@@ -194,7 +198,7 @@ impl Inventory {
             // What was deleted by hand and is created again is another object.
             let mut entry = held.filter(|_| intent.generation.is_some()).unwrap_or_default();
             if intent.is_copied {
-                (entry.uuid, entry.created_at) = (None, None);
+                (entry.uuid, entry.created_at, entry.mark) = (None, None, None);
             }
             let has_files = |old: &Key| effective::is_instance(old) || VolumeName::of(old).is_some();
             entry.earlier_keys.extend(intent.earlier_key().filter(has_files).map(|old| old.to_string()));
@@ -363,7 +367,7 @@ pub(super) fn uuid<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a st
     snapshot.objects.get(key)?.shared["config"]["volatile.uuid"].as_str()
 }
 
-fn created_at(snapshot: &ServerSnapshot, key: &Key) -> Option<i64> {
+pub(super) fn created_at(snapshot: &ServerSnapshot, key: &Key) -> Option<i64> {
     let text = snapshot.objects.get(key)?.shared["created_at"].as_str().filter(|_| VolumeName::of(key).is_some())?;
     Some(text.parse::<jiff::Timestamp>().ok()?.as_millisecond())
 }

@@ -12,6 +12,7 @@ mod parts;
 mod settle;
 pub mod storage;
 pub mod undo;
+mod volume_marks;
 
 use serde_json::{Value, json};
 

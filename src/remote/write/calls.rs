@@ -162,6 +162,13 @@ impl CallSubject<'_> {
         self.call("rebuild", paths::below_object(self.key, "/rebuild", None), request)
     }
 
+    /// The call that gives a volume its mark.
+    pub fn mark(self, mark: &str) -> ApiCall {
+        let (before, mut after) = (Spec::default(), Spec::default());
+        after.set_config(&[(mapping::VOLUME_MARK, mark)].into());
+        self.call("mark", paths::of_object(self.key, self.location()), WriteRequest::Edit { before, after })
+    }
+
     fn put_once(self, before: Option<&ObjectContent>, after: &ObjectContent) -> Vec<ApiCall> {
         let whole = |it: &ObjectContent| {
             let own = it.own.values().next().filter(|_| !self.is_clustered).cloned().unwrap_or_default();

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use super::calls::CallSubject;
 use super::control::ApplyControl;
+use super::executor::execute;
 use super::masking::without_values;
 use super::progress::ApplyProgress;
 use super::run::{self, ApplySetting};
@@ -11,6 +13,7 @@ use super::trial::ClientTrial;
 use crate::checks::inquiry;
 use crate::extensions::listed;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
+use crate::mapping::VOLUME_MARK;
 use crate::planning::FurtherInput;
 use crate::records::earlier_files;
 use crate::records::history::{ApplyEnding, PastApply};
@@ -110,8 +113,10 @@ async fn roll_back(
 }
 
 /// Whether the inventory has something that an apply of this request would close, even without a change.
-pub fn is_untidy(inventory: &Inventory, request: &PlanRequest) -> bool {
-    !inventory.open.is_empty() || inventory.failures.iter().any(|(key, failure)| failure.is_superseded(key, request))
+pub fn is_untidy(inventory: &Inventory, request: &PlanRequest, snapshot: &ServerSnapshot) -> bool {
+    !inventory.open.is_empty()
+        || !inventory.missing_marks(&request.desired, snapshot).is_empty()
+        || inventory.failures.iter().any(|(key, failure)| failure.is_superseded(key, request))
 }
 
 /// Closes that, unless another apply is at work: that one closes the journal itself.
@@ -119,7 +124,7 @@ pub async fn tidy(link: &ServerLink, control: &ApplyControl, request: &PlanReque
     let Ok(lock) = tokio::time::timeout(TIDYING_WAIT_MAX, lock(link, control)).await else { return Ok(()) };
     let work = async {
         let snapshot = at_rest(link.snapshot().await?, link, control).await?;
-        store_tidied(link, request, snapshot).await.map(drop)
+        store_tidied((link, control), request, snapshot).await.map(drop)
     };
     lock?.during(work).await
 }
@@ -145,17 +150,36 @@ pub async fn at_rest(
 }
 
 async fn store_tidied(
-    link: &ServerLink,
+    (link, control): (&ServerLink, &ApplyControl),
     request: &PlanRequest,
     mut snapshot: ServerSnapshot,
 ) -> Result<ServerSnapshot, TargetError> {
     let mut inventory = Inventory::of(&snapshot)?;
-    if is_untidy(&inventory, request) {
+    if is_untidy(&inventory, request, &snapshot) {
         inventory.failures.retain(|key, failure| !failure.is_superseded(key, request));
-        inventory.bind(&snapshot);
+        bind((link, control), request, &mut inventory, &mut snapshot).await;
         link.store(snapshot.inventory.insert(inventory.text())).await?;
     }
     Ok(snapshot)
+}
+
+/// Binds the entries to the objects of the server, and marks the volumes that need it.
+async fn bind(
+    (link, control): (&ServerLink, &ApplyControl),
+    request: &PlanRequest,
+    inventory: &mut Inventory,
+    snapshot: &mut ServerSnapshot,
+) {
+    inventory.bind(snapshot);
+    for (key, mark) in inventory.missing_marks(&request.desired, snapshot) {
+        let call = CallSubject { key: &key, is_clustered: snapshot.info.is_clustered }.mark(&mark);
+        if let Err(cause) = execute(&link.client.with_timeout(READ_LIMIT), &call).await {
+            control.report(&format!("warning: cannot set {VOLUME_MARK} of {key}: {cause}; the next apply tries again"));
+        } else if let Some(answers) = snapshot.objects.get_mut(&key) {
+            answers.shared["config"][VOLUME_MARK] = mark.as_str().into();
+            inventory.entry(&key).mark = Some(mark);
+        }
+    }
 }
 
 /// The request for the plan of an apply.
@@ -194,7 +218,7 @@ async fn locked(
     plan.barred.extend(inquiry::of_plan(link, &snapshot.info, &plan, &state).await?);
     check(&plan, apply)?;
     if plan.is_empty() {
-        let snapshot = store_tidied(link, &request, snapshot).await?;
+        let snapshot = store_tidied((link, control), &request, snapshot).await?;
         return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
     }
     let steps = steps::of(&plan, &state, &snapshot.info);
@@ -260,11 +284,11 @@ async fn write_steps(
             .failures
             .retain(|key, failure| rejected.as_ref() == Some(key) || !failure.is_superseded(key, request));
     }
-    let after = link.snapshot_after(ServerSnapshot { inventory: stored, ..before }, &planning::keys(plan)).await;
+    let mut after = link.snapshot_after(ServerSnapshot { inventory: stored, ..before }, &planning::keys(plan)).await;
     // Without an answer the journal stays open, and the next reader settles it.
-    if let Ok(after) = &after {
+    if let Ok(after) = &mut after {
         inventory.settle(after);
-        inventory.bind(after);
+        bind((link, control), request, &mut inventory, after).await;
         // The next object stands for all that an interrupted apply has not reached.
         let next = steps
             .iter()

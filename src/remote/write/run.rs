@@ -1,6 +1,7 @@
 //! Goes through the steps of an apply. The journal is stored before the calls that it announces. A failed step is taken back as far
 //! as that is possible, and the apply goes on with what does not depend on it.
 
+mod identity;
 mod restore;
 
 use std::collections::BTreeSet;
@@ -149,6 +150,7 @@ impl<'a> ApplyRun<'a> {
         let is_turn = matches!(step.stage, WriteStage::Turn(_));
         let needs_address = is_turn && turn::has_address(&link.client, key).await.map_err(StepError::Refused)?;
         self.wait_for_earlier(step).await.map_err(|error| self.failure(error))?;
+        self.check_identity(step.planned).await?;
         let stops = self.pause(step).await?;
         if !step.calls.is_empty() || step.changes_files() {
             self.announce(step, later).await.map_err(StepError::Fatal)?;
