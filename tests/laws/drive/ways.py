@@ -34,7 +34,9 @@ def apply(world, way):
 
 def refusals_of(result):
     is_refused = "error[SB" in result.text or (result.code not in (0, 4, 6) and "error" in result.text)
-    return refusals_in(result.text) if is_refused else []
+    # A server answers some requests before its restart is complete.
+    is_early = "Server isn't ready yet" in result.text and result.code == 4
+    return refusals_in(result.text) if is_refused or is_early else []
 
 
 def arguments_of(world, owner):
