@@ -2,11 +2,12 @@
 
 use serde_json::{Value, json};
 
-use crate::records::inventory::Inventory;
+use crate::records::inventory::{Inventory, InventoryEntry};
 use crate::snapshot::ServerSnapshot;
 use crate::target::LxdTarget;
 use crate::write::commit::at_rest;
 use seedbed_api::ManageRequest;
+use seedbed_kinds::directives::prunes_strictly;
 use seedbed_model::{Key, Spec};
 use seedbed_sync::TargetError;
 
@@ -16,8 +17,9 @@ impl LxdTarget {
     pub async fn manage(&self, request: &ManageRequest) -> Result<(), TargetError> {
         self.change_inventory(|inventory, snapshot| {
             for key in &request.keys {
-                let management = &mut inventory.entry(&stored_key(key, snapshot)?).management;
+                let InventoryEntry { management, digests, .. } = inventory.entry(&stored_key(key, snapshot)?);
                 if let Some(source) = &request.source {
+                    management.may_delete &= management.source == request.source || !prunes_strictly(digests.as_ref());
                     management.source = Some(source.clone()).filter(|name| !name.is_empty());
                 }
                 management.protect = request.protect.unwrap_or(management.protect);

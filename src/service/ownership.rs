@@ -7,6 +7,7 @@ use super::objects::records;
 use super::replica::Replica;
 use super::server::ServerCore;
 use seedbed_api::{ApiError, ManageRequest};
+use seedbed_kinds::directives::prunes_strictly;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{Change, Expect, Key, Management, Object, Phase};
@@ -36,7 +37,9 @@ pub fn management_after(object: &Object, request: &ManageRequest) -> Management 
         Some(name) => Some(name.clone()).filter(|name| !name.is_empty()),
         None => now.source.clone(),
     };
-    Management { source, protect: request.protect.unwrap_or(now.protect), ..now }
+    // The new owner may not declare it, and would prune it at once.
+    let may_delete = now.may_delete && (source == now.source || !prunes_strictly(object.applied.as_ref()));
+    Management { source, may_delete, protect: request.protect.unwrap_or(now.protect), ..now }
 }
 
 /// Changes the owner or the protection of objects.

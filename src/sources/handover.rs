@@ -165,5 +165,5 @@ fn strict_refusal(key: &Key, other: &str) -> Finding {
     Code::NotPruned
         .error(format!("{key} has `prune: strict`, and may have moved to the source `{other}`, {unread}"))
         .helping(format!("if it has: seedbed adopt {key} --source {other}"))
-        .helping("to delete it, correct that source, or declare the object with `prune: normal` before you remove it")
+        .helping("to delete it anyway, declare it with `prune: normal` before you remove it")
 }

@@ -38,7 +38,9 @@ pub fn management_change(
 ) -> DiffOutcome {
     let is_owner = input.context.source().is_some_and(|source| management.source.as_deref() == Some(source));
     let applied = with_prune(stored, &declared.spec).filter(|_| is_owner && !input.held.contains_key(&stored.key));
-    if stored.management == management && applied.is_none() || stored.phase == Phase::Deleting {
+    // A rollback compares the earlier management afterwards.
+    let is_same = stored.management == management && applied.is_none() && input.undone.is_none();
+    if is_same || stored.phase == Phase::Deleting {
         return DiffOutcome::Unchanged;
     }
     let mut planned = PlannedChange {

@@ -19,11 +19,9 @@ impl Inventory {
             && created_at(snapshot, key).is_none_or(|at| at <= 0)
     }
 
-    /// The declared volumes that need a mark, each with a new one. A copy may have that of its original. A rollback declares
-    /// nothing, and marks all.
-    pub fn missing_marks(&self, desired: &Desired, snapshot: &ServerSnapshot) -> Vec<(Key, String)> {
-        let is_declared =
-            |key: &Key| desired.objects.is_empty() || desired.objects.keys().any(|it| it.name == key.name);
+    /// The declared or `written` volumes that need a mark, each with a new one. A copy may have that of its original.
+    pub fn missing_marks(&self, desired: &Desired, written: &[Key], snapshot: &ServerSnapshot) -> Vec<(Key, String)> {
+        let is_declared = |key: &Key| written.contains(key) || desired.objects.keys().any(|it| it.name == key.name);
         let unmarked = snapshot.objects.keys().filter(|key| self.needs_mark(key, snapshot) && is_declared(key));
         unmarked.map(|key| (key.clone(), digest(&key.to_string(), &snapshot.at.0.into()))).collect()
     }

@@ -115,7 +115,7 @@ async fn roll_back(
 /// Whether the inventory has something that an apply of this request would close, even without a change.
 pub fn is_untidy(inventory: &Inventory, request: &PlanRequest, snapshot: &ServerSnapshot) -> bool {
     !inventory.open.is_empty()
-        || !inventory.missing_marks(&request.desired, snapshot).is_empty()
+        || !inventory.missing_marks(&request.desired, &[], snapshot).is_empty()
         || inventory.failures.iter().any(|(key, failure)| failure.is_superseded(key, request))
 }
 
@@ -157,7 +157,7 @@ async fn store_tidied(
     let mut inventory = Inventory::of(&snapshot)?;
     if is_untidy(&inventory, request, &snapshot) {
         inventory.failures.retain(|key, failure| !failure.is_superseded(key, request));
-        bind((link, control), request, &mut inventory, &mut snapshot).await;
+        bind((link, control), (request, &[]), &mut inventory, &mut snapshot).await;
         link.store(snapshot.inventory.insert(inventory.text())).await?;
     }
     Ok(snapshot)
@@ -166,12 +166,12 @@ async fn store_tidied(
 /// Binds the entries to the objects of the server, and marks the volumes that need it.
 async fn bind(
     (link, control): (&ServerLink, &ApplyControl),
-    request: &PlanRequest,
+    (request, written): (&PlanRequest, &[Key]),
     inventory: &mut Inventory,
     snapshot: &mut ServerSnapshot,
 ) {
     inventory.bind(snapshot);
-    for (key, mark) in inventory.missing_marks(&request.desired, snapshot) {
+    for (key, mark) in inventory.missing_marks(&request.desired, written, snapshot) {
         let call = CallSubject { key: &key, is_clustered: snapshot.info.is_clustered }.mark(&mark);
         if let Err(cause) = execute(&link.client.with_timeout(READ_LIMIT), &call).await {
             control.report(&format!("warning: cannot set {VOLUME_MARK} of {key}: {cause}; the next apply tries again"));
@@ -288,7 +288,7 @@ async fn write_steps(
     // Without an answer the journal stays open, and the next reader settles it.
     if let Ok(after) = &mut after {
         inventory.settle(after);
-        bind((link, control), request, &mut inventory, after).await;
+        bind((link, control), (request, &progress.done), &mut inventory, after).await;
         // The next object stands for all that an interrupted apply has not reached.
         let next = steps
             .iter()
@@ -352,6 +352,10 @@ fn verify(rest: &Plan, applied: &Plan, server: &str) -> Result<(), TargetError> 
     let what = if differing.is_empty() { String::new() } else { format!(" in {}", listed(&differing)) };
     let written = applied.changes.iter().find(|it| it.key == *key).map(paths);
     let text = match written.is_some_and(|written| differing.iter().any(|path| written.contains(path))) {
+        // No server stores a check. A plan shows one until it has passed.
+        true if differing.iter().all(|path| path.starts_with("health.")) => {
+            format!("{key} has its settings, but has not passed its health check since")
+        }
         true => format!(
             "{server} has accepted {key}, but has stored something else{what}, or somebody has changed it since"
         ),

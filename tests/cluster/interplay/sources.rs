@@ -184,3 +184,16 @@ fn the_permission_to_delete_does_not_outlast_strict_pruning_unnoticed() {
         assert!(!lab.sh(0, "seedbed rename a b; seedbed export", &["name: b"]).contains("delete: allow"));
     });
 }
+
+#[test]
+fn a_rollback_restores_strict_pruning_and_a_new_owner_cannot_prune_at_once() {
+    with_simulated(|lab| {
+        let site = |prune| format!("instances: [{{name: a, apply: if-not-present, delete: allow, prune: {prune}}}]\n");
+        follow(lab, &site("strict"));
+        sync(lab, 0, &site("normal"), &[]);
+        lab.sh(0, "seedbed rollback; seedbed export --with-sources", &["prune: strict"]);
+        lab.write("other.yaml", "profiles: [{name: other}]\n");
+        lab.sh(0, "seedbed source add other --path other.yaml --prune; seedbed adopt instance/a --source other", &[]);
+        lab.sh(0, "seedbed source sync other; seedbed source show other; seedbed info a", &["it may contain data"]);
+    });
+}

@@ -148,7 +148,6 @@ instances: [{{name: hung, image: tiny, state: running, delete: allow, config: {{
         server.sh("lxc storage volume delete data home; lxc storage volume create data home");
         assert_has(&server.apply(BASE, "--source site --prune"), &["to stop instance/hung"]);
         assert!(!server.has("/1.0/instances/hung"));
-        // LXD 5.0.2 has nothing that tells two volumes of one name apart.
-        assert_eq!(server.has("/1.0/storage-pools/data/volumes/custom/home"), server.is_incus);
+        assert!(server.has("/1.0/storage-pools/data/volumes/custom/home"));
     });
 }
