@@ -28,6 +28,8 @@ pub const REPLICAS: &str = "/internal/replicas";
 
 /// Has the leader create the repository of a backup target, unless it exists.
 pub const BACKUP_REPOSITORY: &str = "/internal/backup-repository";
+/// `POST`: which of some objects a source with a directory on this member declares.
+pub const SOURCE_CLAIMS: &str = "/internal/source-claims";
 
 /// The challenge for a joiner: whether there is a cluster, and the parameters of its trust password.
 pub const JOIN_CHALLENGE: &str = "/internal/cluster/challenge";

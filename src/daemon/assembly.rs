@@ -87,11 +87,11 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
     let workloads = Arc::new(Workloads { server: Arc::clone(&server), recordings, backup_locks, image_queue });
     let backups = Arc::new(BackupService::new(Arc::clone(&server)));
     let start_loops =
-        loops::of_features(Arc::clone(&workloads), Arc::clone(&backups), Arc::clone(&replication), loader);
+        loops::of_features(Arc::clone(&workloads), Arc::clone(&backups), Arc::clone(&replication), Arc::clone(&loader));
     let membership = Arc::new(Membership::new(server, dir, stores, start_loops));
     let router = seedbed_http::router(
         &frontend,
-        routes(&membership, &workloads, backups).merge(seedbed_replication::routes(Arc::clone(&replication))),
+        routes(&membership, &workloads, backups, loader).merge(seedbed_replication::routes(Arc::clone(&replication))),
     );
     ports.serve(&frontend, router.clone());
     Ok(Assembly { membership, workloads, frontend, replication, router })
@@ -129,8 +129,13 @@ fn metrics(replication: Arc<ReplicationService>) -> Vec<FeatureMetrics> {
     vec![Box::new(seedbed_sources::metrics), Box::new(seedbed_backups::metrics), Box::new(of_replication)]
 }
 
-fn routes(membership: &Arc<Membership>, workloads: &Arc<Workloads>, backups: Arc<BackupService>) -> Router {
-    seedbed_sources::routes()
+fn routes(
+    membership: &Arc<Membership>,
+    workloads: &Arc<Workloads>,
+    backups: Arc<BackupService>,
+    loader: Arc<Loader>,
+) -> Router {
+    seedbed_sources::routes(loader)
         .merge(seedbed_webhooks::routes())
         .with_state(Arc::clone(&membership.server))
         .merge(seedbed_membership::routes(membership))

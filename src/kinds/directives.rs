@@ -73,7 +73,7 @@ pub fn schema(kind: &str, directive: &str) -> Value {
         RESTART => permission("Whether an apply restarts the instance when a change of it or of a profile needs that."),
         PRUNE => json!({
             "type": "string", "enum": ["normal", STRICT], "default": "normal",
-            "description": "`strict` limits `delete: allow`: pruning is refused if the same apply creates an object of this kind, or another source cannot be read.",
+            "description": "`strict` limits `delete: allow`: pruning is refused if the same apply creates, adopts or restores an object of this kind.",
         }),
         SPREAD => json!({
             "type": "string", "enum": [Key::MEMBER, FAILURE_DOMAIN],

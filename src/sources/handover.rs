@@ -1,22 +1,20 @@
 //! Objects whose declaration has moved to another source. A pruning source hands them over within one repository or directory.
-//! Between two, a person decides, and no data is deleted until then.
+//! Between two, a person decides. Data is deleted only when it is known that no other source declares it.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::claims::{self, ClaimsAnswer, ClaimsQuery};
 use super::loader::Loader;
 use super::manifests;
 use super::requests::{set_source_status, source_status, with_request};
-use seedbed_api::ApiError;
-use seedbed_kinds::Resource as _;
-use seedbed_kinds::directives::prunes_strictly;
-use seedbed_kinds::source::{SourceKind, SourceSpec};
-use seedbed_model::{
-    Change, ClusterState, Code, CollectMap as _, Desired, Expect, Finding, Key, Management, Object, Phase,
-};
-use seedbed_plan::{namesakes, with_management};
-use seedbed_service::{ServerCore, commit_once, keys_of_source, store_failed, typed};
-use seedbed_sync::{GitLock, ScanFailure, SetLoader};
+use seedbed_api::{ApiError, PlanRequest};
+use seedbed_kinds::source::SourceSpec;
+use seedbed_model::{Change, Code, Desired, Expect, Finding, Key, Management, MemberName, Object, Phase, SyncPolicy};
+use seedbed_plan::{Action, with_management};
+use seedbed_service::target::StoreTarget;
+use seedbed_service::{ServerCore, commit_once, store_failed, typed};
+use seedbed_sync::TargetError;
+use seedbed_sync::target::{SecretsInPlan, Target as _};
 
 /// A source that is about to prune.
 pub struct PruningSource<'a> {
@@ -31,70 +29,77 @@ pub struct PruningSource<'a> {
 }
 
 impl PruningSource<'_> {
-    /// Hands over the objects that `desired` has dropped and another source declares.
+    /// Hands over the objects that `desired` has dropped and another source declares. Returns the reasons why this round must
+    /// not prune, if there are any.
     ///
     /// # Errors
-    /// 400 while the round would delete data that another source may want.
-    pub async fn hand_over(&self, desired: &Desired) -> Result<(), ApiError> {
-        let store = self.server.replica.store();
-        let mut others = store.list(SourceKind::KIND).map_err(store_failed)?;
-        others.retain(|other| other.key.name != self.name);
-        let mut dropped = if others.is_empty() { Vec::new() } else { self.dropped(desired)? };
-        let mut errors = Vec::new();
-        for other in others {
-            let (name, spec) = (&other.key.name, typed::<SourceSpec>(&other)?);
-            if dropped.is_empty() || !self.is_beside(&spec) && dropped.iter().all(|it| !it.management.may_delete) {
+    /// While the round would delete data that another source wants.
+    pub async fn prepare(&self, desired: &Desired, sync_policy: SyncPolicy) -> Result<Vec<Finding>, TargetError> {
+        let sources = claims::all_sources(self.server)?;
+        let mut awaited = claims::announced_sources(desired, &sources);
+        if sources.len() == 1 && awaited.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut dropped = claims::dropped(self.server, self.name, desired)?;
+        awaited.extend(self.hand_over(&sources, &mut dropped).await?);
+        if !dropped.iter().any(is_deletable) {
+            return Ok(Vec::new());
+        }
+        awaited.extend(self.changed_since(&sources).await?);
+        if awaited.is_empty() {
+            return Ok(Vec::new());
+        }
+        // A round that does not prune would miss the refusals of pruning, such as that of a rename.
+        let request =
+            PlanRequest { desired: desired.clone(), merge: self.spec.merge, sync_policy, ..PlanRequest::default() };
+        let plan = StoreTarget { server: self.server, by: "" }.plan(request, SecretsInPlan::Masked).await?;
+        let is_deleted = |key: &Key| plan.changes.iter().any(|it| it.key == *key && it.action == Action::Delete);
+        let Some(other) = awaited.iter().find(|key| !is_deleted(key)) else { return Ok(Vec::new()) };
+        let reasons = dropped.iter().filter(|it| is_deletable(it)).map(|it| postponement(&it.key, &other.name));
+        Ok(reasons.chain(plan.notes.iter().filter(|it| it.code == Code::LikelyRename).cloned()).collect())
+    }
+
+    /// The sources that were added or changed while those of `before` were read.
+    async fn changed_since(&self, before: &[Object]) -> Result<Vec<Key>, ApiError> {
+        self.server.replica.store().read_index().await.map_err(store_failed)?;
+        let now = claims::all_sources(self.server)?;
+        let is_new = |now: &&Object| !before.iter().any(|it| it.key == now.key && it.spec == now.spec);
+        Ok(now.iter().filter(is_new).map(|it| it.key.clone()).collect())
+    }
+
+    /// Takes the objects that it hands over out of `dropped`. Returns the sources whose declarations are unknown.
+    async fn hand_over(&self, sources: &[Object], dropped: &mut Vec<Object>) -> Result<Vec<Key>, ApiError> {
+        let (mut errors, mut unread) = (Vec::new(), Vec::new());
+        for other in sources.iter().filter(|it| it.key.name != self.name) {
+            let (name, spec) = (&other.key.name, typed::<SourceSpec>(other)?);
+            if dropped.is_empty() || !self.is_beside(&spec) && !dropped.iter().any(is_deletable) {
                 continue;
             }
-            // Without its manifests, a source that was refused any object may need every one.
-            let may_need = self.is_beside(&spec) || self.is_refused(name)?;
-            let declared = self.declared_by(&spec).await;
-            // An empty directory may be a disk that is not mounted.
-            let is_unknown = declared.as_ref().is_none_or(|it| it.objects.is_empty());
-            let declared = declared.map(|desired| self.claimed(name, &desired, &dropped)).transpose()?;
-            let is_theirs = |it: &Object| declared.as_ref().map_or(may_need, |all| all.contains(&it.key.unlocated()));
-            if declared.is_some() && self.is_beside(&spec) {
-                self.give(dropped.extract_if(.., |it| is_theirs(it)).collect(), &other).await?;
-            }
-            for object in dropped.iter().filter(|it| it.management.may_delete) {
-                if is_theirs(object) {
-                    errors.push(refusal(&object.key, name, declared.is_some()));
-                } else if is_unknown && prunes_strictly(object.applied.as_ref()) && object.phase != Phase::Deleting {
-                    errors.push(strict_refusal(&object.key, name));
+            let query = ClaimsQuery { source: name.clone(), keys: dropped.iter().map(|it| it.key.clone()).collect() };
+            let deletable: Vec<&Key> = dropped.iter().filter(|it| is_deletable(it)).map(|it| &it.key).collect();
+            match self.claims(&query, &spec).await? {
+                ClaimsAnswer::Known { keys, announced } => {
+                    unread.extend(announced);
+                    if self.is_beside(&spec) {
+                        self.give(dropped.extract_if(.., |it| keys.contains(&it.key)).collect(), other).await?;
+                    } else {
+                        let wanted = keys.iter().filter(|key| deletable.contains(key));
+                        errors.extend(wanted.map(|key| refusal(key, name, true)));
+                    }
                 }
+                // Here a move is likely, so the whole set waits.
+                ClaimsAnswer::Unread if self.is_beside(&spec) || self.is_refused(name)? => {
+                    errors.extend(deletable.iter().map(|key| refusal(key, name, false)));
+                }
+                ClaimsAnswer::Unread | ClaimsAnswer::Missing => unread.push(other.key.clone()),
             }
         }
         match errors.is_empty() {
-            true => Ok(()),
+            true => Ok(unread),
             false => {
                 Err(ApiError::bad_request("it would delete data that another source may need").with_findings(errors))
             }
         }
-    }
-
-    fn dropped(&self, desired: &Desired) -> Result<Vec<Object>, ApiError> {
-        let (declared, store) = (unlocated(desired.objects.keys()), self.server.replica.store());
-        let owned = keys_of_source(self.server, self.name).map_err(store_failed)?;
-        let dropped = owned.iter().filter(|key| !declared.contains(&key.unlocated()));
-        let stored = dropped.filter_map(|key| store.get(key).map_err(store_failed).transpose());
-        let mut dropped: Vec<Object> = stored.collect::<Result<_, _>>()?;
-        let renamed = self.claimed(self.name, desired, &dropped)?;
-        dropped.retain(|it| !renamed.contains(&it.key.unlocated()));
-        Ok(dropped)
-    }
-
-    /// The keys of the declarations that a source does not own yet, and of the `dropped` objects that these would rename or
-    /// move. They are without their members.
-    fn claimed(&self, source: &str, desired: &Desired, dropped: &[Object]) -> Result<BTreeSet<Key>, ApiError> {
-        let owned = unlocated(keys_of_source(self.server, source).map_err(store_failed)?.iter());
-        let state = ClusterState {
-            objects: dropped.iter().map(|it| (it.key.clone(), it.clone())).collect_map(),
-            ..ClusterState::default()
-        };
-        let new = desired.objects.iter().filter(|(key, _)| !owned.contains(&key.unlocated()));
-        Ok(unlocated(
-            new.flat_map(|(key, declared)| namesakes(key, declared, &state).into_iter().map(|it| &it.key).chain([key])),
-        ))
     }
 
     /// Whether another source reads the same commits or the same directory, so that the same people control both.
@@ -109,25 +114,19 @@ impl PruningSource<'_> {
         Ok(status.findings.iter().any(|finding| finding.code == Code::OtherSource))
     }
 
-    /// What another source declares now; `None` if this member cannot find out.
-    async fn declared_by(&self, other: &SourceSpec) -> Option<Desired> {
+    async fn claims(&self, query: &ClaimsQuery, other: &SourceSpec) -> Result<ClaimsAnswer, ApiError> {
         let top = if self.is_beside(other) {
             self.top.to_owned()
-        } else if other.git.is_empty() {
-            let is_here = ["", self.server.replica.node().name.as_str()].contains(&other.member.as_str());
-            is_here.then(|| PathBuf::from(&other.path))?
+        } else if !other.git.is_empty() {
+            let fetched = manifests::fetch(self.server, self.loader, other, &self.home.join("other")).await;
+            let Ok((checkout, _)) = fetched else { return Ok(ClaimsAnswer::Unread) };
+            checkout.dir
+        } else if ["", self.server.replica.node().name.as_str()].contains(&other.member.as_str()) {
+            PathBuf::from(&other.path)
         } else {
-            manifests::fetch(self.server, self.loader, other, &self.home.join("other")).await.ok()?.0.dir
+            return Ok(query.ask(self.server, &MemberName(other.member.clone())).await.unwrap_or(ClaimsAnswer::Unread));
         };
-        let sets = SetLoader::of_source(other, &top);
-        match sets.read(GitLock::Respected).await {
-            Ok(tree) => {
-                let set = self.loader.load(tree, sets.recipe).await.ok()?;
-                (set.errors == 0).then_some(set.desired)
-            }
-            Err(ScanFailure::Absent(_)) => Some(Desired::default()),
-            Err(_) => None,
-        }
+        query.read(self.server, self.loader, (other, &top)).await
     }
 
     async fn give(&self, objects: Vec<Object>, other: &Object) -> Result<(), ApiError> {
@@ -144,8 +143,8 @@ impl PruningSource<'_> {
     }
 }
 
-fn unlocated<'a>(keys: impl Iterator<Item = &'a Key>) -> BTreeSet<Key> {
-    keys.map(Key::unlocated).collect()
+fn is_deletable(object: &Object) -> bool {
+    object.management.may_delete && object.phase != Phase::Deleting
 }
 
 fn refusal(key: &Key, other: &str, is_certain: bool) -> Finding {
@@ -160,10 +159,14 @@ fn refusal(key: &Key, other: &str, is_certain: bool) -> Finding {
     }
 }
 
-fn strict_refusal(key: &Key, other: &str) -> Finding {
-    let unread = "whose manifests are missing, invalid or on another member";
-    Code::NotPruned
-        .error(format!("{key} has `prune: strict`, and may have moved to the source `{other}`, {unread}"))
-        .helping(format!("if it has: seedbed adopt {key} --source {other}"))
-        .helping("to delete it anyway, declare it with `prune: normal` before you remove it")
+fn postponement(key: &Key, other: &str) -> Finding {
+    let mut warning = Code::NotPruned
+        .warning(format!("nothing is pruned until the source `{other}` can be read: {key} may have moved there"))
+        .helping(format!("to see what that source lacks: seedbed source sync {other}"))
+        .helping(format!("if the object has moved: seedbed adopt {key} --source {other}"));
+    if let Some(kind) = seedbed_kinds::of(key) {
+        warning =
+            warning.helping(format!("to delete it now: seedbed {} delete {}", kind.words().noun, kind.arguments(key)));
+    }
+    warning
 }

@@ -3,6 +3,7 @@
 
 mod access;
 mod changes;
+mod claims;
 mod edits;
 mod handover;
 mod healing;

@@ -1,5 +1,7 @@
 //! One round of a source: loads a set, submits it to the cluster, and derives the status of the source.
 
+mod member_keys;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,7 +23,7 @@ use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::source::access::AGE_KEY;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{Code, Desired, Finding, Generation, Heal, Key, MemberName, Origin, Revision, SyncPolicy, plural};
+use seedbed_model::{Code, Desired, Finding, Generation, Heal, Key, Origin, Revision, SyncPolicy, plural};
 use seedbed_service::peers::request_origin;
 use seedbed_service::plans::hand_over::hand_over_on_trial;
 use seedbed_service::target::StoreTarget;
@@ -185,12 +187,17 @@ impl Round<'_> {
         // The objects that an edit has not reached are declared nevertheless.
         let prune = self.spec.deletes_max().filter(|_| !set.is_edit);
         let (merge, sync_policy, reason) = (self.spec.merge, SyncPolicy { prune, ..self.policy() }, set.name());
-        let request = ApplyRequest { desired, merge, sync_policy, reason, ..ApplyRequest::default() };
+        let mut request = ApplyRequest { desired, merge, sync_policy, reason, ..ApplyRequest::default() };
         let reply = async {
-            if prune.is_some() {
-                self.hand_over(&request.desired).await?;
-            }
-            let reply = hand_over_on_trial(self.server, &self.author(), request, self.spec.rollback()).await?;
+            let postponed = self.prepare_pruning(&request.desired, &mut request.sync_policy).await?;
+            let reply = hand_over_on_trial(self.server, &self.author(), request, self.spec.rollback()).await;
+            // The set may be refused only because an object stays. With the reasons, it is tried again.
+            let mut reply = reply.map_err(|error| {
+                let mut error = TargetError::from(error);
+                error.findings.extend_from_slice(&postponed);
+                error
+            })?;
+            reply.notes.splice(0..0, postponed);
             // This member has to see the trial that the leader has opened.
             if let Some(revision) = reply.revision.filter(|_| self.spec.rollback().is_some()) {
                 let _ends_with_the_store =
@@ -214,10 +221,12 @@ impl Round<'_> {
     ) -> Result<Accepted, TargetError> {
         let reason = set.name();
         rounds.reloaded(set);
-        if rounds.may_prune() {
-            self.hand_over(&desired).await?;
-        }
-        let RepairReport { outcome, errors, notes, withheld, .. } = self.repair(desired, &[], reason, rounds).await;
+        let mut policy = SyncPolicy { prune: self.spec.deletes_max().filter(|_| rounds.may_prune()), ..self.policy() };
+        let postponed = self.prepare_pruning(&desired, &mut policy).await?;
+        let RepairReport { outcome, errors, mut notes, withheld, .. } =
+            self.repair((desired, policy), &[], reason, rounds).await;
+        rounds.postponed(&postponed);
+        notes.splice(0..0, postponed);
         let revision = outcome?;
         if errors.is_empty() { Ok(Accepted { revision, notes, withheld }) } else { Err(TargetError::barred(errors)) }
     }
@@ -245,7 +254,8 @@ impl Round<'_> {
             // have the secrets of the last apply, and no references.
             None => (last_of_source(self.server, self.name).map_err(store_failed)?, Vec::new()),
         };
-        let report = request_origin::within(origin, self.repair(desired, &unresolved, reason, rounds)).await;
+        let report =
+            request_origin::within(origin, self.repair((desired, self.policy()), &unresolved, reason, rounds)).await;
         report.outcome?;
         match report.errors.into_iter().next() {
             Some(first) => Err(TargetError::not_ready(first.message)),
@@ -255,12 +265,12 @@ impl Round<'_> {
 
     async fn repair(
         &self,
-        desired: Desired,
+        (desired, sync_policy): (Desired, SyncPolicy),
         unresolved: &[Finding],
         reason: String,
         rounds: &mut RoundState<SourceSet>,
     ) -> RepairReport {
-        let set = PlanRequest { desired, merge: self.spec.merge, sync_policy: self.policy(), ..PlanRequest::default() };
+        let set = PlanRequest { desired, merge: self.spec.merge, sync_policy, ..PlanRequest::default() };
         // The leader makes a plan of its own, which may choose other members and addresses.
         let request = RepairRequest { set, unresolved, reason, secrets: SecretsInPlan::Masked, is_pinned: false };
         repair(rounds, &StoreTarget { server: self.server, by: &self.author() }, request).await
@@ -295,13 +305,15 @@ impl Round<'_> {
         Origin { source: self.name.to_owned(), revision: set.revision(), ..Origin::default() }
     }
 
-    /// Before a source prunes, it hands over the objects that have moved to another source.
-    async fn hand_over(&self, desired: &Desired) -> Result<(), TargetError> {
-        if self.spec.deletes_max().is_some() {
-            let Self { server, loader, name, spec, top, home, .. } = *self;
-            PruningSource { server, loader, name, spec, top, home }.hand_over(desired).await?;
+    /// Hands over the objects that have moved to another source. If pruning has to wait, turns it off and returns the reasons.
+    async fn prepare_pruning(&self, desired: &Desired, policy: &mut SyncPolicy) -> Result<Vec<Finding>, TargetError> {
+        if policy.prune.is_none() {
+            return Ok(Vec::new());
         }
-        Ok(())
+        let Self { server, loader, name, spec, top, home, .. } = *self;
+        let reasons = PruningSource { server, loader, name, spec, top, home }.prepare(desired, policy.clone()).await?;
+        policy.prune.take_if(|_| !reasons.is_empty());
+        Ok(reasons)
     }
 
     fn resolver(&self, top: &Path) -> Resolver<'_> {
@@ -363,33 +375,6 @@ impl Round<'_> {
         let (loaded, found) = edits::load((self.loader, recipe), files, last, set).await?;
         *extent = found;
         Ok(loaded)
-    }
-
-    /// Assigns member-specific keys without a member to the member that reads the source, as from its own command line.
-    fn place(&self, desired: &mut Desired) -> Result<(), Vec<Finding>> {
-        let reader: MemberName = self.server.replica.node().name.clone();
-        let is_movable =
-            !self.spec.git.is_empty() && self.server.replica.members().is_ok_and(|members| members.len() > 1);
-        let mut findings = Vec::new();
-        for (key, declared) in &mut desired.objects {
-            if declared.here.is_empty() {
-                continue;
-            }
-            if is_movable {
-                let keys: Vec<&str> = declared.here.keys().map(String::as_str).collect();
-                let text = format!("{key} has member-specific keys without a member: {}", keys.join(", "));
-                let finding = Code::MemberKeyShared.error(text).at(declared.at.clone());
-                findings
-                    .push(finding.helping(
-                        "the leader reads repositories, and any member may lead: write them under `members:`",
-                    ));
-                continue;
-            }
-            let own = declared.of(&reader);
-            declared.members.insert(reader.clone(), own);
-            declared.here = Default::default();
-        }
-        if findings.is_empty() { Ok(()) } else { Err(findings) }
     }
 }
 

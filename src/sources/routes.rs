@@ -10,7 +10,10 @@ use axum::{Extension, Router};
 use serde::Deserialize;
 use serde_json::json;
 
+use crate::claims::ClaimsQuery;
+use crate::loader::Loader;
 use crate::requests::{self, find, source_status_now};
+use seedbed_api::internal;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_model::Timestamp;
 use seedbed_service::access::caller::Caller;
@@ -18,7 +21,7 @@ use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
 /// The routes of sources besides those of all objects.
-pub fn routes() -> Router<Arc<ServerCore>> {
+pub fn routes(loader: Arc<Loader>) -> Router<Arc<ServerCore>> {
     Router::new()
         .route("/1.0/sources/{name}/status", get(status))
         .route("/1.0/sources/{name}/sync", post(sync))
@@ -26,6 +29,17 @@ pub fn routes() -> Router<Arc<ServerCore>> {
         .route("/1.0/sources/{name}/hook", post(hook))
         .route("/1.0/sources/{name}/suspend", post(suspend))
         .route("/1.0/sources/{name}/resume", post(resume))
+        .route(internal::SOURCE_CLAIMS, post(move |server, caller, body| claims(server, caller, loader, body)))
+}
+
+async fn claims(
+    State(server): State<Arc<ServerCore>>,
+    Extension(caller): Extension<Caller>,
+    loader: Arc<Loader>,
+    body: Bytes,
+) -> ApiResult {
+    caller.member()?;
+    ApiResponse::of(&parse::<ClaimsQuery>(&body)?.answer(&server, &loader).await?)
 }
 
 /// `GET /1.0/sources/NAME/status`.

@@ -101,6 +101,17 @@ impl SetLoader {
             .with(variables.flat_map(|(name, value)| [name.as_str(), if is_secret_key(name) { "" } else { value }]))
     }
 
+    /// Fails if a tree lacks files that its round needs.
+    pub fn check_whole<E>(&self, tree: &Tree) -> Result<(), Unfit<E>> {
+        if let Some(why) = tree.incomplete().filter(|_| self.prunes || self.is_strict) {
+            return Err(Unfit::Incomplete(why));
+        }
+        if let Some(why) = tree.half_written().filter(|_| self.prunes && !self.is_commit) {
+            return Err(Unfit::HalfWritten(why));
+        }
+        Ok(())
+    }
+
     /// Parses a tree with `parse`, and reads the files that it names. `stamps` gets these, even if they are missing.
     pub async fn load<E, F: Future<Output = Result<LoadedSet, E>>>(
         &self,
@@ -108,12 +119,7 @@ impl SetLoader {
         parse: impl FnOnce(Tree, Recipe) -> F,
         stamps: &mut FileStamps,
     ) -> Result<DeclaredSet, Unfit<E>> {
-        if let Some(why) = tree.incomplete().filter(|_| self.prunes || self.is_strict) {
-            return Err(Unfit::Incomplete(why));
-        }
-        if let Some(why) = tree.half_written().filter(|_| self.prunes && !self.is_commit) {
-            return Err(Unfit::HalfWritten(why));
-        }
+        self.check_whole(&tree)?;
         let digest = self.digest_of(&tree);
         let LoadedSet { mut desired, mut findings, errors } =
             parse(tree, self.recipe.clone()).await.map_err(Unfit::Unread)?;

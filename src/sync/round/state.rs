@@ -146,6 +146,11 @@ impl<S> RoundState<S> {
         (self.failures, self.due) = (0, self.objects.next_after(now));
     }
 
+    /// Records work of the newest set that its last round has left to a later one.
+    pub fn postponed(&mut self, reasons: &[Finding]) {
+        self.open.extend(open_among(reasons));
+    }
+
     /// Decides which changes of a plan a repair leaves out. `refused` are the objects with errors.
     pub(super) fn withhold(&mut self, plan: &Plan, refused: &BTreeSet<Key>, now: Instant) -> BTreeMap<Key, Withheld> {
         self.objects.observe(&plan.changes, now);

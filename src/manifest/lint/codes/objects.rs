@@ -268,7 +268,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::NotPruned,
         "an undeclared object that is not deleted",
-        "A source deletes only objects that it owns and that are no longer needed. Objects stay while they have users, are protected, may contain data, or are on an offline member. An empty set deletes nothing. The source checks again with every sync.",
+        "A source deletes only objects that it owns and that are no longer needed. Objects stay while they have users, are protected, may contain data, or are on an offline member. An empty set deletes nothing. Before a source deletes data, it waits until it can read all other sources. The source checks again with every sync.",
     )
     .mandatory(),
     rule(
@@ -305,7 +305,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::LikelyRename,
         "a removal that looks like a rename or a move",
-        "An instance or volume is no longer declared, and a new one has its name in another pool or project, or has the same declaration. With delete: allow, a declaration that differs only in config counts as the same. The new one would be empty, so nothing is applied, even with delete: allow. To keep the data, give the earlier name as renamed_from. To begin without the data, write an empty renamed_from. A manifest cannot move an object to another project; seedbed move --target-project moves an instance that no source declares. If the declarations differ more, this is only a warning. With prune: strict, every new object of the kind is refused, so remove the old one in an apply of its own. The same code tells whether a new object gets the kept data of a pruned one.",
+        "An instance or volume has left the manifests, and a new one has its name in another pool or project, or has the same declaration. With delete: allow, a declaration that differs only in config counts as the same. The new one would be empty, so nothing is applied, even with delete: allow. To keep the data, give the earlier name as renamed_from. To begin without the data, write an empty renamed_from. A manifest cannot move an object to another project; seedbed move --target-project moves an instance that no source declares. If the declarations differ more, this is only a warning. With prune: strict, every new object of the kind is refused, so remove the old one in an apply of its own. The same code tells whether a new object gets the kept data of a pruned one.",
     ).mandatory(),
     rule(
         Code::Held,
