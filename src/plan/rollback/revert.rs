@@ -7,6 +7,7 @@ use super::{earlier_disks, remainder};
 use crate::change::{Action, MemberRow, PlannedChange};
 use crate::compute::{PlanGoal, compute, for_display};
 use crate::context::{Context, HostedBy};
+use crate::diff::fields;
 use crate::diff::subject::{ObjectFinding, PlanFindings};
 use crate::lxd::{self, ApiRequest, Stamp};
 use crate::overlay::Overlay;
@@ -201,6 +202,14 @@ impl Plan {
         self.changes.retain(|_| *kept.next().unwrap_or(&true));
         let mut kept = keep.iter();
         self.planned_write.changes.retain(|_| *kept.next().unwrap_or(&true));
+        for change in &mut self.changes {
+            if let Some((previous, now)) = previous(&change.key).zip(state.get(&change.stored_key())) {
+                let restored = Management { may_delete: management(previous).may_delete, ..now.management.clone() };
+                let mut shown = fields::of_management(Some(&now.management), &restored);
+                shown.retain(|field| !change.fields.contains(field));
+                change.fields.extend(shown);
+            }
+        }
         let earlier: BTreeMap<&Key, Key> =
             self.changes.iter().filter_map(|it| Some((&it.key, it.earlier_key()?))).collect_map();
         for change in &mut self.planned_write.changes {

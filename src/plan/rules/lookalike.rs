@@ -36,40 +36,52 @@ pub fn check<'a>(
                 }
         };
         let is_strict = old.management.may_delete && prunes_strictly(old.applied.as_ref());
-        let is_adopted = |it: &PlannedChange| it.fields.iter().any(|field| field.path == OWNER);
-        let arriving = changes.iter().map(|(it, _)| it).filter(|it| it.action == Action::Create || is_adopted(it));
-        let any_new = || arriving.map(|it| &it.key).chain(returning).find(|it| is_strict && it.kind == old.key.kind);
+        let any_new = || {
+            created(changes).chain(with_own_data(changes, returning)).find(|it| is_strict && it.kind == old.key.kind)
+        };
         let new = changes.iter().find(is_successor).map(|(it, _)| &it.key).or_else(any_new)?;
-        Some(Finding { place: wanted.get(new).map(|it| it.at.clone()), ..refusal(kind, old, new, is_strict) })
+        let refusal = refusal(kind, (old, is_strict), (new, created(changes).any(|it| it == new)));
+        Some(Finding { place: wanted.get(new).map(|it| it.at.clone()), ..refusal })
     };
     undeclared.filter_map(finding).collect()
 }
 
-/// A warning for each `pruned` object with data while one of its kind is created in its project. That may be a rename with other
+/// A warning for each `pruned` object with data while one of its kind is new in its project. That may be a rename with other
 /// changes, which [`check`] cannot tell from a replacement.
 pub fn notes<'a>(
     pruned: impl Iterator<Item = &'a Object>,
     changes: &[(PlannedChange, Change)],
+    returning: &[Key],
     wanted: &WantedObjects<'_>,
 ) -> Vec<Finding> {
-    let note = |old: &Object| {
-        let key = &old.key;
-        let (new, _) = changes.iter().find(|(new, _)| {
-            new.action == Action::Create
-                && new.kept_data().is_none()
-                && new.key.kind == key.kind
-                && new.key.project == key.project
-                && new.key.name != key.name
-                && wanted.get(&new.key).is_some_and(|it| !it.spec.0.contains_key(RENAMED_FROM))
-        })?;
-        let text = format!(
-            "{} does not get the data of {key}, which is pruned; if this is a rename, add: renamed_from: {}",
-            new.key,
-            earlier_name(key)
-        );
-        Some(Finding { place: new.at.clone(), ..Code::LikelyRename.warning(text) })
+    let note = |Object { key, .. }: &Object| {
+        let may_follow = |new: &&Key| {
+            (&new.kind, &new.project) == (&key.kind, &key.project)
+                && new.name != key.name
+                && wanted.get(*new).is_some_and(|it| !it.spec.0.contains_key(RENAMED_FROM))
+        };
+        let (new, remedy) = match created(changes).find(may_follow) {
+            Some(new) => (new, format!("if this is a rename, add: renamed_from: {}", earlier_name(key))),
+            None => (with_own_data(changes, returning).find(may_follow)?, "it has data of its own".to_owned()),
+        };
+        let text = format!("{new} does not get the data of {key}, which is pruned; {remedy}");
+        Some(Finding { place: wanted.get(new).map(|it| it.at.clone()), ..Code::LikelyRename.warning(text) })
     };
     pruned.filter(|old| holds_data(old)).filter_map(note).collect()
+}
+
+/// The objects that begin empty.
+fn created(changes: &[(PlannedChange, Change)]) -> impl Iterator<Item = &Key> {
+    changes.iter().filter(|(it, _)| it.action == Action::Create && it.kept_data().is_none()).map(|(it, _)| &it.key)
+}
+
+/// The objects that are new to the source, and are adopted or return with their kept data.
+fn with_own_data<'a>(changes: &'a [(PlannedChange, Change)], returning: &'a [Key]) -> impl Iterator<Item = &'a Key> {
+    let is_new = |it: &&PlannedChange| match it.action {
+        Action::Create => it.kept_data().is_some(),
+        _ => it.fields.iter().any(|field| field.path == OWNER),
+    };
+    changes.iter().map(|(it, _)| it).filter(is_new).map(|it| &it.key).chain(returning)
 }
 
 /// The note for the objects whose data a source may prune from now on. Its next set is applied before anybody reads [`notes`].
@@ -113,7 +125,7 @@ fn resembles(old: &Object, new: &Put) -> bool {
         || is_same_project && old.applied.as_ref().zip(new.applied.as_ref()).is_some_and(|(old, new)| same(old, new))
 }
 
-fn refusal(kind: &dyn Kind, old: &Object, new: &Key, is_strict: bool) -> Finding {
+fn refusal(kind: &dyn Kind, (old, is_strict): (&Object, bool), (new, is_empty): (&Key, bool)) -> Finding {
     let key = &old.key;
     let (text, give_up) = match is_strict {
         true => (
@@ -128,6 +140,7 @@ fn refusal(kind: &dyn Kind, old: &Object, new: &Key, is_strict: bool) -> Finding
         ),
     };
     let keep = match key.project == new.project {
+        _ if !is_empty => format!("to keep the data, declare {key} again: {new} has data of its own"),
         true => format!("to keep the data, declare {new} with: renamed_from: {}", earlier_name(key)),
         false => format!("to keep the data, export the {} and import it into the other project", kind.words().spoken),
     };

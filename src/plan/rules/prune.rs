@@ -86,7 +86,7 @@ pub fn prune(
     if pruned.len() > deletes_max {
         return Err(vec![too_many(source, &pruned, deletes_max, input.hosts)]);
     }
-    notes.extend(lookalike::notes(pruned.values().copied(), changes, input.wanted));
+    notes.extend(lookalike::notes(pruned.values().copied(), changes, &returning, input.wanted));
     notes.extend(lookalike::newly_deletable(changes, input.wanted, input.state));
     let keys = reversed(&pruned);
     let with_companion = |key: &Key| {

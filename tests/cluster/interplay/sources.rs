@@ -1,7 +1,7 @@
 //! Sources together with rollbacks, reverts, failures and each other.
 
 use super::revision;
-use crate::lab::{Lab, with_simulated};
+use crate::lab::{Lab, with_simulated, with_three};
 
 fn follow(lab: &Lab, manifest: &str) {
     lab.write("site.yaml", manifest);
@@ -140,24 +140,110 @@ fn a_volume_is_not_pruned_while_the_files_of_a_source_beside_it_cannot_be_listed
     });
 }
 
+const VOLUME: &str = "storage_volumes: [{name: v, pool: data, delete: allow}]\n";
+const WAITS: &str = "nothing is pruned until the source `other` can be read";
+const IS_PRUNED: &str = "seedbed storage volume show data v 2>&1 | grep 'not found'";
+
 #[test]
-fn a_strict_volume_is_not_pruned_while_any_other_source_cannot_be_read() {
+fn pruning_waits_for_an_unreadable_source_while_the_other_changes_are_applied() {
     with_simulated(|lab| {
-        let volume =
-            |name: &str, prune: &str| format!("- {{name: {name}, pool: data, delete: allow, prune: {prune}}}\n");
-        let rest = "profiles: [{name: web}]\n";
-        let strict = format!("{rest}storage_volumes:\n{}", volume("v", "strict"));
-        follow(lab, &format!("{strict}{}", volume("w", "normal")));
+        follow(lab, VOLUME);
         lab.write("other.yaml", "profiles: [{name: other, misspelt: true}]\n");
         lab.sh(1, "seedbed source add other --path other.yaml; seedbed source sync other", &["misspelt"]);
-        sync(lab, 0, &strict, &[]);
-        lab.until("seedbed storage volume show data w 2>&1 | grep 'not found'");
-        sync(lab, 1, rest, &["may have moved to the source `other`"]);
-        lab.sh(1, "rm other.yaml; seedbed source sync site", &["may have moved to the source `other`"]);
-        lab.sh(0, "seedbed storage volume show data v", &[]);
+        sync(lab, 1, &VOLUME.replace("name: v", "name: w"), &["SB078"]);
+        sync(lab, 0, "profiles: [{name: web}]\n", &[WAITS]);
+        lab.sh(0, "rm other.yaml; seedbed source sync site; seedbed profile delete web", &[WAITS]);
+        // The repair of the profile is a round that nobody has requested.
+        lab.until("seedbed profile show web");
+        lab.sh(0, "seedbed storage volume show data v; seedbed source show site", &[WAITS]);
         lab.write("other.yaml", "profiles: [{name: other}]\n");
-        lab.sh(0, "seedbed source sync other; seedbed source sync site", &[]);
-        lab.until("seedbed storage volume show data v 2>&1 | grep 'not found'");
+        lab.until(IS_PRUNED);
+    });
+}
+
+#[test]
+fn pruning_reads_a_source_that_the_same_set_adds() {
+    with_simulated(|lab| {
+        follow(lab, VOLUME);
+        let parent = format!("sources: [{{name: other, path: {}}}]\n", lab.write("other.yaml", VOLUME));
+        lab.sh(0, "seedbed storage volume snapshot data v marker; seedbed source set site --allow-raw", &[]);
+        lab.write("site.yaml", &parent);
+        lab.until("seedbed source show site | grep 'the source `other` declares it'");
+        lab.sh(0, "seedbed storage volume list data; rm other.yaml", &["v/marker"]);
+        sync(lab, 0, "profiles: [{name: web}]\n", &[]);
+        lab.until(IS_PRUNED);
+    });
+}
+
+#[test]
+fn pruning_waits_for_a_source_that_a_third_one_adds_or_redirects() {
+    with_simulated(|lab| {
+        follow(lab, VOLUME);
+        let declare = |file: &str| {
+            let path = lab.write(file, "profiles: [{name: other}]\n");
+            lab.write("root.yaml", &format!("sources: [{{name: other, path: {path}}}]\n"));
+        };
+        lab.write("root.yaml", "profiles: [{name: root}]\n");
+        lab.sh(0, "seedbed source add root --path root.yaml --allow-raw", &[]);
+        for file in ["first.yaml", "second.yaml"] {
+            sync(lab, 0, VOLUME, &[]);
+            lab.sh(0, "seedbed source suspend root --for 1h", &[]);
+            lab.until("seedbed source list -f csv | grep Suspended");
+            declare(file);
+            sync(lab, 0, "profiles: [{name: web}]\n", &[WAITS]);
+            lab.sh(0, "seedbed storage volume show data v; seedbed source resume root", &[]);
+            lab.until(IS_PRUNED);
+        }
+    });
+}
+
+#[test]
+fn a_set_that_needs_its_deletion_is_applied_once_a_half_written_source_is_whole() {
+    with_simulated(|lab| {
+        let nic = "devices: {eth0: {type: nic, network: br7, ipv4.address: 10.7.0.5}}";
+        let site = |name: &str| format!("instances: [{{name: {name}, renamed_from: '', delete: allow, {nic}}}]\n");
+        lab.sh(0, "seedbed network create br7 ipv4.address=10.7.0.1/24; mkdir other; touch other/b.yaml", &[]);
+        follow(lab, &site("old"));
+        lab.write("other/a.yaml", "profiles: [{name: other}]\n");
+        lab.sh(0, "seedbed source add other --path other --prune", &[]);
+        sync(lab, 1, &site("new"), &["SB081", WAITS]);
+        lab.sh(0, "seedbed info old; rm other/b.yaml", &[]);
+        lab.until("seedbed info new");
+    });
+}
+
+#[test]
+fn pruning_asks_the_member_that_has_the_directory_of_another_source() {
+    with_three(|lab| {
+        lab.form();
+        lab.sh(0, "echo 'storage_pools: [{name: data, driver: dir}]' | seedbed apply -", &[]);
+        let volume = VOLUME.replace("allow", "allow, members: {node1: {}}");
+        follow(lab, &volume);
+        let other = lab.write("other.yaml", "profiles: [{name: other}]\n");
+        lab.nodes[2].run_ok(&["source", "add", "other", "--path", &other]);
+        lab.sh(
+            0,
+            "seedbed source sync other; seedbed source suspend other --for 1h; seedbed source show other",
+            &["node3"],
+        );
+        lab.write("other.yaml", &volume);
+        sync(lab, 1, "profiles: [{name: web}]\n", &["the source `other` declares it"]);
+        lab.nodes[2].stop();
+        lab.write("other.yaml", "profiles: [{name: other}]\n");
+        lab.sh(0, "seedbed source sync site; seedbed storage volume show data v", &[WAITS]);
+        lab.nodes[2].start();
+        lab.until(IS_PRUNED);
+    });
+}
+
+#[test]
+fn an_adopted_instance_in_the_place_of_a_pruned_one_gets_a_warning() {
+    with_simulated(|lab| {
+        follow(lab, "instances: [{name: a, delete: allow}]\n");
+        let next = "instances: [{name: b}]\n";
+        super::submit(lab, (0, "apply"), next, &[]);
+        let warning = "instance/b does not get the data of instance/a, which is pruned; it has data of its own";
+        super::submit(lab, (2, "plan --source site --prune"), next, &[warning]);
     });
 }
 
@@ -195,5 +281,14 @@ fn a_rollback_restores_strict_pruning_and_a_new_owner_cannot_prune_at_once() {
         lab.write("other.yaml", "profiles: [{name: other}]\n");
         lab.sh(0, "seedbed source add other --path other.yaml --prune; seedbed adopt instance/a --source other", &[]);
         lab.sh(0, "seedbed source sync other; seedbed source show other; seedbed info a", &["it may contain data"]);
+    });
+}
+
+#[test]
+fn a_rollback_shows_that_it_allows_a_deletion_again() {
+    with_simulated(|lab| {
+        super::submit(lab, (0, "apply"), VOLUME, &[]);
+        super::submit(lab, (0, "apply"), &VOLUME.replace("allow", "deny"), &[]);
+        lab.sh(0, "seedbed rollback", &["delete: (none) -> allow"]);
     });
 }
