@@ -1,5 +1,7 @@
 //! Pruning deletes only the data for which `delete: allow` was declared.
 
+use serde_json::{Value, json};
+
 use crate::server::{assert_has, with};
 
 const POOL: &str = "storage_pools: [{name: data, driver: dir}]\n";
@@ -82,5 +84,59 @@ fn a_volume_that_is_recreated_during_an_apply_is_not_deleted() {
         assert_has(&shown, &["was replaced during the apply", "exit 1"]);
         server.seedbed(0, &format!("apply next.yaml {PRUNING}"));
         server.sh("lxc storage volume show data v");
+    });
+}
+
+#[test]
+fn an_instance_that_was_replaced_before_any_start_is_not_pruned() {
+    with(|server| {
+        server.import_image("tiny");
+        let fields = "image: tiny, state: stopped, delete: allow, devices: {root: {type: disk, path: /, pool: data}}";
+        server.apply(&format!("{POOL}instances: [{{name: same, {fields}}}, {{name: other, {fields}}}]"), PRUNING);
+        server.sh("lxc delete other; lxc init tiny other --storage data");
+        server.apply(POOL, PRUNING);
+        assert_eq!(server.sh("lxc list --format csv --columns n"), "other\n");
+    });
+}
+
+#[test]
+fn a_creation_whose_result_no_apply_has_seen_is_pruned_only_after_another_declaration() {
+    with(|server| {
+        server.apply(&format!("{POOL}{VOLUME}"), PRUNING);
+        // The inventory of an apply that was killed during its request.
+        let mut record: Value =
+            serde_json::from_str(&server.sh("lxc profile get seedbed-inventory user.seedbed.record")).expect("JSON");
+        let objects = record["objects"].as_object_mut().expect("entries");
+        let key = objects.keys().find(|key| key.contains("volume")).expect("the volume").clone();
+        let intent = json!({"management": objects.remove(&key).expect("its entry")["management"], "identity": {}});
+        record["journal"] = json!({"apply": record["history"][0], "intents": {key: intent}});
+        server.write("record", &record.to_string());
+        server.sh("lxc profile set seedbed-inventory user.seedbed.record - <record");
+        assert_has(&server.apply(POOL, PRUNING), &["it may contain data"]);
+        server.apply(&format!("{POOL}{VOLUME}"), PRUNING);
+        server.apply(POOL, PRUNING);
+        assert_eq!(server.sh("lxc storage volume list data --format csv"), "");
+    });
+}
+
+#[test]
+fn an_adoption_that_fails_its_check_allows_the_deletion_of_its_own_instance_only() {
+    with(|server| {
+        server.import_image("tiny");
+        server.apply(POOL, PRUNING);
+        let instance = "instances:
+- {name: adoptee, delete: allow, config: {user.seen: 'yes'}, health: {interval: 1s, grace: 3s, exec: [cat, /ok]}}";
+        server.write("next.yaml", &format!("{POOL}{instance}"));
+        let replace = "lxc delete --force adoptee; lxc init tiny adoptee --storage data";
+        for (meanwhile, left) in [(":", ""), (replace, "adoptee\n")] {
+            server.sh(&format!(
+                "lxc launch tiny adoptee --storage data </dev/null
+                seedbed --remote local apply next.yaml {PRUNING} 2>&1 &
+                until lxc config get adoptee user.seen | grep yes; do kill -0 $! || exit 1; sleep 0.2; done
+                {meanwhile}; ! wait $!"
+            ));
+            server.apply(POOL, PRUNING);
+            assert_eq!(server.sh("lxc list --format csv --columns n"), left);
+        }
     });
 }

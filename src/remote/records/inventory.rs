@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::history::{self, PastApply};
-use super::journal::{ApplyFailure, ApplyJournal, OpenWork, WriteIntent};
+use super::journal::{ApplyFailure, ApplyJournal, DataIdentity, OpenWork, WriteIntent};
 use super::{digests, settle};
 use crate::mapping::{self, instance};
 use crate::snapshot::ServerSnapshot;
@@ -194,12 +194,15 @@ impl Inventory {
         let origin = self.new_origin(intent.earlier_key().as_ref().unwrap_or(key));
         let key = key.to_string();
         let held = self.objects.remove(intent.from.as_ref().unwrap_or(&key));
-        if let Some(management) = intent.management.clone() {
+        if let Some(mut management) = intent.management.clone() {
             // What was deleted by hand and is created again is another object.
             let mut entry = held.filter(|_| intent.generation.is_some()).unwrap_or_default();
-            if intent.is_copied {
-                (entry.uuid, entry.created_at, entry.mark) = (None, None, None);
+            if intent.is_copied || intent.identity.is_some() {
+                let DataIdentity { uuid, created_at, mark } = intent.identity.clone().unwrap_or_default();
+                (entry.uuid, entry.created_at, entry.mark) = (uuid, created_at, mark);
             }
+            // Its apply was cut off before it saw the data, so the name may belong to other data by now.
+            management.may_delete &= !intent.awaits_identity();
             let has_files = |old: &Key| effective::is_instance(old) || VolumeName::of(old).is_some();
             entry.earlier_keys.extend(intent.earlier_key().filter(has_files).map(|old| old.to_string()));
             entry.earlier_keys.remove(&key);

@@ -43,12 +43,28 @@ pub struct WriteIntent {
     /// Whether the server may give the object another identity.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_copied: bool,
+    /// The data that `delete: allow` is meant for, unless the entry names it already. It is empty until the server was asked.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub identity: Option<DataIdentity>,
     /// Whether the declaration stays the same.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_repair: bool,
 }
 
+/// What tells an instance or a volume from a later one of its name. Which field a server offers depends on its version.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DataIdentity {
+    pub uuid: Option<String>,
+    pub created_at: Option<i64>,
+    pub mark: Option<String>,
+}
+
 impl WriteIntent {
+    pub fn awaits_identity(&self) -> bool {
+        self.identity == Some(DataIdentity::default())
+    }
+
     pub fn earlier_key(&self) -> Option<Key> {
         self.from.as_ref()?.parse().ok()
     }

@@ -12,7 +12,7 @@ mod parts;
 mod settle;
 pub mod storage;
 pub mod undo;
-mod volume_marks;
+pub mod volume_marks;
 
 use serde_json::{Value, json};
 

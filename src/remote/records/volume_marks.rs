@@ -8,6 +8,11 @@ use crate::snapshot::ServerSnapshot;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_model::{Desired, Key, Management};
 
+/// A mark that no other volume has. A copy may have that of its original, so none is used again.
+pub fn new_mark(key: &Key, snapshot: &ServerSnapshot) -> String {
+    digest(&key.to_string(), &snapshot.at.0.into())
+}
+
 impl Inventory {
     /// Whether a volume may be deleted, although nothing tells it from another one of its name.
     pub fn needs_mark(&self, key: &Key, snapshot: &ServerSnapshot) -> bool {
@@ -19,11 +24,11 @@ impl Inventory {
             && created_at(snapshot, key).is_none_or(|at| at <= 0)
     }
 
-    /// The declared or `written` volumes that need a mark, each with a new one. A copy may have that of its original.
-    pub fn missing_marks(&self, desired: &Desired, written: &[Key], snapshot: &ServerSnapshot) -> Vec<(Key, String)> {
-        let is_declared = |key: &Key| written.contains(key) || desired.objects.keys().any(|it| it.name == key.name);
+    /// The declared volumes that need a mark, each with a new one.
+    pub fn missing_marks(&self, desired: &Desired, snapshot: &ServerSnapshot) -> Vec<(Key, String)> {
+        let is_declared = |key: &Key| desired.objects.keys().any(|it| it.name == key.name);
         let unmarked = snapshot.objects.keys().filter(|key| self.needs_mark(key, snapshot) && is_declared(key));
-        unmarked.map(|key| (key.clone(), digest(&key.to_string(), &snapshot.at.0.into()))).collect()
+        unmarked.map(|key| (key.clone(), new_mark(key, snapshot))).collect()
     }
 
     /// Takes the id, the owner and `delete: allow` from the volumes that lack their recorded mark.

@@ -115,7 +115,7 @@ async fn roll_back(
 /// Whether the inventory has something that an apply of this request would close, even without a change.
 pub fn is_untidy(inventory: &Inventory, request: &PlanRequest, snapshot: &ServerSnapshot) -> bool {
     !inventory.open.is_empty()
-        || !inventory.missing_marks(&request.desired, &[], snapshot).is_empty()
+        || !inventory.missing_marks(&request.desired, snapshot).is_empty()
         || inventory.failures.iter().any(|(key, failure)| failure.is_superseded(key, request))
 }
 
@@ -157,7 +157,7 @@ async fn store_tidied(
     let mut inventory = Inventory::of(&snapshot)?;
     if is_untidy(&inventory, request, &snapshot) {
         inventory.failures.retain(|key, failure| !failure.is_superseded(key, request));
-        bind((link, control), (request, &[]), &mut inventory, &mut snapshot).await;
+        bind((link, control), request, &mut inventory, &mut snapshot).await;
         link.store(snapshot.inventory.insert(inventory.text())).await?;
     }
     Ok(snapshot)
@@ -166,12 +166,12 @@ async fn store_tidied(
 /// Binds the entries to the objects of the server, and marks the volumes that need it.
 async fn bind(
     (link, control): (&ServerLink, &ApplyControl),
-    (request, written): (&PlanRequest, &[Key]),
+    request: &PlanRequest,
     inventory: &mut Inventory,
     snapshot: &mut ServerSnapshot,
 ) {
     inventory.bind(snapshot);
-    for (key, mark) in inventory.missing_marks(&request.desired, written, snapshot) {
+    for (key, mark) in inventory.missing_marks(&request.desired, snapshot) {
         let call = CallSubject { key: &key, is_clustered: snapshot.info.is_clustered }.mark(&mark);
         if let Err(cause) = execute(&link.client.with_timeout(READ_LIMIT), &call).await {
             control.report(&format!("warning: cannot set {VOLUME_MARK} of {key}: {cause}; the next apply tries again"));
@@ -288,7 +288,7 @@ async fn write_steps(
     // Without an answer the journal stays open, and the next reader settles it.
     if let Ok(after) = &mut after {
         inventory.settle(after);
-        bind((link, control), (request, &progress.done), &mut inventory, after).await;
+        bind((link, control), request, &mut inventory, after).await;
         // The next object stands for all that an interrupted apply has not reached.
         let next = steps
             .iter()

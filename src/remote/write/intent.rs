@@ -8,8 +8,9 @@ use crate::mapping::instance::STATE;
 use crate::records::digests::{digest, leaves};
 use crate::records::history::PastChange;
 use crate::records::inventory::{Inventory, started_at};
-use crate::records::journal::WriteIntent;
+use crate::records::journal::{DataIdentity, WriteIntent};
 use crate::snapshot::ServerSnapshot;
+use seedbed_kinds::data::DataId;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_model::{Change, CollectMap as _, Declared, Desired, Key, Spec};
 use seedbed_plan::Action;
@@ -35,6 +36,9 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
     }
     let started = |key: &Key| Some((key.to_string(), started_at(before, key)?.to_owned()));
     let passing = Spec([("devices".to_owned(), json!(step.passing))].into_iter().collect_map());
+    let is_copied = planned.earlier_key().is_some_and(|old| seedbed_kinds::is_local(&old)) || step.moves;
+    let is_identified = held.uuid.is_some() || held.mark.is_some() || held.created_at.is_some_and(|at| at > 0);
+    let is_deletable = DataId::applies_to(key) && management.as_ref().is_some_and(|it| it.may_delete);
     WriteIntent {
         change: PastChange::of(planned),
         is_repair: planned.earlier_key().is_none()
@@ -49,7 +53,8 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         },
         passing: (!step.passing.is_empty()).then(|| inventory.digests(key, &passing)),
         outdated: planned.restart_needed.iter().filter_map(started).collect_map(),
-        is_copied: planned.earlier_key().is_some_and(|old| seedbed_kinds::is_local(&old)) || step.moves,
+        identity: (is_deletable && (is_copied || !is_identified)).then(DataIdentity::default),
+        is_copied,
         management,
         digests,
     }

@@ -150,11 +150,14 @@ impl<'a> ApplyRun<'a> {
         let is_turn = matches!(step.stage, WriteStage::Turn(_));
         let needs_address = is_turn && turn::has_address(&link.client, key).await.map_err(StepError::Refused)?;
         self.wait_for_earlier(step).await.map_err(|error| self.failure(error))?;
-        self.check_identity(step.planned).await?;
+        if step.planned.action == Action::Delete {
+            self.check_identity(key, "deleted").await?;
+        }
         let stops = self.pause(step).await?;
         if !step.calls.is_empty() || step.changes_files() {
             self.announce(step, later).await.map_err(StepError::Fatal)?;
         }
+        self.identify_adopted(step).await?;
         for (user, call) in &stops {
             self.call(user, call, step).await?;
         }
@@ -168,8 +171,7 @@ impl<'a> ApplyRun<'a> {
                 let written = self.write_files(service, step, step.has_call(&["create", "rebuild"]));
                 written.await.map_err(|error| self.failure(error))?;
             }
-            self.call(key, call, step).await?;
-            self.progress.begun.insert(key.clone());
+            self.call_and_identify(call, step).await?;
             let edit = || DeviceEdit { key: step.planned.stored_key(), call: call.clone() };
             self.prepared.extend(step.is_preparation.then(|| (key.clone(), edit())));
         }

@@ -25,7 +25,7 @@ fn signal(apply: &Process, signal: Signal) {
 }
 
 /// Starts an apply of three instances, and returns when the server is starting the second. That lasts while the file `hold` exists.
-fn apply_until_second(server: &Server) -> Process {
+fn apply_until_second(server: &Server, more: &str) -> Process {
     let dir = server.path("");
     server.write(
         "gate",
@@ -40,7 +40,7 @@ fn apply_until_second(server: &Server) -> Process {
     };
     let gate = format!("raw.lxc: lxc.hook.pre-start={}", server.path("gate").display());
     let instances = [instance("cut1", ""), instance("cut2", &gate), instance("cut3", "")].concat();
-    server.write("site.yaml", &format!("{BASE}instances:\n{instances}"));
+    server.write("site.yaml", &format!("{BASE}{more}instances:\n{instances}"));
     let apply = server.spawn("apply.log", &format!("apply site.yaml {PRUNING}"));
     eventually("the start of the second", || server.path("reached").exists());
     apply
@@ -51,7 +51,7 @@ fn what_an_interrupted_or_killed_apply_has_created_has_its_owner_and_its_secret_
     with(|server| {
         server.import_image("tiny");
         let instances = || server.sh("lxc list --format csv --columns ns");
-        let mut apply = apply_until_second(server);
+        let mut apply = apply_until_second(server, "");
         eventually("it reports its wait", || server.read("apply.log").contains("to start instance/cut2"));
         signal(&apply, Signal::TERM);
         eventually("it has seen the signal", || server.read("apply.log").contains("Interrupted"));
@@ -66,7 +66,7 @@ fn what_an_interrupted_or_killed_apply_has_created_has_its_owner_and_its_secret_
         assert!(!server.apply(BASE, PRUNING).contains("for the lock"));
         assert_eq!(instances(), "");
 
-        drop(apply_until_second(server));
+        drop(apply_until_second(server, ""));
         assert!(!server.seedbed(0, "export --with-sources").contains("sesame"));
         server.sh("lxc init tiny cut3");
         server.write("site.yaml", BASE);
@@ -79,6 +79,22 @@ fn what_an_interrupted_or_killed_apply_has_created_has_its_owner_and_its_secret_
         assert!(apply.0.wait().expect("its end").success(), "{}", server.read("apply.log"));
         assert_eq!(instances(), "cut3,STOPPED\n");
         assert_has(&server.seedbed(0, "history"), &["unfinished: 2 created"]);
+    });
+}
+
+#[test]
+fn data_that_is_recreated_after_a_killed_apply_is_not_pruned() {
+    with(|server| {
+        server.import_image("tiny");
+        server.apply(&format!("{BASE}storage_volumes: [{{name: adopted, pool: data}}]"), "");
+        let volumes = ["same", "created", "adopted"].map(|it| format!("- {{name: {it}, pool: data, delete: allow}}\n"));
+        drop(apply_until_second(server, &format!("storage_volumes:\n{}", volumes.concat())));
+        server.sh("rm hold; lxc delete --force cut1; lxc init tiny cut1
+            for name in created adopted; do lxc storage volume delete data $name; lxc storage volume create data $name; done");
+        set_lock(server, 0);
+        server.apply(BASE, PRUNING);
+        let left = server.sh("lxc storage volume list data --format csv | cut -d, -f2 | sort");
+        assert_eq!(left, "adopted\ncreated\ncut1\n");
     });
 }
 
