@@ -32,6 +32,14 @@ pub fn matches(
     program: &dyn Fn() -> Command,
     brief: fn(Command) -> Command,
 ) -> Result<ArgMatches, clap::Error> {
+    parsed(arguments, program, brief).inspect(|matches| warn_of_values_as_paths(arguments, matches))
+}
+
+fn parsed(
+    arguments: &[OsString],
+    program: &dyn Fn() -> Command,
+    brief: fn(Command) -> Command,
+) -> Result<ArgMatches, clap::Error> {
     let joined_error = match with_joined_values(arguments).map(|it| program().try_get_matches_from(it)) {
         Some(Ok(joined)) if COMMON_OPTIONS.iter().any(|(name, _)| joined.subcommand_name() == Some(name)) => {
             let has_paths = matches!(joined.subcommand_name(), Some("plan" | "apply" | "watch"));
@@ -103,12 +111,6 @@ impl Switch for Arg {
 /// Turns `--canary 2`, `--prune on` and `--rollback 5m` into the form with `=`; `None` if there are none. Their values are optional, so a word
 /// that names a file stays a path.
 fn with_joined_values(arguments: &[OsString]) -> Option<Vec<OsString>> {
-    let is_value = |option: &OsString, word: &str| match option.to_str() {
-        Some("--canary") => word.parse::<usize>().is_ok() || word.contains(['%', ',']),
-        Some("--rollback") => word == "off" || seedbed_model::read_duration(word).is_some(),
-        Some("--prune" | "--merge" | "--strict") => ["on", "off"].contains(&word),
-        _ => false,
-    };
     let mut joined: Vec<OsString> = Vec::new();
     for argument in arguments {
         match (joined.last_mut(), argument.to_str()) {
@@ -121,6 +123,29 @@ fn with_joined_values(arguments: &[OsString]) -> Option<Vec<OsString>> {
         }
     }
     (joined.len() < arguments.len()).then_some(joined)
+}
+
+fn is_value(option: &OsString, word: &str) -> bool {
+    match option.to_str() {
+        Some("--canary") => word.parse::<usize>().is_ok() || word.contains(['%', ',']),
+        Some("--rollback") => word == "off" || seedbed_model::read_duration(word).is_some(),
+        Some("--prune" | "--merge" | "--strict") => ["on", "off"].contains(&word),
+        _ => false,
+    }
+}
+
+/// Warns of each word that was read as a path, and could be the value of the option before it.
+fn warn_of_values_as_paths(arguments: &[OsString], matches: &ArgMatches) {
+    let paths = matches.subcommand().and_then(|(_, it)| it.try_get_raw("paths").ok()?);
+    let paths: Vec<_> = paths.into_iter().flatten().collect();
+    for (option, word) in arguments.iter().zip(arguments.iter().skip(1)) {
+        if word.to_str().is_some_and(|it| is_value(option, it)) && paths.contains(&word.as_os_str()) {
+            let (option, word) = (option.display(), word.display());
+            eprintln!(
+                "warning: `{word}` is read as a path, and {option} is on\nhint: write {option}={word} for the value, or ./{word} for the path"
+            );
+        }
+    }
 }
 
 fn with_common_options(command: Command, inherited: Option<&'static str>) -> Command {

@@ -9,6 +9,7 @@ use clap::Args;
 use seedbed_plan::{BaseComparison, Mode, Plan, TrialLosses};
 
 use crate::apply::{Invocation, resolved};
+use crate::overwrite;
 use crate::session::Session;
 use crate::validate::DialectName;
 use revision::CheckedOutRevision;
@@ -47,6 +48,17 @@ impl BaseArgs {
         let mut input = session.gather_manifests(paths, layers)?;
         self.adapt(&mut input);
         Ok(input)
+    }
+
+    /// Refuses an output file with content that the manifests of a git revision name. [`Self::plan`] reports an unusable base.
+    pub fn check_output(&self, option: &str, file: &Path, inputs: (&[String], &LayerArgs)) -> Result<(), Failure> {
+        if let Some(name) = self.base.as_ref().filter(|_| file.metadata().is_ok_and(|it| it.len() > 0))
+            && let Ok(Some(revision)) = revision_named(name, inputs.0)
+            && let Ok((paths, layers, _)) = earlier_inputs(name, Some(&revision), inputs)
+        {
+            overwrite::check(option, file, &paths, &layers)?;
+        }
+        Ok(())
     }
 
     /// What the other product refuses depends on its version, which only its server knows.
@@ -97,30 +109,7 @@ impl BaseArgs {
         revision: Option<&CheckedOutRevision>,
         (paths, layers): (&[String], &LayerArgs),
     ) -> Result<(Desired, Vec<Finding>), Failure> {
-        let (mut layers, mut notes) = (layers.clone(), Vec::new());
-        let mut note =
-            |text: String| notes.push(Finding { severity: Severity::Note, ..Code::AssumedState.warning(text) });
-        let shared = |path: &Path| format!("{} is used for both sides, so its changes are not shown", path.display());
-        for file in layers.vars.iter_mut().chain(&mut layers.env_file) {
-            match revision.and_then(|it| it.counterpart(file).ok().flatten()) {
-                Some(earlier) => *file = earlier,
-                None => note(shared(file)),
-            }
-        }
-        let mut paths = paths.to_vec();
-        if let Some(revision) = revision {
-            for list in [&mut paths, &mut layers.overlays] {
-                for path in std::mem::take(list) {
-                    match revision.counterpart(Path::new(&path))? {
-                        Some(earlier) => list.push(earlier.to_string_lossy().into_owned()),
-                        None => note(format!("{name} has no {path}, so all of that counts as new")),
-                    }
-                }
-            }
-        } else {
-            paths = vec![name.to_owned()];
-            layers.overlays.iter().for_each(|overlay| note(shared(Path::new(overlay))));
-        }
+        let (paths, layers, notes) = earlier_inputs(name, revision, (paths, layers))?;
         let mut input = Input::gather(&paths, &layers, &Options::default())?;
         if input.is_nothing() {
             return revision
@@ -133,6 +122,38 @@ impl BaseArgs {
             false => Err(invalid(name, revision, &input.loaded.findings)),
         }
     }
+}
+
+/// The paths and layers of the base, and notes on the files that it lacks.
+fn earlier_inputs(
+    name: &str,
+    revision: Option<&CheckedOutRevision>,
+    (paths, layers): (&[String], &LayerArgs),
+) -> Result<(Vec<String>, LayerArgs, Vec<Finding>), Failure> {
+    let (mut layers, mut notes) = (layers.clone(), Vec::new());
+    let mut note = |text: String| notes.push(Finding { severity: Severity::Note, ..Code::AssumedState.warning(text) });
+    let shared = |path: &Path| format!("{} is used for both sides, so its changes are not shown", path.display());
+    for file in layers.vars.iter_mut().chain(&mut layers.env_file) {
+        match revision.and_then(|it| it.counterpart(file).ok().flatten()) {
+            Some(earlier) => *file = earlier,
+            None => note(shared(file)),
+        }
+    }
+    let mut paths = paths.to_vec();
+    if let Some(revision) = revision {
+        for list in [&mut paths, &mut layers.overlays] {
+            for path in std::mem::take(list) {
+                match revision.counterpart(Path::new(&path))? {
+                    Some(earlier) => list.push(earlier.to_string_lossy().into_owned()),
+                    None => note(format!("{name} has no {path}, so all of that counts as new")),
+                }
+            }
+        }
+    } else {
+        paths = vec![name.to_owned()];
+        layers.overlays.iter().for_each(|overlay| note(shared(Path::new(overlay))));
+    }
+    Ok((paths, layers, notes))
 }
 
 /// The revision that `--base` names; `None` if it names a path.

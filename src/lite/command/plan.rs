@@ -72,6 +72,7 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
     let outputs = [("--out", &args.keep.out), ("--summary", &args.summary)];
     for (option, file) in outputs {
         file.iter().try_for_each(|file| overwrite::check(option, file, &inputs, &args.layers))?;
+        file.iter().try_for_each(|file| args.base.check_output(option, file, (&args.paths, &args.layers)))?;
     }
     // A file that cannot be written is reported before a plan is saved.
     args.summary.iter().try_for_each(|file| append(file, ""))?;
