@@ -47,6 +47,7 @@ remove_machine() {
     remove_namespace "$1"
     umount --lazy "disks/$1/two"
     ! mountpoint -q "disks/$1" || umount --lazy "disks/$1"
+    ! mountpoint -q "$1/shmounts" || umount --lazy "$1/shmounts"
     within 30 rm -rf "$1" "$1.img" "disks/$1"
 }
 

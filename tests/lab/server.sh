@@ -38,7 +38,8 @@ create_bridge() {
 }
 
 start_member() {
-    mkdir -p "$1"
+    # Running containers get new disks through this mount, so it has to outlast the namespace of one daemon.
+    mountpoint -q "$1/shmounts" || mount --mkdir --make-shared -t tmpfs -o size=100k,mode=711 none "$1/shmounts"
     setsid --fork "${here:?}/serve" "$HOST" "$LAB/$1" "$daemon" >>"$1.out" 2>&1 </dev/null
     at "$1" "$daemon" waitready --timeout 120
 }
