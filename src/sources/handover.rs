@@ -53,7 +53,11 @@ impl PruningSource<'_> {
         let request =
             PlanRequest { desired: desired.clone(), merge: self.spec.merge, sync_policy, ..PlanRequest::default() };
         let plan = StoreTarget { server: self.server, by: "" }.plan(request, SecretsInPlan::Masked).await?;
-        let is_deleted = |key: &Key| plan.changes.iter().any(|it| it.key == *key && it.action == Action::Delete);
+        // A source that this set deletes needs no data, unless that may be a rename.
+        let is_deleted = |key: &Key| {
+            plan.changes.iter().any(|it| it.key == *key && it.action == Action::Delete)
+                && !plan.changes.iter().any(|it| it.key.kind == key.kind && it.action == Action::Create)
+        };
         let Some(other) = awaited.iter().find(|key| !is_deleted(key)) else { return Ok(Vec::new()) };
         let reasons = dropped.iter().filter(|it| is_deletable(it)).map(|it| postponement(&it.key, &other.name));
         Ok(reasons.chain(plan.notes.iter().filter(|it| it.code == Code::LikelyRename).cloned()).collect())
