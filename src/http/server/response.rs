@@ -28,7 +28,7 @@ pub type ApiResult = Result<ApiResponse, ApiError>;
 impl ApiResponse {
     /// 200 with metadata.
     pub fn of(metadata: &impl Serialize) -> ApiResult {
-        Self::encoded(StatusCode::OK, &Envelope::sync(metadata))
+        Self::sync_with(&|body| serde_json::to_writer(body, metadata))
     }
 
     /// 200 with the entries that pass the filter of the query: their paths, or with recursion the objects.
@@ -66,10 +66,22 @@ impl ApiResponse {
     }
 
     fn encoded<T: Serialize>(status: StatusCode, envelope: &Envelope<T>) -> Result<Self, ApiError> {
-        let body = serde_json::to_vec(envelope)
-            .map_err(|cause| ApiError::failed(format!("cannot write the answer as JSON: {cause}")))?;
+        let body = serde_json::to_vec(envelope).map_err(unwritable)?;
         Ok(Self { status, location: None, etag: None, body })
     }
+
+    /// Has `write` fill the last field of the envelope, which is then compiled once instead of for each type of metadata.
+    fn sync_with(write: &dyn Fn(&mut Vec<u8>) -> serde_json::Result<()>) -> ApiResult {
+        let mut answer = Self::encoded(StatusCode::OK, &Envelope::sync(Value::Null))?;
+        answer.body.truncate(answer.body.len() - "null}".len());
+        write(&mut answer.body).map_err(unwritable)?;
+        answer.body.push(b'}');
+        Ok(answer)
+    }
+}
+
+fn unwritable(cause: serde_json::Error) -> ApiError {
+    ApiError::failed(format!("cannot write the answer as JSON: {cause}"))
 }
 
 impl IntoResponse for ApiResponse {

@@ -26,7 +26,8 @@ use seedbed_http::server::requests::{CollectionRequest, ObjectRequest};
 use seedbed_http::server::response::ApiResponse;
 use seedbed_http::server::streaming::{StreamedBody, body_of, stream_of, streamed};
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_model::{Key, Object};
+use seedbed_model::{Key, MemberName, Object};
+use seedbed_service::access::caller::Caller;
 use seedbed_service::machine::failed;
 use seedbed_service::objects::backup_records::BackupRecord;
 use seedbed_service::operations::Subject;
@@ -100,12 +101,24 @@ pub async fn import(
     Ok(ApiResponse::operation(&server.operations.start(subject, finish))?.into_response())
 }
 
-/// Runs `work` on the member of the object. Backups stay where they were made: after a move, a target finds them.
+/// Runs `work` on the member of the object.
 async fn on_its_member<F: Future<Output = Result<Response, ApiError>>>(
-    (State(workloads), Extension(caller), Path(names), query): ObjectRequest<Names, Workloads>,
+    parts: ObjectRequest<Names, Workloads>,
     request: Request,
     work: impl FnOnce(Here, Request) -> F,
 ) -> Result<Response, ApiError> {
+    match locate(parts)? {
+        (here, Some((member, caller))) => {
+            forwarding::to_member(&here.workloads.server, &member, &caller, request).await
+        }
+        (here, None) => work(here, request).await,
+    }
+}
+
+/// Finds the object, and its member if that is another. Backups stay where they were made: after a move, a target finds them.
+fn locate(
+    (State(workloads), Extension(caller), Path(names), query): ObjectRequest<Names, Workloads>,
+) -> Result<(Here, Option<(MemberName, Caller)>), ApiError> {
     caller.trusted()?;
     let server = &workloads.server;
     let (store, project, target) = (server.replica.store(), query.project(), query.target());
@@ -117,10 +130,8 @@ async fn on_its_member<F: Future<Output = Result<Response, ApiError>>>(
     };
     let object = path.object(&store)?;
     let member = query.target().or_else(|| place::member_of(&object).cloned());
-    match member.filter(|member| *member != server.replica.node().name) {
-        Some(member) => forwarding::to_member(server, &member, &caller, request).await,
-        None => work(Here { workloads, query, object, backup: names.backup }, request).await,
-    }
+    let elsewhere = member.filter(|member| *member != server.replica.node().name).map(|member| (member, caller));
+    Ok((Here { workloads, query, object, backup: names.backup }, elsewhere))
 }
 
 async fn list(here: Here, request: Request) -> Result<Response, ApiError> {

@@ -19,6 +19,7 @@ use axum::extract::{Path, Request, State};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
+use futures_util::future::BoxFuture;
 
 use super::backups;
 use crate::instances::place::{self, InstanceLocation};
@@ -80,10 +81,21 @@ struct Here {
 }
 
 /// Runs `work` on the member of the instance: here, or there by forwarding the request.
-async fn on_its_member<F: Future<Output = Result<Response, ApiError>>>(
+fn on_its_member<'a, F: Future<Output = Result<Response, ApiError>> + Send + 'a>(
+    parts: InstanceRequest,
+    request: Request,
+    work: impl FnOnce(Here, Request) -> F + Send + 'a,
+) -> PendingResponse<'a> {
+    Box::pin(run_or_forward(parts, request, Box::new(|here, request| Box::pin(work(here, request)))))
+}
+
+type PendingResponse<'a> = BoxFuture<'a, Result<Response, ApiError>>;
+
+/// Not generic, so that it is compiled once for all routes.
+async fn run_or_forward<'a>(
     (State(workloads), Extension(caller), Path(name), query): InstanceRequest,
     request: Request,
-    work: impl FnOnce(Here, Request) -> F,
+    work: Box<dyn FnOnce(Here, Request) -> PendingResponse<'a> + Send + 'a>,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
     let server = Arc::clone(&workloads.server);
