@@ -40,7 +40,8 @@ def of_rollback(then, plan, before):
     return {key: witnesses.intersection(available(key)) for key, witnesses in then.items()}
 
 
-def declarations_return(before, after, exempt):
+def declarations_return(before, after, exempt, undeletable=()):
+    """The `undeletable` objects may have lost `delete: allow`."""
     for key in sorted((before.stored.keys() | after.stored.keys()) - exempt):
         old, new = (view.exported.get(key, {}) for view in (before, after))
         if bool(old) != bool(new):
@@ -48,6 +49,8 @@ def declarations_return(before, after, exempt):
             continue
         for part in ("spec", "policy", "members"):
             was, now = old.get(part, {}), new.get(part, {})
+            if part == "policy" and key in undeletable and "delete" not in now:
+                was = {name: value for name, value in was.items() if name != "delete"}
             for name in sorted(it for it in was.keys() | now.keys() if was.get(it) != now.get(it)):
                 yield broken(f"after the way back, {part}.{name} of {key} is not what it was")
 

@@ -28,6 +28,7 @@ class Detour:
     in_force: Site
     displaced: dict = field(default_factory=dict)  # The keys that acts by hand have changed, with the new ones.
     undeclared: set = field(default_factory=set)  # A rename by hand makes the cluster forget what was declared.
+    undeletable: set = field(default_factory=set)  # `adopt` takes `delete: allow` from an object with `prune: strict`.
 
     @property
     def is_by_source(self):
@@ -60,7 +61,7 @@ def detour(world, opening, ending, edits, sentinel, by_hand):
     if acts:
         settle(world)
     if not it.stays and ending != "restore kept":
-        world.eventually(lambda: undo.declarations_return(it.before, world.look(), it.undeclared))
+        world.eventually(lambda: undo.declarations_return(it.before, world.look(), it.undeclared, it.undeletable))
     declare(world, it)
     world.latest = it.before
     if it.stays:

@@ -55,6 +55,8 @@ def change_owner(world, detour, identity, _member):
     is_owned, full_key = detour.owner != "hand", world.latest.status[detour.key(identity)]["key"]
     source = detour.owner if is_owned else "blue"
     adopt, release = f"seedbed adopt {full_key} --source {source}", f"seedbed adopt {full_key} --release"
+    if any((site.body(identity) or {}).get("prune") == "strict" for site in (world.site, detour.target)):
+        detour.undeletable.add(detour.key(identity))
     suspend(world, source)
     succeed(world, release if is_owned else adopt)
     yield check

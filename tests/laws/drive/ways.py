@@ -34,8 +34,8 @@ def apply(world, way):
 
 def refusals_of(result):
     is_refused = "error[SB" in result.text or (result.code not in (0, 4, 6) and "error" in result.text)
-    # A server answers some requests before its restart is complete.
-    is_early = "Server isn't ready yet" in result.text and result.code == 4
+    # A server answers some requests before its restart is complete, and before it has heard from its members.
+    is_early = result.code == 4 and any(it in result.text for it in ("Server isn't ready yet", "error: cannot plan"))
     return refusals_in(result.text) if is_refused or is_early else []
 
 

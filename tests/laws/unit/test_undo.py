@@ -46,6 +46,12 @@ class Undo(unittest.TestCase):
         for wrong in (View(), View(exported={KEY: {"spec": {"state": "stopped"}}})):
             self.tells_apart(lambda it: undo.declarations_return(view(), it, set()), wrong, view())
 
+    def test_delete_is_only_withdrawn_and_only_after_an_adoption(self):
+        deletable, plain = (view() for _ in range(2))
+        deletable.exported, plain.exported = {KEY: {"policy": {"delete": True}}}, {KEY: {"policy": {}}}
+        self.tells_apart(lambda it: undo.declarations_return(deletable, plain, set(), it), set(), {KEY})
+        self.tells_apart(lambda it: undo.declarations_return(plain, it, set(), {KEY}), deletable, plain)
+
     def test_protection_that_is_lost(self):
         protected = View(exported={KEY: {"policy": {"protect": True}}})
         self.tells_apart(lambda it: undo.protection_stays([KEY], it), view(), protected)
