@@ -51,6 +51,21 @@ fn a_rollback_does_not_allow_the_deletion_of_a_later_volume() {
 }
 
 #[test]
+fn a_rollback_warns_that_a_renamed_volume_was_replaced() {
+    with(|server| {
+        let earlier = format!("{POOL}{}", VOLUME.replace("name: v", "name: old"));
+        let renamed = format!("{POOL}{}", VOLUME.replace("name: v", "name: v, renamed_from: old"));
+        for (meanwhile, warns) in [(":", false), (RECREATE, true)] {
+            server.apply(&earlier, "");
+            server.apply(&renamed, "");
+            server.sh(meanwhile);
+            let said = server.seedbed(0, "rollback");
+            assert_eq!(said.contains("gets only its settings"), warns, "{said}");
+        }
+    });
+}
+
+#[test]
 fn a_saved_plan_does_not_delete_a_later_volume() {
     with(|server| {
         server.apply(&format!("{POOL}{VOLUME}"), PRUNING);

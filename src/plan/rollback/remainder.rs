@@ -10,12 +10,12 @@ use crate::kept::{MovedPath, roots};
 use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::data::{DataId, KeptStage, holds_data};
+use seedbed_kinds::data::{self, DataId, KeptStage, holds_data};
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::power;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::{ClusterState, Code, Finding, Key};
+use seedbed_model::{ClusterState, Code, Finding, Key, Object, Phase, Revision};
 
 /// The pools of the volumes that a plan renames or moves. A volume stays there until its copy is complete.
 pub fn pools_being_left(plan: &Plan) -> BTreeSet<Key> {
@@ -58,7 +58,23 @@ pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterSt
         let now = state.get(past.last_key(&was.key)).or(state.get(&was.key));
         unsaved_files::remaining(was, now, &past.unsaved)
     });
-    empty.chain(rebuilt).chain(pools).chain(files_on_volumes(plan, hosts, state)).chain(unsaved).collect()
+    let without_data = empty.chain(replaced(past, state)).chain(rebuilt);
+    without_data.chain(pools).chain(files_on_volumes(plan, hosts, state)).chain(unsaved).collect()
+}
+
+/// The objects whose data is gone, and whose name belongs to other data now.
+fn replaced(past: &PriorState, state: &ClusterState) -> Vec<RemainingChange> {
+    let holders = data::holders(state);
+    // For LXD and Incus, the records of earlier releases have the uids 0 and 1, which identify nothing.
+    let has_id = |was: &&Object| data::through(was).first().is_some_and(|it| it.uid > Revision(1));
+    let is_gone = |was: &&Object| holds_data(was) && DataId::of(was).is_some_and(|id| !holders.contains_key(&id));
+    let remaining = |was: &Object| {
+        let now =
+            state.get(&was.key).or(state.get(past.last_key(&was.key))).filter(|it| it.phase != Phase::Deleting)?;
+        let why = format!("its files do not return: {} was created since, and gets only its settings", now.key);
+        Some(RemainingChange { key: was.key.clone(), why })
+    };
+    past.existing().filter(is_gone).filter(has_id).filter_map(remaining).collect()
 }
 
 /// The new files whose volume leaves the instance, unless its member can restore them first.

@@ -172,3 +172,15 @@ fn a_rollback_says_that_a_deleted_volume_returns_without_its_data() {
         lab.sh(0, &back, &["created again without it"]);
     });
 }
+
+#[test]
+fn a_rollback_warns_that_an_instance_was_recreated_by_hand() {
+    with_simulated(|lab| {
+        let back = apply(lab, "instances: [{name: a, description: first}]", &[]);
+        apply(lab, "instances: [{name: b, renamed_from: a}]", &[]);
+        assert!(!lab.sh(0, &back, &[]).contains("gets only its settings"));
+        apply(lab, "instances: [{name: a, description: second}]", &[]);
+        lab.sh(0, "seedbed copy a twin; seedbed delete a; seedbed rename twin a", &[]);
+        lab.sh(0, "seedbed rollback", &["instance/a was created since, and gets only its settings"]);
+    });
+}
