@@ -6,7 +6,7 @@ use std::time::Duration;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_model::{CollectMap as _, Key, MemberName};
-use seedbed_service::plans::moves::{stranded_backups, stranded_forwards};
+use seedbed_service::plans::moves::{left_by_move, stranded_backups};
 use serde_json::{Map, json};
 use tokio::time::sleep;
 
@@ -101,7 +101,7 @@ async fn follow(
         let evacuation = Evacuation::of(&now.state, &name);
         if let Some(outcome) = outcome(evacuation.as_ref(), &name, action) {
             let displaced = evacuation.iter().flat_map(|it| &it.displaced).map(|it| it.key.clone());
-            let mut warnings = stranded_forwards(&server, &displaced.collect::<Vec<_>>(), &name);
+            let mut warnings = left_by_move(&server, &displaced.collect::<Vec<_>>(), &name);
             let has_moved = |key: &Key| {
                 evacuation.iter().flat_map(|it| &it.displaced).any(|it| it.key == *key && it.stays.is_none())
             };

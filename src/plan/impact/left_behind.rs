@@ -1,6 +1,7 @@
 //! Warnings about references that a plan neither follows nor refuses: forwards to a moved instance, and snapshots that name a
-//! deleted object.
+//! deleted object or a volume on another member.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::moves::DataMove;
@@ -8,53 +9,84 @@ use crate::change::{Action, PlannedChange};
 use crate::overlay::Overlay;
 use crate::report::Plan;
 use crate::rules::effective::{self, is_instance};
-use crate::rules::references::snapshots_naming;
-use seedbed_kinds::Resource as _;
+use crate::rules::references::{add_object, snapshot_references, snapshots_naming};
 use seedbed_kinds::instance::{Instance, expanded};
 use seedbed_kinds::network_forward::{NetworkForward, NetworkForwardSpec};
 use seedbed_kinds::replication::followed_instance;
+use seedbed_kinds::{Resource as _, custom_volume};
 use seedbed_model::{ClusterState, Code, Config, Finding, Key, MemberName, Object, PartialState, ReadSet};
 
 /// Adds what [`warnings`] needs to a read set.
 pub fn read(reads: &mut ReadSet, plan: &Plan) {
     let may_move = |it: &PlannedChange| it.action == Action::Update && is_instance(&it.key) && !it.members.is_empty();
-    reads.kinds.extend(plan.changes.iter().any(may_move).then(|| NetworkForward::KIND.into()));
-    reads.kinds.extend(deleted_references(plan).next().map(|_| Instance::KIND.into()));
+    let changes_member = |it: &PlannedChange| it.earlier_key().is_some_and(|old| old.location != it.key.location);
+    if plan.changes.iter().any(may_move) {
+        reads.kinds.extend([NetworkForward::KIND.into(), custom_volume::KIND.into()]);
+    }
+    if deleted_references(plan).next().is_some() || plan.changes.iter().any(changes_member) {
+        reads.kinds.insert(Instance::KIND.into());
+    }
 }
 
 /// The warnings of a plan that turns `state` into `after`.
 pub fn warnings(plan: &Plan, state: &ClusterState, after: &Overlay<'_>) -> Vec<Finding> {
     let stays = |object: &Object| !plan.changes.iter().any(|it| it.action == Action::Delete && it.key == object.key);
-    let mut texts = Vec::new();
-    for DataMove { stored: Object { key, .. }, from, to, .. } in DataMove::all(plan, state) {
-        texts.extend(forwards(key, (from, to), after.state(), stays));
+    let (mut texts, moves) = (Vec::new(), DataMove::all(plan, state));
+    for &DataMove { stored: Object { key, .. }, from, to, .. } in moves.iter().filter(|it| it.from != it.to) {
+        if is_instance(key) {
+            texts.extend(forwards(key, (from, to), after.state(), stays));
+            texts.extend(snapshots_without_volume(key, (from, to), after.state()));
+            continue;
+        }
+        let follows = |user: &Object| moves.iter().any(|it| it.stored.key == user.key && it.to == to);
+        for (user, names) in snapshots_naming(key, state).into_iter().filter(|(it, _)| stays(it) && !follows(it)) {
+            texts.push(disk_only(&user.key, &names, &format!("{key}, which moves to {to}")));
+        }
     }
     for deleted in deleted_references(plan) {
-        for (Object { key, .. }, names) in snapshots_naming(deleted, state).into_iter().filter(|(it, _)| stays(it)) {
-            texts.push(format!(
-                "the snapshots {} of {key} name {deleted}, and can no longer be restored with their configuration; \
-                 `seedbed restore --disk-only` restores their files",
-                names.join(", ")
-            ));
+        for (user, names) in snapshots_naming(deleted, state).into_iter().filter(|(it, _)| stays(it)) {
+            texts.push(disk_only(&user.key, &names, &deleted.to_string()));
         }
     }
     texts.into_iter().map(|text| Code::LeftBehind.warning(text)).collect()
 }
 
-/// The read set of [`stranded_forwards`].
-pub fn of_stranded_forwards(keys: &[Key], known: &PartialState) -> ReadSet {
-    let mut reads = ReadSet { kinds: [NetworkForward::KIND.into()].into(), ..ReadSet::default() };
-    if known.state.of_kind(NetworkForward::KIND).next().is_some() {
-        reads.keys.extend(keys.iter().cloned());
-        effective::read_inherited(&mut reads, known);
-    }
+/// The read set of [`left_by_move`].
+pub fn of_left_by_move(keys: &[Key], known: &PartialState) -> ReadSet {
+    let kinds = [NetworkForward::KIND.into(), custom_volume::KIND.into()].into();
+    let mut reads = ReadSet { kinds, ..ReadSet::default() };
+    keys.iter().for_each(|key| add_object(&mut reads, key));
+    effective::read_inherited(&mut reads, known);
     reads
 }
 
-/// A warning for each forward on `from` to one of these instances, which have moved away from it.
-pub fn stranded_forwards(keys: &[Key], from: &MemberName, state: &ClusterState) -> Vec<String> {
+/// The warnings for these instances, which have moved away from `from`.
+pub fn left_by_move(keys: &[Key], from: &MemberName, state: &ClusterState) -> Vec<String> {
     let moved = keys.iter().filter_map(|key| Some((key, state.get(key)?.assigned().next()?.0)));
-    moved.filter(|(_, to)| *to != from).flat_map(|(key, to)| forwards(key, (from, to), state, |_| true)).collect()
+    let left = |(key, to)| {
+        [forwards(key, (from, to), state, |_| true), snapshots_without_volume(key, (from, to), state)].concat()
+    };
+    moved.filter(|(_, to)| *to != from).flat_map(left).collect()
+}
+
+/// A warning for each volume that the snapshots of a moved instance name, and that its new member lacks.
+fn snapshots_without_volume(key: &Key, (from, to): (&MemberName, &MemberName), state: &ClusterState) -> Vec<String> {
+    let mut left: BTreeMap<Key, Vec<&str>> = BTreeMap::new();
+    for (named, snapshot) in state.get(key).into_iter().flat_map(|it| snapshot_references(it, state)) {
+        let (old, new) = (named.clone().located(from), named.located(to));
+        if state.get(&old).is_some() && state.get(&new).is_none() {
+            left.entry(old).or_default().push(snapshot);
+        }
+    }
+    left.iter().map(|(volume, names)| disk_only(key, names, &format!("{volume}, which is not on {to}"))).collect()
+}
+
+fn disk_only(instance: &Key, snapshots: &[&str], named: &str) -> String {
+    format!(
+        "the snapshots {} of {instance} name {named}, and can no longer be restored with their configuration; \
+         `seedbed restore --disk-only` restores their files",
+        snapshots.join(", ")
+    )
 }
 
 fn forwards(

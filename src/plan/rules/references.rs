@@ -87,15 +87,21 @@ pub fn users(keys: &[Key], state: &ClusterState) -> BTreeMap<Key, Vec<Key>> {
 /// The instances with snapshots whose configuration refers to an object, each with the names of those snapshots.
 pub fn snapshots_naming<'a>(key: &Key, state: &'a ClusterState) -> Vec<(&'a Object, Vec<&'a str>)> {
     let naming = |user: &'a Object| {
-        let is_it = |it: &Key| refers_to(user, &effective_key(it, |project| stored_features(project, state)), key);
-        let names = user.spec.0.get("snapshots")?.as_object()?.iter().filter_map(|(name, snapshot)| {
-            let content = Spec(snapshot.get("instance")?.as_object()?.clone());
-            kinds::references(&user.key, &content).iter().any(is_it).then_some(name.as_str())
-        });
+        let names = snapshot_references(user, state).filter(|(it, _)| refers_to(user, it, key)).map(|(_, name)| name);
         Some((user, names.collect::<Vec<_>>())).filter(|(_, names)| !names.is_empty())
     };
     let instances = state.of_kind(<kinds::instance::Instance as kinds::Resource>::KIND);
     instances.filter(|it| it.phase != Phase::Deleting && !it.is_lost()).filter_map(naming).collect()
+}
+
+/// The effective references in the snapshots of an instance, each with the name of its snapshot.
+pub fn snapshot_references<'a>(user: &'a Object, state: &'a ClusterState) -> impl Iterator<Item = (Key, &'a str)> {
+    let snapshots = user.spec.0.get("snapshots").and_then(|all| all.as_object()).into_iter().flatten();
+    let contents = snapshots.filter_map(|(name, it)| Some((name.as_str(), it.get("instance")?.as_object()?)));
+    contents.flat_map(move |(name, content)| {
+        let named = kinds::references(&user.key, &Spec(content.clone())).into_iter();
+        named.map(move |key| (effective_key(&key, |project| stored_features(project, state)), name))
+    })
 }
 
 /// Whether an effective reference of `user` means the object `key`. What belongs to one member is only used there, and by

@@ -92,10 +92,10 @@ pub async fn stored_backups(server: &ServerCore, object: &Object, member: &Membe
     listed.as_array().into_iter().flatten().filter_map(|it| it["name"].as_str()).map(str::to_owned).collect()
 }
 
-/// A warning for each forward on `from` to one of these instances, which a request has moved away from it.
-pub fn stranded_forwards(server: &ServerCore, instances: &[Key], from: &MemberName) -> Vec<String> {
-    let state = server.replica.store().part(&|known| seedbed_plan::of_stranded_forwards(instances, known));
-    state.map(|state| seedbed_plan::stranded_forwards(instances, from, &state)).unwrap_or_default()
+/// The warnings for these instances, which a request has moved away from `from`.
+pub fn left_by_move(server: &ServerCore, instances: &[Key], from: &MemberName) -> Vec<String> {
+    let state = server.replica.store().part(&|known| seedbed_plan::of_left_by_move(instances, known));
+    state.map(|state| seedbed_plan::left_by_move(instances, from, &state)).unwrap_or_default()
 }
 
 /// What one member answers at a path below an object. `here` is the answer of this member.

@@ -14,7 +14,7 @@ use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::operations::handle::OperationHandle;
 use seedbed_service::peers::forward::until_offline;
-use seedbed_service::plans::moves::{stored_backups, stranded_forwards};
+use seedbed_service::plans::moves::{left_by_move, stored_backups};
 use seedbed_service::server::ServerCore;
 
 /// A move that is committed.
@@ -89,7 +89,7 @@ impl Move {
     /// Forwards belong to the default project, which a restricted caller may not see.
     fn warnings(&self, server: &ServerCore, caller: &Caller) -> Vec<String> {
         let from = self.from.as_ref().filter(|_| matches!(caller.scope(), AccessScope::Everything));
-        from.map(|from| stranded_forwards(server, std::slice::from_ref(&self.instance), from)).unwrap_or_default()
+        from.map(|from| left_by_move(server, std::slice::from_ref(&self.instance), from)).unwrap_or_default()
     }
 
     async fn rename(&self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {

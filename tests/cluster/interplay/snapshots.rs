@@ -1,7 +1,7 @@
 //! The configuration inside snapshots, and their expiry.
 
 use super::{apply, revision, submit};
-use crate::lab::with_simulated;
+use crate::lab::{with_simulated, with_three};
 
 #[test]
 fn a_snapshot_follows_renames_and_their_rollback_and_its_files_outlive_a_deleted_profile() {
@@ -103,5 +103,29 @@ fn a_slow_scheduled_snapshot_delays_no_other() {
         lab.until("seedbed storage volume show data b/snap0 && seedbed status -f csv | grep 'custom/b@.*ready'");
         lab.until("seedbed storage volume show data a/snap0");
         lab.sh(0, "seedbed status -f csv | grep custom/a@ | grep -v ready", &[]);
+    });
+}
+
+#[test]
+fn a_move_that_separates_a_snapshot_from_its_volume_gets_a_warning() {
+    with_three(|lab| {
+        lab.form();
+        let site = |instance: &str, volume: &str, disk: &str| {
+            format!(
+                "storage_pools: [{{name: data, driver: dir}}]\n\
+                 storage_volumes: [{{name: v, pool: data, members: {{{volume}: {{}}}}, renamed_from: data/v@node1}}]\n\
+                 instances: [{{name: a, members: {{{instance}: {{}}}}, devices: {{root: {{type: disk, path: /, pool: data}}, {disk}}}}}]"
+            )
+        };
+        apply(lab, &site("node1", "node1", "d: {type: disk, pool: data, source: v, path: /srv}"), &[]);
+        lab.sh(0, "seedbed snapshot a s1", &[]);
+        apply(lab, &site("node1", "node1", ""), &[]);
+        let warning = "the snapshots s1 of instance/a name storage-volume/data/custom/v@node1";
+        submit(lab, (2, "plan"), &site("node2", "node1", ""), &[warning, "which is not on node2"]);
+        submit(lab, (2, "plan"), &site("node1", "node2", ""), &[warning, "which moves to node2"]);
+        assert!(!submit(lab, (2, "plan"), &site("node2", "node2", ""), &[]).contains("SB090"));
+        lab.sh(0, "seedbed move a --target node2", &[warning]);
+        lab.sh(0, "! seedbed restore a s1 && seedbed restore a s1 --disk-only", &[]);
+        assert!(!lab.sh(0, "seedbed move a --target node1 && seedbed restore a s1", &[]).contains("warning"));
     });
 }

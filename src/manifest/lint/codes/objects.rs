@@ -365,7 +365,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::LeftBehind,
         "something that does not follow a move, a rename or a deletion",
-        "Stored backups and network forwards stay on their member when an instance or a volume moves away. A snapshot whose configuration names a deleted object can only be restored with seedbed restore --disk-only. An after that another manifest declares keeps the earlier name of a renamed instance.",
+        "Stored backups and network forwards stay on their member when an instance or a volume moves away. A snapshot whose configuration names a deleted object, or a volume on another member, can only be restored with seedbed restore --disk-only. An after that another manifest declares keeps the earlier name of a renamed instance.",
     ).mandatory(),
     rule(
         Code::PoolTooSmall,
