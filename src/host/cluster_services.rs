@@ -6,7 +6,9 @@ use super::backups::BackupCatalog;
 use super::health::Probes;
 use super::replication::ReplicationServices;
 use super::transfer::VolumePeers;
-use super::{DesiredVolume, Host, HostError, HostFuture, ImageCatalog, ImageSource, NoSource, ObservedVolume};
+use super::{
+    DesiredVolume, Host, HostError, HostFuture, ImageCatalog, ImageSource, NoSource, ObservedVolume, VolumeId,
+};
 use seedbed_model::{Key, Revision};
 
 /// Everything that an actuator works with. Cheap to clone.
@@ -62,7 +64,7 @@ impl Retirements for NoSource {
     }
 }
 
-/// The instances that others name under `after`, on whichever member they are.
+/// The instances that other objects wait for.
 pub trait Prerequisites: Send + Sync {
     /// Why an instance that starts `after` these names may not start now; `None` when it may.
     fn unmet<'a>(&'a self, instance: &'a Key, after: &'a [String]) -> HostFuture<'a, Option<String>>;
@@ -70,6 +72,14 @@ pub trait Prerequisites: Send + Sync {
     /// Lets an instance of this member start without them, until the token is dropped.
     fn waive(&self, _instance: &Key) -> Arc<()> {
         Arc::default()
+    }
+
+    /// An instance of this member that still runs with a custom volume, and is about to detach it.
+    ///
+    /// # Errors
+    /// When the state cannot be read.
+    fn detaching(&self, _volume: &VolumeId) -> Result<Option<Key>, HostError> {
+        Ok(None)
     }
 }
 

@@ -1,9 +1,17 @@
 //! Shuts containers down for a change that cannot be made while they run.
 
+use std::time::Duration;
+
 use futures_util::future::try_join_all;
+use tokio::time::{Instant, sleep};
 
 use super::{ContainerStep, DesiredContainer, Host, HostError, Power, VolumeId};
-use crate::MemberServices;
+use crate::{MemberServices, Prerequisites};
+use seedbed_model::ReasonCode;
+
+/// How long one attempt waits for instances to detach a volume.
+const DETACH_MAX: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Asks a container to end, and kills it when its shutdown timeout is over.
 pub async fn shut_down(host: &Host, container: &DesiredContainer) -> Result<(), HostError> {
@@ -16,11 +24,12 @@ pub async fn shut_down(host: &Host, container: &DesiredContainer) -> Result<(), 
     host.containers.act(container, &ContainerStep::Kill).await
 }
 
-/// Shuts down every container that runs with a volume.
+/// Shuts down every container that runs with a volume. One that is about to detach the volume does that, and keeps running.
 pub async fn shut_down_users(
     MemberServices { host, cluster }: &MemberServices,
     volume: &VolumeId,
 ) -> Result<(), HostError> {
+    await_detached(cluster.prerequisites.as_ref(), volume).await?;
     let names = host.containers.users_of(volume);
     let _until_they_have_stopped = cluster.probes.drain(&names).await;
     names.iter().for_each(|name| cluster.probes.forget(name));
@@ -28,4 +37,16 @@ pub async fn shut_down_users(
     let users: Vec<_> =
         entries.map(|entry| DesiredContainer::bare(entry.name, entry.uid.unwrap_or_default())).collect();
     try_join_all(users.iter().map(|user| shut_down(host, user))).await.map(drop)
+}
+
+async fn await_detached(instances: &dyn Prerequisites, volume: &VolumeId) -> Result<(), HostError> {
+    let deadline = Instant::now() + DETACH_MAX;
+    while let Some(user) = instances.detaching(volume)? {
+        if Instant::now() >= deadline {
+            let cause = format!("{user} has not detached it yet; see: seedbed status {user}");
+            return Err(HostError::transient(format!("change the volume `{volume}`"), ReasonCode::AwaitsOthers, cause));
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
 }

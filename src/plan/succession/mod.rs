@@ -5,6 +5,7 @@
 //! the references and the pruning need no cases of their own. Afterwards, [`Successions::complete`] adds what turns the real
 //! state into the assumed one.
 
+pub mod detaching;
 pub mod failover;
 mod find;
 mod followers;

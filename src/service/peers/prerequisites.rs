@@ -1,14 +1,16 @@
-//! Whether the instances that another one starts after are ready. Their members are asked: after a power failure, the stored
+//! The instances that other objects wait for. Their members are asked whether they are ready: after a power failure, the stored
 //! conditions are those from before it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seedbed_host::{Containers, HostError, HostFuture, NameMarks, Power, Prerequisites};
+use seedbed_host::{Containers, HostError, HostFuture, NameMarks, Power, Prerequisites, VolumeId, VolumeKind};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::service::health::HealthCheck;
-use seedbed_kinds::instance::{PowerState, machine_name, power};
+use seedbed_kinds::instance::{Instance, PowerState, machine_name, power};
 use serde_json::json;
 
 use super::connections::{Channel, Peers};
@@ -18,6 +20,7 @@ use seedbed_api::{ApiError, internal};
 use seedbed_host::health::Probes;
 use seedbed_kinds::instance::service::order;
 use seedbed_model::{Key, MemberName, Phase, ReadSet, ReasonCode};
+use seedbed_plan::detaching;
 
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
@@ -38,6 +41,23 @@ pub struct MemberInstances {
 impl Prerequisites for MemberInstances {
     fn waive(&self, instance: &Key) -> Arc<()> {
         self.waived.mark(&machine_name(instance))
+    }
+
+    fn detaching(&self, volume: &VolumeId) -> Result<Option<Key>, HostError> {
+        let names = self.containers.users_of(volume);
+        if names.is_empty() || volume.kind != VolumeKind::Custom {
+            return Ok(None);
+        }
+        let failed =
+            |error| HostError::transient("read its users", ReasonCode::Unreadable, store_failed(error).message);
+        let (store, member) = (self.replica.store(), &self.replica.node().name);
+        let all = store.list(Instance::KIND).map_err(failed)?.into_iter().map(|it| it.key);
+        let users: Vec<Key> = all.filter(|key| names.contains(&machine_name(key))).collect();
+        let state = store.part(&|known| detaching::read_set(&users, known)).map_err(failed)?;
+        let is_volume = |key: &Key| VolumeName::of(key).is_some_and(|name| name.id(&key.project) == *volume);
+        Ok(users
+            .into_iter()
+            .find(|key| state.get(key).is_some_and(|it| detaching::is_due(it, member, &is_volume, &state))))
     }
 
     fn unmet<'a>(&'a self, instance: &'a Key, after: &'a [String]) -> HostFuture<'a, Option<String>> {

@@ -187,3 +187,29 @@ instances: [{name: b, project: shop}]";
         assert_eq!(location("/1.0/instances/b?project=shop"), Some("node3".into()));
     });
 }
+
+#[test]
+fn an_instance_that_gives_up_a_volume_keeps_running_while_that_is_renamed_or_moved() {
+    crate::book::with_cluster(2, "fake", |lab| {
+        let site = |volume: &str, disk: &str| {
+            format!(
+                "storage_pools: [{{name: data, driver: dir}}, {{name: fast, driver: dir}}]\nstorage_volumes: [{volume}]\n\
+                 instances: [{{name: a, members: {{node1: {{}}}}, devices: {{root: {{type: disk, path: /, pool: data}}, {disk}}}}}]"
+            )
+        };
+        // Without a declared state, nothing would start it again.
+        apply(lab, &site("", ""), &[]);
+        lab.sh(0, "seedbed start a", &[]);
+        for (name, pool, member) in [("x", "data", "node1"), ("y", "fast", "node1"), ("z", "data", "node2")] {
+            let disk = "d: {type: disk, pool: data, source: v, path: /srv}";
+            lab.write("node1/fake-slow.json", "{}");
+            apply(lab, &site("{name: v, pool: data, members: {node1: {}}}", disk), &[]);
+            lab.write("node1/fake-slow.json", r#"{"containers.plug a": 1500}"#);
+            let moved =
+                format!("{{name: {name}, pool: {pool}, members: {{{member}: {{}}}}, renamed_from: data/v@node1}}");
+            let said = submit(lab, (0, "apply"), &site(&moved, ""), &["with its files"]);
+            assert!(!said.contains("restart"), "{said}");
+            assert_eq!(lab.nodes[0].get("/1.0/instances/a/state").expect("a state")["status"], "Running", "{name}");
+        }
+    });
+}
