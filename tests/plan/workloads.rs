@@ -3,6 +3,7 @@
 mod hazards;
 mod interfaces;
 mod reach;
+mod rename_hints;
 mod start_order;
 mod strict_pruning;
 mod successions;
@@ -143,7 +144,11 @@ fn waves_go_over_instances_and_what_a_person_asks_of_one_waits_for_none() {
 }
 
 fn with_source() -> (World, SyncPolicy) {
-    let mut world = World::with_members(1);
+    with_source_on(1)
+}
+
+fn with_source_on(members: u64) -> (World, SyncPolicy) {
+    let mut world = World::with_members(members);
     world.put(&Key::new("source", "site"), PlacementPolicy::Record, json!({"path": "/srv", "config": {}}));
     (world, SyncPolicy { source: Some("site".to_owned()), prune: Some(10), ..SyncPolicy::default() })
 }

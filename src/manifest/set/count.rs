@@ -48,7 +48,9 @@ fn take_count(spec: &mut Spec) -> Result<usize, Box<Problem>> {
         return Ok(count);
     }
     if !spec.text(RENAMED_FROM).is_empty() {
-        return Err(invalid(&[RENAMED_FROM], format!("{count} instances cannot have one earlier name")));
+        let problem = invalid(&[RENAMED_FROM], format!("{count} instances cannot have one earlier name"));
+        let help = "to rename them, declare them singly for one apply, each with its own `renamed_from`";
+        return Err(Box::new(problem.helping(help)));
     }
     for (name, device) in spec.0.get("devices").and_then(Value::as_object).into_iter().flatten() {
         if let Some(key) =

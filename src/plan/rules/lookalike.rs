@@ -10,6 +10,7 @@ use crate::succession::earlier_name;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::{DataId, holds_data};
 use seedbed_kinds::directives::{PRUNE, REBUILD, RENAMED_FROM, RESTART, SECRETS, prunes_strictly};
+use seedbed_kinds::instance::service::order::{numbered, unnumbered};
 use seedbed_kinds::{self as kinds, Kind};
 use seedbed_model::{Change, ClusterState, Code, Finding, Key, Object, Put, Severity, Spec};
 
@@ -37,10 +38,12 @@ pub fn check<'a>(
         };
         let is_strict = old.management.may_delete && prunes_strictly(old.applied.as_ref());
         let any_new = || {
-            created(changes).chain(with_own_data(changes, returning)).find(|it| is_strict && it.kind == old.key.kind)
+            let counts = |it: &&Key| is_strict && it.kind == old.key.kind;
+            closest(&old.key, created(changes).filter(counts))
+                .or_else(|| with_own_data(changes, returning).find(counts))
         };
-        let new = changes.iter().find(is_successor).map(|(it, _)| &it.key).or_else(any_new)?;
-        let refusal = refusal(kind, (old, is_strict), (new, created(changes).any(|it| it == new)));
+        let new = closest(&old.key, changes.iter().filter(is_successor).map(|(it, _)| &it.key)).or_else(any_new)?;
+        let refusal = refusal(kind, (old, is_strict), (new, created(changes).any(|it| it == new)), wanted);
         Some(Finding { place: wanted.get(new).map(|it| it.at.clone()), ..refusal })
     };
     undeclared.filter_map(finding).collect()
@@ -60,14 +63,36 @@ pub fn notes<'a>(
                 && new.name != key.name
                 && wanted.get(*new).is_some_and(|it| !it.spec.0.contains_key(RENAMED_FROM))
         };
-        let (new, remedy) = match created(changes).find(may_follow) {
-            Some(new) => (new, format!("if this is a rename, add: renamed_from: {}", earlier_name(key))),
+        let (new, remedy) = match closest(key, created(changes).filter(may_follow)) {
+            Some(new) => (new, format!("if this is a rename, {}", rename_hint(key, new, wanted))),
             None => (with_own_data(changes, returning).find(may_follow)?, "it has data of its own".to_owned()),
         };
         let text = format!("{new} does not get the data of {key}, which is pruned; {remedy}");
         Some(Finding { place: wanted.get(new).map(|it| it.at.clone()), ..Code::LikelyRename.warning(text) })
     };
     pruned.filter(|old| holds_data(old)).filter_map(note).collect()
+}
+
+/// The first of the `new` objects with the member and the number of `old`, or else the first of all.
+fn closest<'a>(old: &Key, new: impl Iterator<Item = &'a Key>) -> Option<&'a Key> {
+    let number = |key: &Key| key.name.rsplit_once('-').and_then(|(_, number)| number.parse::<usize>().ok());
+    let mut new = new.peekable();
+    let first = new.peek().copied();
+    new.find(|it| it.location == old.location && number(it) == number(old)).or(first)
+}
+
+/// How to give `new` the data of `old`. One declaration may stand for several objects, which all get its `renamed_from`.
+fn rename_hint(old: &Key, new: &Key, wanted: &WantedObjects<'_>) -> String {
+    let place = |number: usize| wanted.get(&numbered(&unnumbered(new), number)).map(|it| &it.at);
+    let own_place = wanted.get(new).map(|it| &it.at);
+    let is_namesake = |it: &Key| it.name == new.name && it != new && it.unlocated() == new.unlocated();
+    if place(1) == own_place && place(2) == own_place {
+        format!("declare the instances of the `count` singly for one apply, {new} with: renamed_from: {}", old.name)
+    } else if new.location.is_some() && wanted.keys().any(is_namesake) {
+        format!("declare {} with: renamed_from: {}", new.unlocated(), earlier_name(&old.unlocated()))
+    } else {
+        format!("declare {new} with: renamed_from: {}", earlier_name(old))
+    }
 }
 
 /// The objects that begin empty.
@@ -125,7 +150,12 @@ fn resembles(old: &Object, new: &Put) -> bool {
         || is_same_project && old.applied.as_ref().zip(new.applied.as_ref()).is_some_and(|(old, new)| same(old, new))
 }
 
-fn refusal(kind: &dyn Kind, (old, is_strict): (&Object, bool), (new, is_empty): (&Key, bool)) -> Finding {
+fn refusal(
+    kind: &dyn Kind,
+    (old, is_strict): (&Object, bool),
+    (new, is_empty): (&Key, bool),
+    wanted: &WantedObjects<'_>,
+) -> Finding {
     let key = &old.key;
     let (text, give_up) = match is_strict {
         true => (
@@ -141,7 +171,7 @@ fn refusal(kind: &dyn Kind, (old, is_strict): (&Object, bool), (new, is_empty): 
     };
     let keep = match key.project == new.project {
         _ if !is_empty => format!("to keep the data, declare {key} again: {new} has data of its own"),
-        true => format!("to keep the data, declare {new} with: renamed_from: {}", earlier_name(key)),
+        true => format!("to keep the data, {}", rename_hint(key, new, wanted)),
         false => format!("to keep the data, export the {} and import it into the other project", kind.words().spoken),
     };
     Code::LikelyRename.error(text).helping(keep).helping(give_up)
