@@ -133,7 +133,7 @@ impl<'a> Successions<'a> {
                 let Some(now) = assumed.get(key) else { continue };
                 completed.at_once.insert(key.clone());
                 let is_interrupted = users::is_interrupted(it, user, self.state)
-                    && after.as_ref().is_none_or(|after| users::keeps(it, key, after));
+                    && after.as_ref().is_none_or(|after| users::keeps(it, key, after) || self.delays(key, after));
                 if (is_interrupted || now.references != user.references)
                     && let Some((planned, put)) = PlannedChange::update_in(changes, now)
                 {
@@ -154,6 +154,12 @@ impl<'a> Successions<'a> {
             [&self.all, &cancelled].into_iter().flat_map(|all| users::left_behind(all, assumed, changes, removed)),
         );
         if errors.is_empty() { Ok(completed) } else { Err(errors) }
+    }
+
+    /// Whether an instance changes only after one of these renames or moves.
+    fn delays(&self, instance: &Key, after: &ClusterState) -> bool {
+        let awaited = after.get(instance).map(|it| detaching::awaited_volumes(it, after)).unwrap_or_default();
+        self.all.iter().any(|it| awaited.contains(&it.new))
     }
 }
 

@@ -161,6 +161,32 @@ fn an_instance_that_gives_up_a_volume_is_not_restarted_for_its_rename() {
 }
 
 #[test]
+fn an_instance_that_gives_up_a_volume_is_restarted_if_it_waits_for_a_renamed_one() {
+    with_simulated(|lab| {
+        let disk = |volume: &str| format!("{{d: {{type: disk, pool: data, source: {volume}, path: /srv}}}}");
+        let site = |volumes: &str, profile: &str, a: &str, b: &str| {
+            format!(
+                "storage_volumes: [{volumes}]\nprofiles: [{{name: p, devices: {profile}}}]\n\
+                 instances: [{{name: a, profiles: [default, p], devices: {a}}}, {{name: b, profiles: [default, p], devices: {b}}}]"
+            )
+        };
+        let first = site("{name: m, pool: data}, {name: n, pool: data}", "{}", &disk("m"), &disk("n"));
+        let swapped = "{name: m2, pool: data, renamed_from: m}, {name: n2, pool: data, renamed_from: n}";
+        let shared = "{name: m2, pool: data}, {name: n2, pool: data}";
+        let renamed = "{name: m3, pool: data, renamed_from: m2}, {name: n2, pool: data}";
+        apply(lab, &first, &[]);
+        lab.sh(0, "seedbed start a b", &[]);
+        submit(lab, (0, "apply"), &site(swapped, "{}", &disk("n2"), &disk("m2")), &["2 restarted"]);
+        apply(lab, &site(shared, &disk("m2"), "{}", "{}"), &[]);
+        submit(lab, (0, "apply"), &site(renamed, &disk("m3"), "{d: {type: none}}", "{}"), &["2 restarted"]);
+        for name in ["a", "b"] {
+            assert_eq!(lab.nodes[0].get(&format!("/1.0/instances/{name}/state")).expect(name)["status"], "Running");
+        }
+        assert!(!lab.nodes[0].log().contains("has not detached"));
+    });
+}
+
+#[test]
 fn placement_follows_the_profiles_and_groups_of_the_same_apply() {
     with_three(|lab| {
         lab.sh(0, "chmod 711 .", &[]);
