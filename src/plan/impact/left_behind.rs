@@ -12,6 +12,7 @@ use crate::rules::effective::{self, is_instance};
 use crate::rules::references::{add_object, snapshot_references, snapshots_naming};
 use seedbed_kinds::instance::{Instance, expanded};
 use seedbed_kinds::network_forward::{NetworkForward, NetworkForwardSpec};
+use seedbed_kinds::project::Project;
 use seedbed_kinds::replication::followed_instance;
 use seedbed_kinds::{Resource as _, custom_volume};
 use seedbed_model::{ClusterState, Code, Config, Finding, Key, MemberName, Object, PartialState, ReadSet};
@@ -67,6 +68,17 @@ pub fn left_by_move(keys: &[Key], from: &MemberName, state: &ClusterState) -> Ve
         [forwards(key, (from, to), state, |_| true), snapshots_without_volume(key, (from, to), state)].concat()
     };
     moved.filter(|(_, to)| *to != from).flat_map(left).collect()
+}
+
+/// The read set of [`left_by_volume_move`].
+pub fn of_left_by_volume_move() -> ReadSet {
+    ReadSet { kinds: [Instance::KIND.into(), Project::KIND.into()].into(), ..ReadSet::default() }
+}
+
+/// The warnings for a volume that a request has moved from `old` to `new`. Unlike a manifest, it changes no snapshot.
+pub fn left_by_volume_move(old: &Key, new: &Key, state: &ClusterState) -> Vec<String> {
+    let named = format!("{old}, which has moved to {new}");
+    snapshots_naming(old, state).iter().map(|(user, names)| disk_only(&user.key, names, &named)).collect()
 }
 
 /// A warning for each volume that the snapshots of a moved instance name, and that its new member lacks.

@@ -15,8 +15,8 @@ use tokio::time::{Instant, sleep};
 use super::copy::NewCopy;
 use super::place::{self, member_of};
 use super::progress::follow_existing;
-use super::rename;
 use super::view::View;
+use super::{rename, warnings};
 
 use seedbed_api::{ApiError, InstancePost, InstancesPost};
 use seedbed_kinds::backups::FROM_BACKUP;
@@ -116,11 +116,23 @@ impl Replacement {
     }
 
     /// Waits until the copy has taken the place of the instance. After a failure it deletes the copy, if the instance stays.
+    /// Returns the warnings.
     ///
     /// # Errors
     /// The failure, with what is left.
-    pub async fn finish(&self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
-        let Err(error) = self.wait(server, handle).await else { return Ok(()) };
+    pub async fn finish(
+        &self,
+        server: &ServerCore,
+        caller: &Caller,
+        handle: &OperationHandle,
+    ) -> Result<Vec<String>, ApiError> {
+        let Err(error) = self.wait(server, handle).await else {
+            let copy = self.both(server).ok().and_then(|[_, copy]| copy);
+            return Ok(copy
+                .iter()
+                .flat_map(|it| warnings::of_move(server, caller, &it.key, member_of(&self.old)))
+                .collect());
+        };
         let left = match self.both(server)? {
             [Some(original), _] if original.phase != Phase::Deleting => {
                 match self.discard(server, caller, &original.key).await {

@@ -2,19 +2,18 @@
 
 use crate::instances::place::member_of;
 use crate::instances::progress::follow_existing;
-use crate::instances::rename;
+use crate::instances::{rename, warnings};
 use crate::state::Workloads;
 use seedbed_api::{ApiError, paths};
 use seedbed_model::{Command, Generation, Key, MemberName, Object, PartialState, PlacementPhase};
 use seedbed_plan::kept::exchanged_disks;
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::access::caller::Caller;
-use seedbed_service::access::scope::AccessScope;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::operations::handle::OperationHandle;
 use seedbed_service::peers::forward::until_offline;
-use seedbed_service::plans::moves::{left_by_move, stored_backups};
+use seedbed_service::plans::moves::stored_backups;
 use seedbed_service::server::ServerCore;
 
 /// A move that is committed.
@@ -72,7 +71,9 @@ impl Move {
         handle: &OperationHandle,
     ) -> Result<Vec<String>, ApiError> {
         let Err(error) = self.wait(server, handle).await else {
-            let warnings = [self.exchanged.clone(), self.warnings(server, caller)].concat();
+            let warnings =
+                [self.exchanged.clone(), warnings::of_move(server, caller, &self.instance, self.from.as_ref())]
+                    .concat();
             return self.rename(server, caller, handle).await.map(|()| warnings);
         };
         let Some(from) = self.from.as_ref().filter(|_| error.status != 404) else { return Err(error) };
@@ -84,12 +85,6 @@ impl Move {
             false => "its members continue automatically: see seedbed status".to_owned(),
         };
         Err(ApiError { message: format!("{}; {left}", error.message), ..error })
-    }
-
-    /// Forwards belong to the default project, which a restricted caller may not see.
-    fn warnings(&self, server: &ServerCore, caller: &Caller) -> Vec<String> {
-        let from = self.from.as_ref().filter(|_| matches!(caller.scope(), AccessScope::Everything));
-        from.map(|from| left_by_move(server, std::slice::from_ref(&self.instance), from)).unwrap_or_default()
     }
 
     async fn rename(&self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {

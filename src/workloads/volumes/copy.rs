@@ -12,8 +12,9 @@ use seedbed_api::{ApiError, StorageVolumeSource, StorageVolumesPost};
 use seedbed_kinds::snapshots::WithSnapshots;
 use seedbed_model::{Key, MemberName, Object, PartialState, Spec};
 use seedbed_plan::lxd::{self, ApiRequest, CopiedPart};
-use seedbed_plan::read_set;
+use seedbed_plan::{left_by_volume_move, of_left_by_volume_move, read_set};
 use seedbed_service::access::caller::Caller;
+use seedbed_service::access::scope::AccessScope;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::records::{self, typed};
@@ -114,7 +115,10 @@ pub async fn relocate(
     }
     change::wait_until_gone(server, &(of.key.clone(), Some(of.uid))).await?;
     change::wait_until_done(server, &key, None).await?;
-    Ok(Vec::from_iter(stranded))
+    // The instances may be in projects that a restricted caller may not see.
+    let state =
+        store.part(&|_| of_left_by_volume_move()).ok().filter(|_| matches!(caller.scope(), AccessScope::Everything));
+    Ok(stranded.into_iter().chain(state.iter().flat_map(|it| left_by_volume_move(&of.key, &key, it))).collect())
 }
 
 /// The free place of a copy, which is on the member of the original unless the request names one.

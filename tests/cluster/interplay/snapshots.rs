@@ -127,5 +127,10 @@ fn a_move_that_separates_a_snapshot_from_its_volume_gets_a_warning() {
         lab.sh(0, "seedbed move a --target node2", &[warning]);
         lab.sh(0, "! seedbed restore a s1 && seedbed restore a s1 --disk-only", &[]);
         assert!(!lab.sh(0, "seedbed move a --target node1 && seedbed restore a s1", &[]).contains("warning"));
+
+        lab.sh(0, "seedbed config device remove a d && seedbed storage create fast dir", &[]);
+        lab.sh(0, "seedbed move a --target node2 --storage fast", &[warning]);
+        assert!(!lab.sh(0, "seedbed move a --target node1 --storage data", &[]).contains("warning"));
+        lab.sh(0, "seedbed storage volume move data/v fast/v", &[warning, "which has moved to"]);
     });
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::{Path, State};
-use serde_json::Map;
 
 use super::InstanceRequest;
 use crate::instances::replace::Replacement;
@@ -59,7 +58,7 @@ pub async fn migrate(
 /// The operation that ends when a copy has taken the place of an instance.
 pub fn replacing(server: &Arc<ServerCore>, caller: Caller, description: &'static str, begun: Replacement) -> ApiResult {
     let (subject, here) = (subject(server, description, &begun.old.key), Arc::clone(server));
-    let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(|()| Map::new());
+    let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(with_warnings);
     ApiResponse::operation(&server.operations.start(subject, finish))
 }
 
