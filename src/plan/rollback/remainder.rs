@@ -31,6 +31,9 @@ pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterSt
     let recreated = with_action(Action::Create).filter_map(|key| past.object(key)?).filter(|was| holds_data(was));
     let empty = recreated.map(|was| {
         let mut why = "it was deleted with its data, and is created again without it".to_owned();
+        if hosts == HostedBy::Lxd {
+            why += "; if it was only renamed or moved by hand, the data stays there";
+        }
         if past.paths.iter().any(|(id, _)| DataId::of(was).as_ref() == Some(id)) {
             why += "; what its files have replaced on volumes is not restored";
         }
