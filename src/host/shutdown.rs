@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use tokio::time::{Instant, sleep};
 
-use super::{ContainerStep, DesiredContainer, Host, HostError, Power, VolumeId};
+use super::{ContainerStep, DesiredContainer, Host, HostError, Power, VolumeId, VolumeKind};
 use crate::{MemberServices, Prerequisites};
 use seedbed_model::ReasonCode;
 
@@ -25,11 +25,33 @@ pub async fn shut_down(host: &Host, container: &DesiredContainer) -> Result<(), 
 }
 
 /// Shuts down every container that runs with a volume. One that is about to detach the volume does that, and keeps running.
-pub async fn shut_down_users(
-    MemberServices { host, cluster }: &MemberServices,
-    volume: &VolumeId,
-) -> Result<(), HostError> {
-    await_detached(cluster.prerequisites.as_ref(), volume).await?;
+pub async fn shut_down_users(member: &MemberServices, volume: &VolumeId) -> Result<(), HostError> {
+    await_detached(member.cluster.prerequisites.as_ref(), volume).await?;
+    shut_down_all(member, volume).await
+}
+
+/// The same for a volume that is copied and then deleted. It fails while a container that keeps running can write to the volume.
+pub async fn shut_down_for_move(member: &MemberServices, volume: &VolumeId) -> Result<(), HostError> {
+    await_detached(member.cluster.prerequisites.as_ref(), volume).await?;
+    // The first check spares the users a needless stop. The second finds one that has detached the volume in between.
+    refuse_lingering_user(&member.host, volume).await?;
+    shut_down_all(member, volume).await?;
+    refuse_lingering_user(&member.host, volume).await
+}
+
+/// Refuses the move of a custom volume that a container can write to, although its disk was removed.
+pub async fn refuse_lingering_user(host: &Host, volume: &VolumeId) -> Result<(), HostError> {
+    if volume.kind != VolumeKind::Custom {
+        return Ok(());
+    }
+    let Some(user) = host.containers.lingering_user(volume).await? else { return Ok(()) };
+    let cause =
+        format!("a program in the container `{user}` still has files of the volume open, and its writes would be lost");
+    Err(HostError::permanent(format!("move the volume `{volume}`"), ReasonCode::VolumeInUse, cause)
+        .hinting("end that program, or restart the container"))
+}
+
+async fn shut_down_all(MemberServices { host, cluster }: &MemberServices, volume: &VolumeId) -> Result<(), HostError> {
     let names = host.containers.users_of(volume);
     let _until_they_have_stopped = cluster.probes.drain(&names).await;
     names.iter().for_each(|name| cluster.probes.forget(name));

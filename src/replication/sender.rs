@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use seedbed_api::ApiError;
 use seedbed_host::replication::{IncrementFormat, PieceReceiver};
-use seedbed_host::{ByteStream, shut_down_users, task};
+use seedbed_host::{ByteStream, refuse_lingering_user, shut_down_for_move, task};
+use seedbed_kinds::custom_volume;
 use seedbed_kinds::replication::{ReplicatedPart, Replication};
+use seedbed_kinds::standby::part_of_volume;
 use seedbed_service::machine::failed;
 use seedbed_service::peers::volumes::is_leaving;
-use seedbed_service::{Replica, store_failed};
+use seedbed_service::{Replica, ServerCore, store_failed};
 
 use crate::fetch::IncrementRequest;
 use crate::records::ALL_KINDS;
@@ -31,11 +33,25 @@ fn with_two_receivers(replica: &Replica, request: &IncrementRequest) -> Result<O
     Ok(instance.is_some_and(|it| it.is_moving() && records::member_of(&it) != Some(&record.standby)).then_some(record))
 }
 
+/// Refuses an early pass of a move whose last pass would be refused. Each attempt would otherwise leave more pieces.
+async fn refuse_blocked_move(server: &ServerCore, request: &IncrementRequest) -> Result<(), ApiError> {
+    for object in server.replica.store().list(custom_volume::KIND).map_err(store_failed)? {
+        let is_wanted = |part: &ReplicatedPart| request.volumes.iter().any(|it| it.volume == part.volume);
+        if let Some(part) = part_of_volume(&object).filter(is_wanted)
+            && is_leaving(&server.replica, &object)?
+        {
+            refuse_lingering_user(&server.host, &part.volume.id).await.map_err(failed)?;
+        }
+    }
+    Ok(())
+}
+
 /// Answers a request. It runs in a task of its own, so that a receiver that goes away leaves no container frozen.
 pub async fn answer(service: &Arc<ReplicationService>, mut request: IncrementRequest) -> Result<ByteStream, ApiError> {
     let (server, host) = (&service.server, service.server.host.clone());
     if request.container.is_none() {
         server.replica.store().read_index().await.map_err(store_failed)?;
+        refuse_blocked_move(server, &request).await?;
     }
     let moving = with_two_receivers(&server.replica, &request)?;
     let receiver = match (&request.container, &moving) {
@@ -62,7 +78,7 @@ pub async fn answer(service: &Arc<ReplicationService>, mut request: IncrementReq
         let IncrementRequest { volumes, container, leaving } = &request;
         let leaving = || volumes.iter().filter(|_| leaving.is_some()).map(|it| &it.volume.id);
         for volume in leaving() {
-            shut_down_users(&service.server.services(), volume).await.map_err(failed)?;
+            shut_down_for_move(&service.server.services(), volume).await.map_err(failed)?;
         }
         // The standby and the next member then have the same piece, as the base of their first round.
         if let Some(record) =

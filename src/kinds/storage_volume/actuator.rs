@@ -12,7 +12,7 @@ use crate::snapshots;
 use crate::tables::value::read_size;
 use seedbed_host::{
     DesiredVolume, Host, HostError, MemberServices, ObservedVolume, RejectedSetting, StepContext, VolumeId,
-    VolumeMedium, VolumeSource, VolumeStep, no_quota, shut_down_users,
+    VolumeMedium, VolumeSource, VolumeStep, no_quota, shut_down_for_move, shut_down_users,
 };
 use seedbed_model::{ReasonCode, Spec};
 
@@ -111,6 +111,7 @@ impl Actuator<MemberServices> for VolumeActuator {
             StepOn::Local(volume, step) => disposal::act(member, &local.key, volume, step, context).await,
             StepOn::Fill(volume, source) => source.fill(member, &local.key, volume, context).await,
             StepOn::Release(volume) => disposal::release(member, &local.key, local.uid, volume).await,
+            StepOn::ShutDownUsers(volume) if is_moved(&local.spec) => shut_down_for_move(member, volume).await,
             StepOn::ShutDownUsers(volume) => shut_down_users(member, volume).await,
         }
     }
@@ -145,8 +146,11 @@ fn sources(spec: &StorageVolumeSpec) -> SourceFields<'_> {
 
 /// Whether the volume that its files come from is renamed or moved. What is written to that one afterwards would be lost.
 fn takes_its_place(spec: &StorageVolumeSpec) -> bool {
-    matches!(spec.origin, Some(VolumeOrigin::Renamed { .. }))
-        || matches!(spec.follow_up, Some(FollowUp::Replaces { .. }))
+    matches!(spec.origin, Some(VolumeOrigin::Renamed { .. })) || is_moved(spec)
+}
+
+fn is_moved(spec: &StorageVolumeSpec) -> bool {
+    matches!(spec.follow_up, Some(FollowUp::Replaces { .. }))
 }
 
 /// The volume that the files come from. A later volume may have its name by now, and is never taken for it.

@@ -336,6 +336,14 @@ impl Containers for LinuxContainers {
         record::users_of(&self.state, volume).collect()
     }
 
+    fn lingering_user<'a>(&'a self, volume: &'a seedbed_host::VolumeId) -> HostFuture<'a, Option<String>> {
+        let (state, volume) = (self.state.clone(), volume.clone());
+        Box::pin(async move {
+            let found = tokio::task::spawn_blocking(move || devices::lingering_user(&state, &volume)).await;
+            found.map_err(|cause| HostError::transient("look for open files", ReasonCode::Panicked, cause))?
+        })
+    }
+
     fn has_taken(&self, interface: &str) -> bool {
         let mut attached = record::all(&self.state).unwrap_or_default().into_iter().flat_map(|it| it.interfaces());
         attached.any(|(_, it)| it.lent.is_some_and(|lent| lent.name == interface))

@@ -6,13 +6,12 @@ use std::path::Path;
 
 use rustix::fs::{Gid, Mode, Uid, XattrFlags, lgetxattr, lgetxattr_query, lsetxattr};
 
-use super::place::{VolumePaths, files};
+use super::place::{VolumePaths, files, must_exist};
 use crate::background::{TaskContext, in_background};
 use crate::bind_mount::BindMount;
 use crate::storage::mark::{Mark, Owners};
 use crate::{Doing, namespaces};
 use seedbed_host::{HostError, IdRange, StepContext, VolumeId};
-use seedbed_model::ReasonCode;
 
 /// The attribute with the rights of a program.
 pub const CAPABILITY: &str = "security.capability";
@@ -22,13 +21,7 @@ pub const CAPABILITY: &str = "security.capability";
 pub async fn give(state: &Path, id: &VolumeId, ids: IdRange, known: Option<bool>) -> Result<bool, HostError> {
     let place = VolumePaths::of(state, id)?;
     let (volume, files) = (place.volume(), place.volume().join(files(id.kind)));
-    if !files.is_dir() {
-        return Err(HostError::transient(
-            format!("use the volume `{id}`"),
-            ReasonCode::VolumeMissing,
-            "it is not there (yet)",
-        ));
-    }
+    must_exist(state, id)?;
     let give = move |task: &TaskContext| {
         let can_translate = known.unwrap_or_else(|| can_translate(&files));
         let wanted = if can_translate || ids == IdRange::MACHINE { Owners::Inside } else { Owners::Machine(ids) };

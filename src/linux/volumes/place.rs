@@ -50,6 +50,14 @@ pub fn files_of(state: &Path, id: &VolumeId) -> Result<PathBuf, HostError> {
     Ok(VolumePaths::of(state, id)?.volume().join(files(id.kind)))
 }
 
+/// Fails unless the files of a volume are there.
+pub fn must_exist(state: &Path, id: &VolumeId) -> Result<(), HostError> {
+    if files_of(state, id)?.is_dir() {
+        return Ok(());
+    }
+    Err(HostError::transient(format!("use the volume `{id}`"), ReasonCode::VolumeMissing, "it is not there (yet)"))
+}
+
 /// The directory of a volume's files within its own.
 pub fn files(kind: VolumeKind) -> &'static str {
     match kind {

@@ -2,7 +2,7 @@
 
 use seedbed_api::ApiError;
 use seedbed_host::transfer::{RemoteVolume, send_volume};
-use seedbed_host::{ByteStream, VolumeKind, shut_down_users, task};
+use seedbed_host::{ByteStream, VolumeKind, shut_down_for_move, task};
 use seedbed_service::ServerCore;
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::failed;
@@ -22,7 +22,7 @@ pub async fn send(server: &ServerCore, volume: &RemoteVolume) -> Result<ByteStre
     if is_leaving(&server.replica, &object)? {
         let (member, volume) = (server.services(), own.id.clone());
         // In a task of its own, because a shutdown may take longer than the other member waits.
-        let stopped = task::spawn(async move { shut_down_users(&member, &volume).await }).await;
+        let stopped = task::spawn(async move { shut_down_for_move(&member, &volume).await }).await;
         stopped.map_err(|cause| ApiError::failed(cause.to_string()))?.map_err(failed)?;
     }
     let may_run = own.id.kind == VolumeKind::Container && !object.is_moving();

@@ -1,5 +1,6 @@
 //! Mounts disks in a starting or running container, and unmounts them.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use crate::bind_mount::BindMount;
@@ -8,8 +9,8 @@ use crate::containers::config::inner_path;
 use crate::containers::inside::Inside;
 use crate::containers::record::Folder;
 use crate::process::Process;
-use crate::{Doing, io_failure, namespaces};
-use seedbed_host::{DesiredContainer, Disk, HostError, IdRange};
+use crate::{Doing, io_failure, namespaces, volumes};
+use seedbed_host::{DesiredContainer, Device, Disk, DiskSource, HostError, IdRange};
 use seedbed_model::ReasonCode;
 
 /// What a disk device shows.
@@ -114,6 +115,28 @@ impl PreparedDisk<'_> {
 }
 
 impl LinuxContainers {
+    /// The wanted devices, but with the present disk wherever the volume that replaces it is missing, and the error for that.
+    /// Programs would otherwise write into the bare mount point, and the volume would hide those files later.
+    pub(super) async fn with_available_volumes(
+        &self,
+        have: &BTreeMap<String, Device>,
+        want: &BTreeMap<String, Device>,
+    ) -> (BTreeMap<String, Device>, Result<(), HostError>) {
+        let (mut devices, mut staying, mut outcome) = (want.clone(), Vec::new(), Ok(()));
+        for (name, new) in want {
+            let Device::Disk(Disk { source: DiskSource::Volume(id), required: true, .. }) = new else { continue };
+            let is_replaced = |(_, old): &(&String, &Device)| *old != new && old.mount_point() == new.mount_point();
+            let Some((old_name, old)) = have.iter().find(is_replaced) else { continue };
+            if let Err(error) = self.drivers.open(id).await.and_then(|()| volumes::must_exist(&self.state, id)) {
+                devices.remove(name);
+                staying.push((old_name.clone(), old.clone()));
+                outcome = outcome.and(Err(error));
+            }
+        }
+        devices.extend(staying);
+        (devices, outcome)
+    }
+
     /// Checks a disk and gives its volume to the container; `None` for one that is missing and not required.
     pub(in crate::containers) async fn prepare_disk<'a>(
         &self,

@@ -10,6 +10,7 @@ mod filter;
 mod nat;
 mod nic;
 mod node;
+mod open_files;
 mod proxy;
 mod routed;
 
@@ -22,6 +23,7 @@ use seedbed_model::ReasonCode;
 
 pub use disk::{MountSource, PreparedDisk};
 pub use node::{device_rules, wanted_nodes};
+pub use open_files::lingering_user;
 
 impl LinuxContainers {
     /// Whether a running container has the devices that are asked for, and nothing is left of those of one that has ended.
@@ -67,12 +69,12 @@ impl LinuxContainers {
         let Some(started) = folder.started() else { return Ok(()) };
         self.set_filters(folder, &folder.settings().unwrap_or_default().filters).await?;
         let broken = self.broken(folder, &started).await;
-        let DeviceChanges { detach, attach } = DeviceChanges::between(&started.devices, &desired.devices, &broken);
+        let (wanted, mut outcome) = self.with_available_volumes(&started.devices, &desired.devices).await;
+        let DeviceChanges { detach, attach } = DeviceChanges::between(&started.devices, &wanted, &broken);
         self.detach_interfaces(folder, Some(running.init)).await?;
         for (name, device) in detach {
             self.detach(folder, name, device, Some(running)).await?;
         }
-        let mut outcome = Ok(());
         for nic in started.nics() {
             outcome = outcome.and(nic::reconnect(&self.kernel, nic).await);
         }

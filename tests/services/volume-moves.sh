@@ -1,0 +1,92 @@
+#!/usr/bin/env bash
+# No write of a running program is lost when its volume is moved or replaced.
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
+app=law941-app
+
+# manifest VOLUMES [DISK]: the instance, with that volume at /srv.
+manifest() {
+    cat >site.yaml <<END
+storage_volumes: [$1]
+instances:
+- {name: $app, image: box, state: running, members: {node1: {}}, devices: {${2:+data: {type: disk, path: /srv, $2\}}}}
+END
+}
+
+deploy() {
+    manifest "$@"
+    expect 0 '' seedbed apply site.yaml --timeout "${PATIENCE}s"
+}
+
+# start_writer PREPARATION WRITE: a program that writes once more when /end appears.
+start_writer() {
+    inside $app "busybox rm -f /end /begun
+        ($1; : >/begun; until [ -e /end ]; do sleep 0.2; done; $2) >/dev/null 2>&1 </dev/null &"
+    eventually begun inside $app 'echo /begu*'
+}
+
+end_writer() { inside $app ': >/end'; }
+
+attempts() { grep -c 'default_c.*in one piece\|in one piece.*default_c' node2.log || true; }
+has_tried() { [ "$(attempts)" -ge "$1" ]; }
+
+# Only an attempt that began before the disk was removed leaves pieces.
+leaves_no_more_pieces() {
+    local pieces=(disks/node1/one/custom/.default_c.replica/*) later
+    within "$PATIENCE" has_tried $(($(attempts) + 3))
+    later=(disks/node1/one/custom/.default_c.replica/*)
+    [ ${#later[@]} -le ${#pieces[@]} ] || fail "the attempts have left more pieces: ${later[*]}"
+}
+
+# move_while_open NAME POOL MEMBER PREPARATION WRITE [CHECK]
+move_while_open() {
+    deploy "{name: $1, pool: one, members: {node1: {}}}" "pool: one, source: $1"
+    start_writer "$4" "$5"
+    manifest "{name: $1, pool: $2, members: {$3: {}}}"
+    seedbed apply site.yaml --timeout 1s >/dev/null 2>&1 && fail "the apply has converged"
+    eventually "container .$app. still has files of the volume open" seedbed status
+    [ -z "${6:-}" ] || "$6"
+    end_writer
+    eventually '^last$' cat "disks/$3/$2/custom/default_$1/files/log"
+    settle "$PATIENCE" 2>/dev/null
+}
+
+expect 0 '' cluster node1 node2
+
+section "a file is open for writing"
+move_while_open a three node1 'exec 3>/srv/log' 'echo last >&3'
+move_while_open b two node2 'exec 3>/srv/log' 'echo last >&3'
+
+section "the working directory is in the volume"
+move_while_open c one node2 'cd /srv' 'echo last >log' leaves_no_more_pieces
+same "$(inside $app 'busybox wc -l </boots')" 1
+
+section "neither a reader nor a rename waits"
+deploy '{name: d, pool: one, members: {node1: {}}}' 'pool: one, source: d'
+start_writer ': >/srv/log; exec 3</srv/log' :
+deploy '{name: d, pool: three, members: {node1: {}}}'
+deploy '{name: d, pool: three, members: {node1: {}}}' 'pool: three, source: d'
+start_writer 'exec 3>/srv/log' 'echo last >&3'
+deploy '{name: e, pool: three, members: {node1: {}}, renamed_from: d}'
+end_writer
+eventually '^last$' cat disks/node1/three/custom/default_e/files/log
+
+section "a move by hand is refused"
+deploy '' 'pool: three, source: e'
+start_writer 'exec 3>/srv/log' :
+deploy ''
+expect 1 'still has files of the volume open' seedbed storage volume move three/e two/e
+end_writer
+
+section "a disk stays until the volume that replaces it is there"
+deploy '{name: f, pool: two, members: {node1: {}}}' 'pool: three, source: e'
+mv disks/node1/two/custom/default_f/files disks/node1/two/aside
+manifest '' 'pool: two, source: f'
+seedbed apply site.yaml --timeout 1s >/dev/null 2>&1 && fail "the apply has converged"
+eventually 'it is not there' seedbed status
+inside $app 'echo kept >/srv/meanwhile'
+same "$(cat disks/node1/three/custom/default_e/files/meanwhile)" kept
+mv disks/node1/two/aside disks/node1/two/custom/default_f/files
+settle "$PATIENCE" 2>/dev/null
+expect 1 '' inside $app 'test -e /srv/meanwhile'
+echo "passed in $SECONDS s"
