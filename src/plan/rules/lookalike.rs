@@ -1,17 +1,19 @@
 //! Refuses a removal and a creation that look like a rename or a move. The new object would be empty, and the data would be
 //! deleted with the old one, or be written by both.
 
+use std::collections::BTreeSet;
+
 use crate::change::{Action, PlannedChange};
 use crate::context::WantedObjects;
 use crate::diff::fields::OWNER;
 use crate::diff::merge::{APPLIED_HERE, APPLIED_MEMBERS};
 use crate::headline::some_of;
 use crate::succession::earlier_name;
+use seedbed_kinds as kinds;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::{DataId, holds_data};
 use seedbed_kinds::directives::{PRUNE, REBUILD, RENAMED_FROM, RESTART, SECRETS, prunes_strictly};
 use seedbed_kinds::instance::service::order::{numbered, unnumbered};
-use seedbed_kinds::{self as kinds, Kind};
 use seedbed_model::{Change, ClusterState, Code, Finding, Key, Object, Put, Severity, Spec};
 
 /// Declared fields that say nothing of what an object is.
@@ -25,28 +27,54 @@ pub fn check<'a>(
     returning: &[Key],
     wanted: &WantedObjects<'_>,
 ) -> Vec<Finding> {
-    let earlier = |key: &Key| wanted.get(key)?.spec.0.get(RENAMED_FROM)?.as_str();
+    let successors = |old: &Object| successors(old, changes, returning, wanted);
+    // Those with a counterpart choose first.
+    let (first, later): (Vec<_>, Vec<_>) = undeclared
+        .filter(|old| holds_data(old))
+        .partition(|old| successors(old).iter().any(|new| is_counterpart(&old.key, new)));
+    let mut taken = BTreeSet::new();
     let finding = |old: &Object| {
-        let kind = kinds::of(&old.key).filter(|_| holds_data(old))?;
-        let is_successor = |(planned, change): &&(PlannedChange, Change)| {
-            planned.action == Action::Create
-                && match earlier(&planned.key) {
-                    // It is created, so its earlier name has matched nothing: that may be a typing error.
-                    Some(name) => !name.is_empty() && planned.key.kind == old.key.kind,
-                    None => matches!(change, Change::Put(put) if resembles(old, put)),
-                }
+        let (kind, all) = (kinds::of(&old.key)?, successors(old));
+        let new = closest(&old.key, all.iter().copied().filter(|it| !taken.contains(it))).or(all.first().copied())?;
+        let keep = if !created(changes).any(|it| it == new) {
+            format!("declare {} again: {new} has data of its own", old.key)
+        } else if old.key.project != new.project {
+            format!("export the {} and import it into the other project", kind.words().spoken)
+        } else if taken.insert(new) {
+            rename_hint(&old.key, new, wanted)
+        } else {
+            format!("declare {} again: {new} can get the data of only one object", old.key)
         };
-        let is_strict = old.management.may_delete && prunes_strictly(old.applied.as_ref());
-        let any_new = || {
-            let counts = |it: &&Key| is_strict && it.kind == old.key.kind;
-            closest(&old.key, created(changes).filter(counts))
-                .or_else(|| with_own_data(changes, returning).find(counts))
-        };
-        let new = closest(&old.key, changes.iter().filter(is_successor).map(|(it, _)| &it.key)).or_else(any_new)?;
-        let refusal = refusal(kind, (old, is_strict), (new, created(changes).any(|it| it == new)), wanted);
-        Some(Finding { place: wanted.get(new).map(|it| it.at.clone()), ..refusal })
+        Some(Finding { place: wanted.get(new).map(|it| it.at.clone()), ..refusal(old, new, &keep) })
     };
-    undeclared.filter_map(finding).collect()
+    first.into_iter().chain(later).filter_map(finding).collect()
+}
+
+/// The new objects that seem to take the place of `old`.
+fn successors<'a>(
+    old: &Object,
+    changes: &'a [(PlannedChange, Change)],
+    returning: &'a [Key],
+    wanted: &WantedObjects<'_>,
+) -> Vec<&'a Key> {
+    let earlier = |key: &Key| wanted.get(key)?.spec.0.get(RENAMED_FROM)?.as_str();
+    let is_successor = |(planned, change): &&(PlannedChange, Change)| {
+        planned.action == Action::Create
+            && match earlier(&planned.key) {
+                // It is created, so its earlier name has matched nothing: that may be a typing error.
+                Some(name) => !name.is_empty() && planned.key.kind == old.key.kind,
+                None => matches!(change, Change::Put(put) if resembles(old, put)),
+            }
+    };
+    let mut all: Vec<&Key> = changes.iter().filter(is_successor).map(|(it, _)| &it.key).collect();
+    if all.is_empty() && is_strict(old) {
+        all.extend(created(changes).chain(with_own_data(changes, returning)).filter(|it| it.kind == old.key.kind));
+    }
+    all
+}
+
+fn is_strict(object: &Object) -> bool {
+    object.management.may_delete && prunes_strictly(object.applied.as_ref())
 }
 
 /// A warning for each `pruned` object with data while one of its kind is new in its project. That may be a rename with other
@@ -73,12 +101,17 @@ pub fn notes<'a>(
     pruned.filter(|old| holds_data(old)).filter_map(note).collect()
 }
 
-/// The first of the `new` objects with the member and the number of `old`, or else the first of all.
-fn closest<'a>(old: &Key, new: impl Iterator<Item = &'a Key>) -> Option<&'a Key> {
+/// Whether two objects are on the same member, and have the same number in their counts.
+fn is_counterpart(old: &Key, new: &Key) -> bool {
     let number = |key: &Key| key.name.rsplit_once('-').and_then(|(_, number)| number.parse::<usize>().ok());
+    old.location == new.location && number(old) == number(new)
+}
+
+/// The first counterpart of `old` among the `new` objects, or else the first of all.
+fn closest<'a>(old: &Key, new: impl Iterator<Item = &'a Key>) -> Option<&'a Key> {
     let mut new = new.peekable();
     let first = new.peek().copied();
-    new.find(|it| it.location == old.location && number(it) == number(old)).or(first)
+    new.find(|it| is_counterpart(old, it)).or(first)
 }
 
 /// How to give `new` the data of `old`. One declaration may stand for several objects, which all get its `renamed_from`.
@@ -150,14 +183,9 @@ fn resembles(old: &Object, new: &Put) -> bool {
         || is_same_project && old.applied.as_ref().zip(new.applied.as_ref()).is_some_and(|(old, new)| same(old, new))
 }
 
-fn refusal(
-    kind: &dyn Kind,
-    (old, is_strict): (&Object, bool),
-    (new, is_empty): (&Key, bool),
-    wanted: &WantedObjects<'_>,
-) -> Finding {
+fn refusal(old: &Object, new: &Key, keep: &str) -> Finding {
     let key = &old.key;
-    let (text, give_up) = match is_strict {
+    let (text, give_up) = match is_strict(old) {
         true => (
             format!(
                 "{key} has `prune: strict` and is no longer declared, while {new} is new and would not get its data"
@@ -169,10 +197,5 @@ fn refusal(
             format!("to begin without the data, declare {new} with: renamed_from: \"\""),
         ),
     };
-    let keep = match key.project == new.project {
-        _ if !is_empty => format!("to keep the data, declare {key} again: {new} has data of its own"),
-        true => format!("to keep the data, {}", rename_hint(key, new, wanted)),
-        false => format!("to keep the data, export the {} and import it into the other project", kind.words().spoken),
-    };
-    Code::LikelyRename.error(text).helping(keep).helping(give_up)
+    Code::LikelyRename.error(text).helping(format!("to keep the data, {keep}")).helping(give_up)
 }

@@ -41,3 +41,20 @@ fn the_instances_of_a_count_are_paired_by_their_numbers() {
     let said = hints(&counted, &site(&["name: www-1", "name: www-2"]), &singly);
     assert_eq!(said[1], "to keep the data, declare instance/www-2 with: renamed_from: web-2");
 }
+
+#[test]
+fn one_new_volume_is_offered_the_data_of_only_one_earlier_volume() {
+    let (mut world, sync_policy) = with_source_on(2);
+    let site = |fields: &str| format!("{POOL}storage_volumes: [{{{fields}, pool: data, delete: allow}}]");
+    applied(&mut world, &sync_policy, &site("name: a, members: {'*': {}}"));
+    let refused = world.plan_as(&sync_policy, &manifest(&site("name: b, members: {node2: {}}")), Mode::Declarative);
+    let mut said: Vec<String> =
+        refused.expect_err("a refusal").into_iter().filter(|it| it.is_error()).map(|it| it.help[0].clone()).collect();
+    said.sort();
+    let expected = [
+        "to keep the data, declare storage-volume/data/custom/a@node1 again: \
+         storage-volume/data/custom/b@node2 can get the data of only one object",
+        "to keep the data, declare storage-volume/data/custom/b@node2 with: renamed_from: data/a@node2",
+    ];
+    assert_eq!(said, expected);
+}
