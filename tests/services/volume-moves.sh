@@ -64,6 +64,8 @@ same "$(inside $app 'busybox wc -l </boots')" 1
 section "neither a reader nor a rename waits"
 deploy '{name: d, pool: one, members: {node1: {}}}' 'pool: one, source: d'
 start_writer ': >/srv/log; exec 3</srv/log' :
+deploy '' 'pool: one, source: d, readonly: true'
+start_writer 'cd /srv' :
 deploy '{name: d, pool: three, members: {node1: {}}}'
 deploy '{name: d, pool: three, members: {node1: {}}}' 'pool: three, source: d'
 start_writer 'exec 3>/srv/log' 'echo last >&3'

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{Mode, OFlags, ResolveFlags, openat2};
+use rustix::fs::{Mode, OFlags, ResolveFlags, StatVfsMountFlags, openat2, statvfs};
 
 use crate::containers::cgroups::Cgroups;
 use crate::containers::record::{self, Folder};
@@ -31,7 +31,9 @@ fn may_write(pid: i32, root: &File) -> bool {
     let descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
     // The mode of each link is that of its descriptor.
     let writable = descriptors.filter(|it| it.metadata().is_ok_and(|link| link.mode() & Mode::WUSR.bits() != 0));
-    writable.map(|it| it.path()).chain([process.join("cwd")]).any(|link| leads_into(&link, root))
+    let is_read_only = |link: &Path| statvfs(link).is_ok_and(|it| it.f_flag.contains(StatVfsMountFlags::RDONLY));
+    let mut links = writable.map(|it| it.path()).chain([process.join("cwd")]);
+    links.any(|link| leads_into(&link, root) && !is_read_only(&link))
 }
 
 /// The path in a link of `/proc` ends with the file's path in its volume, wherever that is or was mounted.
