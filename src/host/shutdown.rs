@@ -45,8 +45,9 @@ pub async fn refuse_lingering_user(host: &Host, volume: &VolumeId) -> Result<(),
         return Ok(());
     }
     let Some(user) = host.containers.lingering_user(volume).await? else { return Ok(()) };
-    let cause =
-        format!("a program in the container `{user}` still has files of the volume open, and its writes would be lost");
+    let cause = format!(
+        "a program in the container `{user}` still has files of the volume open or mounted, and its writes would be lost"
+    );
     Err(HostError::permanent(format!("move the volume `{volume}`"), ReasonCode::VolumeInUse, cause)
         .hinting("end that program, or restart the container"))
 }

@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 use rustix::io::Errno;
 use rustix::mount::{UnmountFlags, unmount};
 
@@ -20,7 +21,50 @@ pub const BUSY_ATTEMPTS: u32 = 20;
 /// Every mount point.
 pub fn mount_points() -> Vec<PathBuf> {
     let table = std::fs::read("/proc/self/mountinfo").unwrap_or_default();
-    table.split(|byte| *byte == b'\n').filter_map(|line| line.split(|byte| *byte == b' ').nth(4).map(path)).collect()
+    rows(&table).map(|row| path(row.at)).collect()
+}
+
+/// A line of a mount table.
+struct MountRow<'a> {
+    id: &'a [u8],
+    device: &'a [u8],
+    /// What it shows, as a path within its file system.
+    root: &'a [u8],
+    at: &'a [u8],
+    options: &'a [u8],
+}
+
+fn rows(table: &[u8]) -> impl Iterator<Item = MountRow<'_>> {
+    table.split(|byte| *byte == b'\n').filter_map(|line| {
+        let fields: Vec<&[u8]> = line.splitn(7, |byte| *byte == b' ').collect();
+        let [id, _parent, device, root, at, options, _] = fields[..] else { return None };
+        Some(MountRow { id, device, root, at, options })
+    })
+}
+
+/// A directory with everything below it, as the mount tables of all namespaces name it.
+pub(crate) struct Subtree {
+    device: Vec<u8>,
+    root: PathBuf,
+}
+
+impl Subtree {
+    pub(crate) fn of(directory: &Path) -> std::io::Result<Self> {
+        let (directory, table) = (directory.canonicalize()?, std::fs::read("/proc/thread-self/mountinfo")?);
+        let id = statx(CWD, &directory, AtFlags::empty(), StatxFlags::MNT_ID)?.stx_mnt_id.to_string();
+        let found = rows(&table).find(|row| row.id == id.as_bytes()).and_then(|row| {
+            let root = path(row.root).join(directory.strip_prefix(path(row.at)).ok()?);
+            Some(Self { device: row.device.to_vec(), root })
+        });
+        found.ok_or_else(|| std::io::Error::other("its file system is not in the mount table"))
+    }
+
+    /// Whether a mount table has a writable mount of the directory, or of a part of it.
+    pub(crate) fn is_writable_in(&self, table: &[u8]) -> bool {
+        rows(table)
+            .filter(|row| row.device == self.device && row.options.starts_with(b"rw"))
+            .any(|row| path(row.root).starts_with(&self.root))
+    }
 }
 
 /// Whether another file system than that of its parent is mounted at a directory.
@@ -89,5 +133,16 @@ mod tests {
         assert_eq!(must_hold_none(Path::new("/proc")).expect_err("refused").reason, "Busy");
         must_hold_none(tempfile::tempdir().expect("a directory").path()).expect("nothing is mounted there");
         must_hold_none(Path::new("/nowhere")).expect("there is nothing");
+    }
+
+    #[test]
+    fn only_writable_mounts_from_within_a_subtree_count() {
+        let subtree = Subtree { device: b"8:1".to_vec(), root: "/my pool/a".into() };
+        let counts = |row: &str| subtree.is_writable_in(format!("30 29 {row} - ext4 /dev/sda1 rw\n").as_bytes());
+        assert!(counts("8:1 /my\\040pool/a /mnt rw,relatime"));
+        assert!(counts("8:1 /my\\040pool/a/log /mnt rw shared:2"));
+        assert!(!counts("8:1 /my\\040pool/a /mnt ro,relatime"));
+        assert!(!counts("8:1 /my\\040pool/ab /mnt rw"));
+        assert!(!counts("8:2 /my\\040pool/a /mnt rw"));
     }
 }

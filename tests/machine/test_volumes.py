@@ -117,6 +117,23 @@ class Volumes:
         self.guest.run(f"{volume.format('attach')} copy c1 /mnt; lxc start c1")
         self.assertEqual([self.read("c1", "/srv/file"), self.read("c1", "/mnt/file")], ["early", "late"])
 
+    def test_a_volume_moves_only_when_its_former_user_cannot_write_to_it(self):
+        volume = f"seedbed storage volume {{}} {self.pool}"
+        move = f"seedbed storage volume move {self.pool}/home local/home"
+        self.start("c1")
+        self.addCleanup(self.guest.attempt, "seedbed storage volume delete local home")
+        self.guest.run(f"{volume.format('create')} home; {volume.format('attach')} home c1 /srv")
+        self.guest.run("lxc exec c1 -- sh -c 'mkdir -p /mnt; mount --bind /srv /mnt'")
+        self.guest.run(f"{volume.format('detach')} home c1")
+        self.assertIn("open or mounted", self.guest.refusal(move))
+        writer = "exec 3>/mnt/file; umount -l /mnt; until [ -e /end ]; do sleep 1; done; echo last >&3; exec 3>&-"
+        self.guest.run(f"lxc exec c1 -- sh -c '({writer}; rm /end) >/dev/null 2>&1 </dev/null &'")
+        until("the unmount", lambda: "/mnt" not in self.guest.run("lxc exec c1 -- cat /proc/mounts"))
+        self.assertIn("open or mounted", self.guest.refusal(move))
+        self.guest.run("lxc exec c1 -- sh -c ': >/end; while [ -e /end ]; do sleep 1; done'")
+        self.guest.run(move)
+        self.assertEqual(self.guest.run(f"cat {POOLS}/local/custom/default_home/files/file"), "last")
+
     def test_a_size_limits_a_volume_and_can_be_changed(self):
         create = f"seedbed storage volume create {self.pool} small size=24MiB"
         if not self.has_quotas:
