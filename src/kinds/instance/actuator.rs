@@ -8,13 +8,12 @@ use super::names::machine_name;
 use super::networking::{addresses, filters, interfaces};
 use super::origin::RootOrigin;
 use super::power::{LAST_POWER, PowerState};
+use super::service::awaited_volumes::{await_arriving_volumes, await_restored_volumes};
 use super::service::member_files::MemberFiles;
 use super::service::probing;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
 use super::{InstanceSpec, grants, host_paths, readiness, templates, volumes};
-use crate::backups::BackupRestore;
-use crate::custom_volume::VolumeName;
-use crate::data::{DataSource, KeptRestore, disposal};
+use crate::data::{DataSource, disposal};
 use crate::device::unsupported::without_effect;
 use crate::never_created::observe_volume;
 use crate::registry::actuator::typed;
@@ -176,6 +175,10 @@ impl Actuator<MemberServices> for InstanceActuator {
                 cluster.probes.record_restart(&machine_name(&local.key));
                 start(member, local).await
             }
+            Step::Container(step @ ContainerStep::Plug) => {
+                await_arriving_volumes(local, "change its devices")?;
+                host.containers.act(&findable(local), step).await
+            }
             Step::Container(step) => host.containers.act(&findable(local), step).await,
             Step::Delay(delay) => {
                 let _a_change_ends_it_early = tokio::time::timeout(*delay, context.cancelled()).await;
@@ -264,6 +267,7 @@ async fn start(
     }
     let config = expand(&local.spec, &local.inputs).config;
     check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
+    await_arriving_volumes(local, "start it")?;
     await_restored_volumes(host, local).await?;
     let container = findable(local);
     let files = MemberFiles::new(member, local, &container.root);
@@ -299,25 +303,6 @@ async fn remove_earlier(
     // The container goes last: this step is done again as long as it is there.
     host.network.reserve(&earlier.name, &[]).await?;
     host.containers.act(&earlier, &ContainerStep::Remove).await
-}
-
-/// Fails while a volume of the instance is being restored: the files of one backup belong together.
-async fn await_restored_volumes(host: &Host, local: &Local<InstanceSpec>) -> Result<(), HostError> {
-    for ContentInput { key, content } in local.inputs.iter() {
-        let of_backup = content.as_ref().and_then(|it| Some(BackupRestore::of(&it.spec)?.request));
-        let of_kept = content.as_ref().and_then(|it| Some(KeptRestore::of(&it.spec)?.request().unwrap_or_default()));
-        let Some((request, name)) = of_backup.max(of_kept).zip(VolumeName::of(key)) else { continue };
-        // Only the mark matters here, not whose the volume is.
-        let volume = DesiredVolume { id: name.id(&key.project), uid: local.uid, size: None };
-        if !host.volumes.observe(&volume).await?.is_some_and(|volume| volume.is_made && volume.fulfilled >= request) {
-            return Err(HostError::transient(
-                "start it",
-                ReasonCode::AwaitsOthers,
-                format!("{key} is not restored yet"),
-            ));
-        }
-    }
-    Ok(())
 }
 
 /// Tells of keys that do nothing, also those of profiles: LXD's clients are shown no warnings when they set one.

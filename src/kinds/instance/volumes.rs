@@ -10,7 +10,8 @@ use super::InstanceSpec;
 use super::complete::effective;
 use super::expand::Expanded;
 use crate::custom_volume::{KIND, VolumeName};
-use crate::registry::{Inputs, Problem, lenient};
+use crate::data::LINEAGE;
+use crate::registry::{ContentInput, Inputs, Problem, lenient};
 use crate::tables::value::read_bool;
 use seedbed_model::{ClusterState, Code, Config, Key, MemberName, Object, Phase, Spec};
 
@@ -74,6 +75,18 @@ pub fn used(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<UsedVolume> 
         Some(UsedVolume { device: device.clone(), pool: pool.to_owned(), name: name.to_owned(), members })
     };
     required.filter_map(volume).collect()
+}
+
+/// The volume of an optional disk whose rename or move is not finished. It is late, not missing, so the instance waits for it.
+pub fn arriving<'a>(all: &Expanded, inputs: &'a Inputs) -> Option<&'a Key> {
+    let optional = all.devices.values().filter(|device| !is_required(device));
+    let named: Vec<VolumeName<'_>> = optional.filter_map(|it| VolumeName::attached(|key| it.value(key))).collect();
+    let is_arriving = |input: &&ContentInput| {
+        inputs.unmade.contains(&input.key)
+            && input.content.as_ref().is_some_and(|it| it.spec.0.contains_key(LINEAGE))
+            && VolumeName::of(&input.key).is_some_and(|name| named.contains(&name))
+    };
+    inputs.iter().find(is_arriving).map(|input| &input.key)
 }
 
 /// The members that have all of these volumes; `None` for any. One that nobody has is the business of [`check`].

@@ -1,7 +1,7 @@
 //! Inputs: the content that an object takes from others, as values. The actuator needs no lookups, and a digest reveals
 //! when an input has changed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::HEXLOWER;
 use serde::Serialize;
@@ -25,6 +25,8 @@ pub struct Inputs {
     /// The version of the object itself.
     pub(crate) version: Option<Version>,
     pub(crate) grants: GrantCheck,
+    /// The effective keys of the inputs that the member has yet to create. They are no part of the digest.
+    pub(crate) unmade: BTreeSet<Key>,
 }
 
 /// The result of checking the grants that an instance depends on.

@@ -4,7 +4,7 @@
 use super::actuator::{AnyActuator, Local};
 use super::effective_project::effective_key;
 use super::inputs::{ContentInput, Inputs};
-use seedbed_model::{Key, MemberName, Object, PlacementPolicy, Spec};
+use seedbed_model::{Generation, Key, MemberName, Object, PlacementPolicy, Spec};
 
 /// The object for the actuator on `member`; `None` without a placement.
 ///
@@ -46,8 +46,10 @@ pub fn inputs_of<E>(
         for named in new {
             let key = effective_key_of(&named, &get)?;
             let key = if is_local(&key) { key.located(member) } else { key };
-            let input = ContentInput::of(key.clone(), get(&key)?.as_ref(), member);
-            found.insert(named, input);
+            let object = get(&key)?;
+            let placement = object.as_ref().and_then(|it| it.placements.get(member));
+            found.unmade.extend(placement.filter(|it| it.applied_generation == Generation(0)).map(|_| key.clone()));
+            found.insert(named, ContentInput::of(key, object.as_ref(), member));
         }
     }
 }

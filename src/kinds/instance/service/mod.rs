@@ -1,5 +1,6 @@
 //! The fields that make a service of an instance: its files, its health check, and the instances that it starts after.
 
+pub(super) mod awaited_volumes;
 pub mod file_disks;
 pub mod file_history;
 pub mod file_record;
