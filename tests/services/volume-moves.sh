@@ -61,6 +61,10 @@ section "the working directory is in the volume"
 move_while_open c one node2 'cd /srv' 'echo last >log' leaves_no_more_pieces
 same "$(inside $app 'busybox wc -l </boots')" 1
 
+section "a directory is open, or the volume is mounted a second time"
+move_while_open g two node1 'exec 3</srv' 'echo last >/proc/self/fd/3/log'
+move_while_open h two node1 'busybox mkdir /mnt; busybox mount --bind /srv /mnt' 'echo last >/mnt/log; busybox umount /mnt'
+
 section "neither a reader nor a rename waits"
 deploy '{name: d, pool: one, members: {node1: {}}}' 'pool: one, source: d'
 start_writer ': >/srv/log; exec 3</srv/log' :
@@ -91,4 +95,37 @@ same "$(cat disks/node1/three/custom/default_e/files/meanwhile)" kept
 mv disks/node1/two/aside disks/node1/two/custom/default_f/files
 settle "$PATIENCE" 2>/dev/null
 expect 1 '' inside $app 'test -e /srv/meanwhile'
+
+section "the same for a host path, and for a source that cannot be mounted there"
+echo text | tee a-file >disks/node1/two/custom/default_f/files/mark
+for source in nowhere:'No such file' a-file:'is a directory'; do
+    manifest '' "source: $PWD/${source%%:*}"
+    seedbed apply site.yaml --timeout 1s >/dev/null 2>&1 && fail "the apply has converged"
+    eventually "${source#*:}" seedbed status
+    same "$(inside $app 'busybox cat /srv/mark')" text
+done
+
+section "an optional disk is mounted when its volume is created"
+deploy '' 'pool: one, source: later, required: false'
+expect 1 '' inside $app 'busybox grep /srv /proc/mounts'
+deploy '{name: later, pool: one, members: {node1: {}}}' 'pool: one, source: later, required: false'
+expect 0 default_later inside $app 'busybox grep /srv /proc/mounts'
+
+section "an optional disk waits for the move of its volume"
+start_writer 'exec 3>/srv/log' 'echo last >&3'
+deploy ''
+cat >user.yaml <<END
+storage_volumes: [{name: later, pool: two, members: {node1: {}}, renamed_from: one/later@node1}]
+instances:
+- name: law941-user
+  image: box
+  state: running
+  members: {node1: {}}
+  devices: {data: {type: disk, path: /srv, pool: two, source: later, required: false}}
+END
+seedbed apply user.yaml --timeout 1s >/dev/null 2>&1 && fail "the apply has converged"
+eventually 'does not have its files yet' seedbed status
+expect 0 STOPPED seedbed list law941-user
+end_writer
+eventually '^last$' inside law941-user 'busybox cat /srv/log'
 echo "passed in $SECONDS s"

@@ -169,7 +169,8 @@ impl Inside {
             }
         }
         let wanted = if is_file { OFlags::empty() } else { OFlags::DIRECTORY };
-        self.open(path, OFlags::PATH | OFlags::NOFOLLOW | wanted, Mode::empty())
+        let place = self.open(path, OFlags::PATH | OFlags::NOFOLLOW | wanted, Mode::empty())?;
+        if is_file && FileType::from_raw_mode(fstat(&place)?.st_mode).is_dir() { Err(Errno::ISDIR) } else { Ok(place) }
     }
 
     /// Unmounts the file with this device and inode from a path; what the container has mounted there itself stays. This thread

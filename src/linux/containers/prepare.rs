@@ -106,9 +106,23 @@ impl LinuxContainers {
 
     /// Gives the files of a volume to the container. Returns whether the kernel translates their owners.
     async fn give(&self, id: &VolumeId, desired: &DesiredContainer, doing: &str) -> Result<bool, HostError> {
-        self.drivers.open(id).await?;
-        let lock = || self.translates.lock();
-        let known = lock().get(&id.pool).copied();
+        self.check_volume(id, desired, doing).await?;
+        let known = self.translates.lock().get(&id.pool).copied();
+        let translates = volumes::give(&self.state, id, desired.ids, known).await?;
+        self.translates.lock().insert(id.pool.clone(), translates);
+        self.check_raw_idmap(id, desired, doing)?;
+        Ok(translates && !desired.is_privileged())
+    }
+
+    /// Fails unless a volume is there and can be given to the container. It changes no file.
+    pub(super) async fn check_volume(
+        &self,
+        id: &VolumeId,
+        desired: &DesiredContainer,
+        doing: &str,
+    ) -> Result<(), HostError> {
+        self.open_volume(id).await?;
+        let known = self.translates.lock().get(&id.pool).copied();
         // Where the kernel does not translate, files with the container's own numbers are those of a privileged one.
         let owners = volumes::shifted(&self.state, id).or((known == Some(false)).then_some(IdRange::MACHINE));
         // A disk is recorded before it is attached, so a running container is among the users of its new volume.
@@ -122,16 +136,25 @@ impl LinuxContainers {
             return Err(HostError::permanent(doing, ReasonCode::VolumeInUse, cause)
                 .hinting("keep it in a pool whose file system can translate owners"));
         }
-        let translates = volumes::give(&self.state, id, desired.ids, known).await?;
-        lock().insert(id.pool.clone(), translates);
-        let settings = Folder::of(&self.state, &desired.name)?.settings().unwrap_or_default();
-        if !translates && !desired.is_privileged() && !settings.start.raw_idmap.is_empty() {
-            let cause =
-                format!("`raw.idmap` needs idmapped mounts, which the storage pool `{}` does not have", id.pool);
-            return Err(HostError::permanent(doing, ReasonCode::Unsupported, cause)
-                .hinting("use dir, btrfs, lvm, or ZFS 2.2 or later; or unset `raw.idmap`"));
+        self.check_raw_idmap(id, desired, doing)
+    }
+
+    /// Refuses `raw.idmap` on a pool that is known to have no idmapped mounts.
+    fn check_raw_idmap(&self, id: &VolumeId, desired: &DesiredContainer, doing: &str) -> Result<(), HostError> {
+        let shifts = self.translates.lock().get(&id.pool) == Some(&false) && !desired.is_privileged();
+        if !shifts || Folder::of(&self.state, &desired.name)?.settings().unwrap_or_default().start.raw_idmap.is_empty()
+        {
+            return Ok(());
         }
-        Ok(translates && !desired.is_privileged())
+        let cause = format!("`raw.idmap` needs idmapped mounts, which the storage pool `{}` does not have", id.pool);
+        Err(HostError::permanent(doing, ReasonCode::Unsupported, cause)
+            .hinting("use dir, btrfs, lvm, or ZFS 2.2 or later; or unset `raw.idmap`"))
+    }
+
+    /// Fails unless the files of a volume are there.
+    pub(super) async fn open_volume(&self, id: &VolumeId) -> Result<(), HostError> {
+        self.drivers.open(id).await?;
+        volumes::must_exist(&self.state, id)
     }
 
     /// What a disk device shows; `None` for what is missing and not required.
@@ -143,14 +166,7 @@ impl LinuxContainers {
     ) -> Result<Option<MountSource>, HostError> {
         let (path, is_translated): (PathBuf, bool) = match &disk.source {
             DiskSource::Volume(id) => match self.give(id, desired, doing).await {
-                Err(error)
-                    if ReasonCode::is_any(
-                        error.reason,
-                        &[ReasonCode::VolumeMissing, ReasonCode::PoolMissing, ReasonCode::PoolNotMounted],
-                    ) && !disk.required =>
-                {
-                    return Ok(None);
-                }
+                Err(error) if is_missing(&error) && !disk.required => return Ok(None),
                 given => (volumes::files_of(&self.state, id)?, given?),
             },
             DiskSource::Path { path, shift, .. } => (path.clone(), *shift && !desired.is_privileged()),
@@ -201,6 +217,11 @@ impl LinuxContainers {
         let cause = format!("there is already an interface `{}`", nic.host_name);
         Err(HostError::permanent(doing, ReasonCode::InterfaceTaken, cause).hinting("give it another `host_name`"))
     }
+}
+
+/// Whether an error means that a volume is not there. An optional disk is then left out.
+pub(super) fn is_missing(error: &HostError) -> bool {
+    ReasonCode::is_any(error.reason, &[ReasonCode::VolumeMissing, ReasonCode::PoolMissing, ReasonCode::PoolNotMounted])
 }
 
 /// Refuses settings that this machine cannot start a container with. Returns the rules for the devices among them.

@@ -33,6 +33,9 @@ const SOURCES: &str = "sources.json";
 const LINKS: &str = "links.json";
 const PROXIES: &str = "proxies.json";
 
+/// A device and an inode that no file has.
+const NO_SOURCE: (u64, u64) = (0, 0);
+
 /// Names are no longer than this: the engine makes control groups of them.
 const NAME_MAX: usize = 200;
 
@@ -277,6 +280,16 @@ impl Folder {
     /// Writes down what a disk is about to show.
     pub fn remember_source(&self, disk: &str, identity: (u64, u64)) -> Result<(), HostError> {
         self.files.put_into(SOURCES, disk, identity)
+    }
+
+    /// Writes down that an optional disk shows nothing, because its source is missing.
+    pub fn leave_out(&self, disk: &str) -> Result<(), HostError> {
+        self.remember_source(disk, NO_SOURCE)
+    }
+
+    /// Whether an optional disk shows nothing.
+    pub fn is_left_out(&self, disk: &str) -> bool {
+        self.source(disk) == Some(NO_SOURCE)
     }
 
     /// The machine's ends of the interfaces that were added since the start: their names and indexes.

@@ -81,6 +81,8 @@ fn the_file_system_of_a_block_device_is_a_disk() {
         run(lab, &format!("{add} readonly=true"));
         let said = sh(lab, "c1", "busybox mount -o remount,rw /srv; echo x > /srv/note; true");
         assert!(said.contains("Read-only file system"), "{said}");
+        run(lab, "config device set c1 disk readonly=false");
+        assert_eq!(sh(lab, "c1", "echo x > /srv/note; cat /srv/note"), "x");
     });
 }
 

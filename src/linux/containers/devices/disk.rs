@@ -1,15 +1,19 @@
 //! Mounts disks in a starting or running container, and unmounts them.
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _};
 use std::path::PathBuf;
 
+use super::adding;
 use crate::bind_mount::BindMount;
 use crate::containers::LinuxContainers;
 use crate::containers::config::inner_path;
 use crate::containers::inside::Inside;
+use crate::containers::prepare::is_missing;
 use crate::containers::record::Folder;
 use crate::process::Process;
-use crate::{Doing, io_failure, namespaces, volumes};
+use crate::{Doing, io_failure, namespaces};
 use seedbed_host::{DesiredContainer, Device, Disk, DiskSource, HostError, IdRange};
 use seedbed_model::ReasonCode;
 
@@ -65,6 +69,17 @@ impl MountSource {
         let root = PathBuf::from(format!("/proc/{}/root", init.pid));
         // Opening the namespace below proves that this was still the root of `init`.
         let (inside, is_file) = (Inside::running(&root, ids).doing("open", &root)?, self.is_file);
+        let (mount, mounts) = self.detached(read_only, init, doing).await?;
+        let mounted = inside.with(doing.to_owned(), move |inside| {
+            let place = inside.mount_point(&at, is_file)?;
+            namespaces::enter_mounts(&mounts)?;
+            mount.mount_on(place)
+        });
+        mounted.await
+    }
+
+    /// Its mount, which is not mounted anywhere yet, and the mount namespace of `init`.
+    async fn detached(self, read_only: bool, init: Process, doing: &str) -> Result<(BindMount, File), HostError> {
         let prepared = tokio::task::spawn_blocking(move || {
             let mount = match (self.is_file_system, read_only) {
                 (true, _) => BindMount::of_device(&self.path, read_only),
@@ -85,13 +100,7 @@ impl MountSource {
         });
         let prepared: std::io::Result<_> =
             prepared.await.map_err(|cause| HostError::transient(doing, ReasonCode::Panicked, cause))?;
-        let (mount, mounts) = prepared.map_err(|cause| io_failure(doing, &cause))?;
-        let mounted = inside.with(doing.to_owned(), move |inside| {
-            let place = inside.mount_point(&at, is_file)?;
-            namespaces::enter_mounts(&mounts)?;
-            mount.mount_on(place)
-        });
-        mounted.await
+        prepared.map_err(|cause| io_failure(doing, &cause))
     }
 }
 
@@ -115,19 +124,22 @@ impl PreparedDisk<'_> {
 }
 
 impl LinuxContainers {
-    /// The wanted devices, but with the present disk wherever the volume that replaces it is missing, and the error for that.
-    /// Programs would otherwise write into the bare mount point, and the volume would hide those files later.
-    pub(super) async fn with_available_volumes(
+    /// The wanted devices, but with the present disk wherever the one that replaces it cannot be mounted, and the error for that.
+    /// Programs would otherwise write into the bare mount point, and the new disk would hide those files later.
+    pub(super) async fn with_mountable_disks(
         &self,
-        have: &BTreeMap<String, Device>,
+        started: &DesiredContainer,
         want: &BTreeMap<String, Device>,
+        init: Process,
     ) -> (BTreeMap<String, Device>, Result<(), HostError>) {
         let (mut devices, mut staying, mut outcome) = (want.clone(), Vec::new(), Ok(()));
         for (name, new) in want {
-            let Device::Disk(Disk { source: DiskSource::Volume(id), required: true, .. }) = new else { continue };
-            let is_replaced = |(_, old): &(&String, &Device)| *old != new && old.mount_point() == new.mount_point();
-            let Some((old_name, old)) = have.iter().find(is_replaced) else { continue };
-            if let Err(error) = self.drivers.open(id).await.and_then(|()| volumes::must_exist(&self.state, id)) {
+            let (Device::Disk(disk), Some((old_name, old))) = (new, replaced_by(new, &started.devices)) else {
+                continue;
+            };
+            // A file system cannot be mounted read-only while it is mounted for writing, or the other way round.
+            let is_remount = block_device(new).is_some_and(|number| block_device(old) == Some(number));
+            if !is_remount && let Err(error) = self.check_disk(started, (name, disk), init).await {
                 devices.remove(name);
                 staying.push((old_name.clone(), old.clone()));
                 outcome = outcome.and(Err(error));
@@ -135,6 +147,34 @@ impl LinuxContainers {
         }
         devices.extend(staying);
         (devices, outcome)
+    }
+
+    /// Fails where mounting a disk would. It mounts nothing, and changes no owner of a file.
+    async fn check_disk(
+        &self,
+        started: &DesiredContainer,
+        (name, disk): (&str, &Disk),
+        init: Process,
+    ) -> Result<(), HostError> {
+        let (doing, at) = (adding(name, &started.name), inner_path(name, disk)?.to_owned());
+        let is_file = match &disk.source {
+            DiskSource::Volume(id) => match self.check_volume(id, started, &doing).await {
+                Err(error) if is_missing(&error) && !disk.required => return Ok(()),
+                checked => checked.map(|()| false)?,
+            },
+            DiskSource::Path { .. } => {
+                let Some(source) = self.source(disk, started, &doing).await? else { return Ok(()) };
+                let is_file = source.is_file;
+                source.detached(disk.read_only, init, &doing).await.map(|_| is_file)?
+            }
+        };
+        self.inside(&started.name, &doing)?.with(doing, move |inside| inside.mount_point(&at, is_file).map(drop)).await
+    }
+
+    /// Whether an optional disk was left out for lack of a volume that is there now.
+    pub(super) async fn is_overdue(&self, folder: &Folder, (name, disk): (&str, &Disk)) -> bool {
+        let DiskSource::Volume(id) = &disk.source else { return false };
+        !disk.required && folder.is_left_out(name) && self.open_volume(id).await.is_ok()
     }
 
     /// Checks a disk and gives its volume to the container; `None` for one that is missing and not required.
@@ -145,7 +185,10 @@ impl LinuxContainers {
         doing: &str,
     ) -> Result<Option<PreparedDisk<'a>>, HostError> {
         let at = inner_path(name, disk)?.to_owned();
-        Ok(self.source(disk, container, doing).await?.map(|source| PreparedDisk { name, disk, at, source }))
+        let Some(source) = self.source(disk, container, doing).await? else {
+            return Folder::of(&self.state, &container.name)?.leave_out(name).map(|()| None);
+        };
+        Ok(Some(PreparedDisk { name, disk, at, source }))
     }
 
     /// Mounts a disk in the container whose first process is `init`.
@@ -172,6 +215,18 @@ impl LinuxContainers {
         let Some(source) = folder.source(name) else { return Ok(()) };
         unmount(self.inside(&folder.name, doing)?, (PathBuf::from(&disk.path), source), init, doing).await
     }
+}
+
+/// The number of the block device whose file system a disk shows.
+fn block_device(device: &Device) -> Option<u64> {
+    let Device::Disk(Disk { source: DiskSource::Path { path, .. }, .. }) = device else { return None };
+    path.metadata().ok().filter(|found| found.file_type().is_block_device()).map(|found| found.rdev())
+}
+
+/// The other disk among `have` at the path of a new disk.
+pub(super) fn replaced_by<'a>(new: &Device, have: &'a BTreeMap<String, Device>) -> Option<(&'a String, &'a Device)> {
+    let at = new.mount_point()?;
+    have.iter().find(|(_, old)| *old != new && old.mount_point() == Some(at))
 }
 
 /// Unmounts the file with this device and inode from a path of the container whose first process is `init`.

@@ -25,6 +25,10 @@ pub use disk::{MountSource, PreparedDisk};
 pub use node::{device_rules, wanted_nodes};
 pub use open_files::lingering_user;
 
+fn adding(device: &str, container: &str) -> String {
+    format!("add the device `{device}` to the container `{container}`")
+}
+
 impl LinuxContainers {
     /// Whether a running container has the devices that are asked for, and nothing is left of those of one that has ended.
     pub(super) async fn has_devices(
@@ -69,7 +73,7 @@ impl LinuxContainers {
         let Some(started) = folder.started() else { return Ok(()) };
         self.set_filters(folder, &folder.settings().unwrap_or_default().filters).await?;
         let broken = self.broken(folder, &started).await;
-        let (wanted, mut outcome) = self.with_available_volumes(&started.devices, &desired.devices).await;
+        let (wanted, mut outcome) = self.with_mountable_disks(&started, &desired.devices, running.init).await;
         let DeviceChanges { detach, attach } = DeviceChanges::between(&started.devices, &wanted, &broken);
         self.detach_interfaces(folder, Some(running.init)).await?;
         for (name, device) in detach {
@@ -79,7 +83,16 @@ impl LinuxContainers {
             outcome = outcome.and(nic::reconnect(&self.kernel, nic).await);
         }
         for (name, device) in attach {
-            outcome = outcome.and(self.attach(folder, &started, name, device, running).await);
+            let attached = self.attach(folder, &started, name, device, running).await;
+            // Some faults show only when a volume is given to the container. The disk that it was to replace then returns.
+            if attached.is_err()
+                && let Some((old_name, old)) = disk::replaced_by(device, &started.devices)
+                && (old_name == name || !wanted.contains_key(old_name))
+                && let Err(error) = self.attach(folder, &started, old_name, old, running).await
+            {
+                tracing::warn!(%error, "a replaced disk stays unmounted");
+            }
+            outcome = outcome.and(attached);
         }
         let has_nat = desired.devices.values().any(|it| matches!(it, Device::Proxy(it) if it.mode == ProxyMode::Nat));
         for nic in desired.nics().filter(|nic| has_nat || hairpin::has_forwards(&self.state, &nic.bridge)) {
@@ -122,7 +135,8 @@ impl LinuxContainers {
             let works = match device {
                 Device::Proxy(it) if it.mode == ProxyMode::Nat => nat::is_loaded(&*self.runner, folder, name).await,
                 Device::Proxy(_) => proxy::find(folder, name).inspect(|it| self.exit_watch.watch(*it)).is_some(),
-                Device::Disk(_) | Device::Nic(_) | Device::Bandwidth(_) => true,
+                Device::Disk(disk) => !self.is_overdue(folder, (name, disk)).await,
+                Device::Nic(_) | Device::Bandwidth(_) => true,
             };
             broken.extend((!works).then(|| name.clone()));
         }
@@ -137,7 +151,7 @@ impl LinuxContainers {
         device: &Device,
         Running { init, .. }: Running,
     ) -> Result<(), HostError> {
-        let doing = &format!("add the device `{name}` to the container `{}`", folder.name);
+        let doing = &adding(name, &folder.name);
         self.must_be_its_own(folder, device, doing).await?;
         folder.begin_device(name, device)?;
         let attached = match device {
