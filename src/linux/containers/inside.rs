@@ -88,11 +88,12 @@ impl Inside {
     ) -> Result<T, HostError> {
         let (answer, answered) = tokio::sync::oneshot::channel();
         let thread = std::thread::Builder::new().name("container-files".to_owned());
-        let started = thread.spawn(move || {
+        // Boxed, so that the code that starts a thread is compiled once.
+        let job: Box<dyn FnOnce() + Send> = Box::new(move || {
             let result = act_as(self.ids.as_ref()).and_then(|()| work(&self));
             let _nobody_waits = answer.send(result);
         });
-        started.map_err(|cause| io_failure(&doing, &cause))?;
+        thread.spawn(job).map_err(|cause| io_failure(&doing, &cause))?;
         let result = answered.await.map_err(|cause| HostError::transient(&doing, ReasonCode::Panicked, cause))?;
         result.map_err(|cause| failure(doing, cause))
     }
