@@ -32,24 +32,32 @@ struct MountRow<'a> {
     root: &'a [u8],
     at: &'a [u8],
     options: &'a [u8],
+    /// Its propagation, and the type, source and options of its file system.
+    rest: &'a [u8],
 }
 
 fn rows(table: &[u8]) -> impl Iterator<Item = MountRow<'_>> {
     table.split(|byte| *byte == b'\n').filter_map(|line| {
         let fields: Vec<&[u8]> = line.splitn(7, |byte| *byte == b' ').collect();
-        let [id, _parent, device, root, at, options, _] = fields[..] else { return None };
-        Some(MountRow { id, device, root, at, options })
+        let [id, _parent, device, root, at, options, rest] = fields[..] else { return None };
+        Some(MountRow { id, device, root, at, options, rest })
     })
 }
 
+/// The upper layers of the overlays in a mount table, by the paths that they had when they were mounted.
+pub fn upper_layers(table: &[u8]) -> impl Iterator<Item = PathBuf> {
+    let options = rows(table).flat_map(|row| row.rest.split(|byte| *byte == b','));
+    options.filter_map(|option| option.strip_prefix(b"upperdir=").map(path))
+}
+
 /// A directory with everything below it, as the mount tables of all namespaces name it.
-pub(crate) struct Subtree {
+pub struct Subtree {
     device: Vec<u8>,
     root: PathBuf,
 }
 
 impl Subtree {
-    pub(crate) fn of(directory: &Path) -> std::io::Result<Self> {
+    pub fn of(directory: &Path) -> std::io::Result<Self> {
         let (directory, table) = (directory.canonicalize()?, std::fs::read("/proc/thread-self/mountinfo")?);
         let id = statx(CWD, &directory, AtFlags::empty(), StatxFlags::MNT_ID)?.stx_mnt_id.to_string();
         let found = rows(&table).find(|row| row.id == id.as_bytes()).and_then(|row| {
@@ -60,7 +68,7 @@ impl Subtree {
     }
 
     /// Whether a mount table has a writable mount of the directory, or of a part of it.
-    pub(crate) fn is_writable_in(&self, table: &[u8]) -> bool {
+    pub fn is_writable_in(&self, table: &[u8]) -> bool {
         rows(table)
             .filter(|row| row.device == self.device && row.options.starts_with(b"rw"))
             .any(|row| path(row.root).starts_with(&self.root))

@@ -65,6 +65,12 @@ section "a directory is open, or the volume is mounted a second time"
 move_while_open g two node1 'exec 3</srv' 'echo last >/proc/self/fd/3/log'
 move_while_open h two node1 'busybox mkdir /mnt; busybox mount --bind /srv /mnt' 'echo last >/mnt/log; busybox umount /mnt'
 
+section "an overlay has its upper layer in the volume"
+overlay='busybox mkdir /srv/work /srv/upper /srv/merged; busybox ln -s upper/log /srv/log
+    busybox mount -t overlay none -o lowerdir=/etc,upperdir=/srv/upper,workdir=/srv/work'
+move_while_open i two node1 "$overlay /srv/merged; exec 3>/srv/merged/log" 'echo last >&3'
+move_while_open j two node1 "$overlay /mnt" 'echo last >/mnt/log; busybox umount /mnt'
+
 section "neither a reader nor a rename waits"
 deploy '{name: d, pool: one, members: {node1: {}}}' 'pool: one, source: d'
 start_writer ': >/srv/log; exec 3</srv/log' :
@@ -98,12 +104,21 @@ expect 1 '' inside $app 'test -e /srv/meanwhile'
 
 section "the same for a host path, and for a source that cannot be mounted there"
 echo text | tee a-file >disks/node1/two/custom/default_f/files/mark
-for source in nowhere:'No such file' a-file:'is a directory'; do
+for source in nowhere:'No such file' a-file:'mount a file on ./srv.: it is a directory'; do
     manifest '' "source: $PWD/${source%%:*}"
     seedbed apply site.yaml --timeout 1s >/dev/null 2>&1 && fail "the apply has converged"
     eventually "${source#*:}" seedbed status
     same "$(inside $app 'busybox cat /srv/mark')" text
 done
+
+section "the same when the disks swap their names"
+manifest '' 'pool: two, source: f}, other: {type: disk, path: /opt, pool: three, source: e'
+expect 0 '' seedbed apply site.yaml --timeout "${PATIENCE}s"
+manifest '' 'pool: two, source: f}, other: {type: disk, path: /opt, source: /nowhere'
+sed -i 's/data:/swapped:/; s/other:/data:/; s/swapped:/other:/' site.yaml
+seedbed apply site.yaml --timeout 1s >/dev/null 2>&1 && fail "the apply has converged"
+eventually '/nowhere.*No such file' seedbed status
+same "$(inside $app 'busybox cat /srv/mark /opt/meanwhile | busybox xargs')" 'text kept'
 
 section "an optional disk is mounted when its volume is created"
 deploy '' 'pool: one, source: later, required: false'

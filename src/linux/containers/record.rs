@@ -30,11 +30,9 @@ const FILTERED: &str = "filtered";
 const ENDED: &str = "ended";
 const UNFINISHED: &str = "unfinished.json";
 const SOURCES: &str = "sources.json";
+const OVERLAID: &str = "overlaid.json";
 const LINKS: &str = "links.json";
 const PROXIES: &str = "proxies.json";
-
-/// A device and an inode that no file has.
-const NO_SOURCE: (u64, u64) = (0, 0);
 
 /// Names are no longer than this: the engine makes control groups of them.
 const NAME_MAX: usize = 200;
@@ -282,14 +280,14 @@ impl Folder {
         self.files.put_into(SOURCES, disk, identity)
     }
 
-    /// Writes down that an optional disk shows nothing, because its source is missing.
-    pub fn leave_out(&self, disk: &str) -> Result<(), HostError> {
-        self.remember_source(disk, NO_SOURCE)
+    /// The sources that held the upper layer of an overlay when their disk was removed.
+    pub fn overlaid(&self) -> Vec<(u64, u64)> {
+        self.files.read(OVERLAID).unwrap_or_default()
     }
 
-    /// Whether an optional disk shows nothing.
-    pub fn is_left_out(&self, disk: &str) -> bool {
-        self.source(disk) == Some(NO_SOURCE)
+    /// Writes down one of them.
+    pub fn remember_overlaid(&self, identity: (u64, u64)) -> Result<(), HostError> {
+        self.files.add_to(OVERLAID, &identity)
     }
 
     /// The machine's ends of the interfaces that were added since the start: their names and indexes.
@@ -319,7 +317,7 @@ impl Folder {
 
     /// Forgets what was said of an earlier start. Who runs stays: a start that was cut short goes on by itself.
     pub fn begin(&self) -> Result<(), HostError> {
-        ["lxc.log", "hook.log", UNFINISHED, LINKS, PROXIES, NODES, SWAP]
+        ["lxc.log", "hook.log", UNFINISHED, OVERLAID, LINKS, PROXIES, NODES, SWAP]
             .iter()
             .try_for_each(|file| self.files.remove(file))
     }

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
+use std::io::ErrorKind;
 use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use super::adding;
+use super::{adding, open_files};
 use crate::bind_mount::BindMount;
 use crate::containers::LinuxContainers;
 use crate::containers::config::inner_path;
@@ -16,6 +17,9 @@ use crate::process::Process;
 use crate::{Doing, io_failure, namespaces};
 use seedbed_host::{DesiredContainer, Device, Disk, DiskSource, HostError, IdRange};
 use seedbed_model::ReasonCode;
+
+/// The recorded source of an optional disk that was left out. No file has this device and inode.
+const NO_SOURCE: (u64, u64) = (0, 0);
 
 /// What a disk device shows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -70,7 +74,7 @@ impl MountSource {
         // Opening the namespace below proves that this was still the root of `init`.
         let (inside, is_file) = (Inside::running(&root, ids).doing("open", &root)?, self.is_file);
         let (mount, mounts) = self.detached(read_only, init, doing).await?;
-        let mounted = inside.with(doing.to_owned(), move |inside| {
+        let mounted = inside.with(mounting(doing, &at, is_file), move |inside| {
             let place = inside.mount_point(&at, is_file)?;
             namespaces::enter_mounts(&mounts)?;
             mount.mount_on(place)
@@ -94,7 +98,15 @@ impl MountSource {
                 return Err(std::io::Error::other("its source was replaced while it was mounted"));
             }
             if self.is_translated {
-                mount.translate(&namespaces::of(init, "user")?)?;
+                mount.translate(&namespaces::of(init, "user")?).map_err(|cause| match cause.kind() {
+                    ErrorKind::InvalidInput => {
+                        let path = self.path.display();
+                        std::io::Error::other(format!(
+                            "the file system of `{path}` has no idmapped mounts; unset `shift`"
+                        ))
+                    }
+                    _ => cause,
+                })?;
             }
             Ok((mount, namespaces::of(init, "mnt")?))
         });
@@ -145,6 +157,11 @@ impl LinuxContainers {
                 outcome = outcome.and(Err(error));
             }
         }
+        // Where another disk wants the name of one that stays, all disks stay.
+        if staying.iter().any(|(name, _)| devices.get(name).and_then(Device::mount_point).is_some()) {
+            devices.retain(|_, device| device.mount_point().is_none());
+            staying = started.devices.clone().into_iter().filter(|(_, it)| it.mount_point().is_some()).collect();
+        }
         devices.extend(staying);
         (devices, outcome)
     }
@@ -168,13 +185,14 @@ impl LinuxContainers {
                 source.detached(disk.read_only, init, &doing).await.map(|_| is_file)?
             }
         };
-        self.inside(&started.name, &doing)?.with(doing, move |inside| inside.mount_point(&at, is_file).map(drop)).await
+        let inside = self.inside(&started.name, &doing)?;
+        inside.with(mounting(&doing, &at, is_file), move |inside| inside.mount_point(&at, is_file).map(drop)).await
     }
 
     /// Whether an optional disk was left out for lack of a volume that is there now.
     pub(super) async fn is_overdue(&self, folder: &Folder, (name, disk): (&str, &Disk)) -> bool {
         let DiskSource::Volume(id) = &disk.source else { return false };
-        !disk.required && folder.is_left_out(name) && self.open_volume(id).await.is_ok()
+        !disk.required && folder.source(name) == Some(NO_SOURCE) && self.open_volume(id).await.is_ok()
     }
 
     /// Checks a disk and gives its volume to the container; `None` for one that is missing and not required.
@@ -186,7 +204,7 @@ impl LinuxContainers {
     ) -> Result<Option<PreparedDisk<'a>>, HostError> {
         let at = inner_path(name, disk)?.to_owned();
         let Some(source) = self.source(disk, container, doing).await? else {
-            return Folder::of(&self.state, &container.name)?.leave_out(name).map(|()| None);
+            return Folder::of(&self.state, &container.name)?.remember_source(name, NO_SOURCE).map(|()| None);
         };
         Ok(Some(PreparedDisk { name, disk, at, source }))
     }
@@ -213,8 +231,19 @@ impl LinuxContainers {
         doing: &str,
     ) -> Result<(), HostError> {
         let Some(source) = folder.source(name) else { return Ok(()) };
+        if open_files::has_upper_layer_in(&self.cgroups.processes_in(init.pid), Path::new(&disk.path)) {
+            folder.remember_overlaid(source)?;
+        }
         unmount(self.inside(&folder.name, doing)?, (PathBuf::from(&disk.path), source), init, doing).await
     }
+}
+
+fn mounting(doing: &str, at: &Path, is_file: bool) -> String {
+    format!(
+        "{doing}: mount a {} on `{}`",
+        if is_file { "file" } else { "directory" },
+        Path::new("/").join(at).display()
+    )
 }
 
 /// The number of the block device whose file system a disk shows.

@@ -8,14 +8,20 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{
-    AtFlags, CWD, FileType, Mode, OFlags, ResolveFlags, StatVfsMountFlags, StatxFlags, makedev, openat2, statvfs, statx,
+    AtFlags, CWD, FileType, FsWord, Mode, OFlags, ResolveFlags, StatVfsMountFlags, StatxFlags, makedev, openat2,
+    statfs, statvfs, statx,
 };
 
 use crate::containers::cgroups::Cgroups;
 use crate::containers::record;
-use crate::mounts::Subtree;
+use crate::mounts::{Subtree, upper_layers};
 use crate::{Doing as _, io_failure, volumes};
 use seedbed_host::{HostError, VolumeId};
+
+/// The type of an overlay in statfs(2).
+const OVERLAY: FsWord = 0x794c_7630;
+/// A busy container always has new processes.
+const LISTINGS_MAX: u32 = 100;
 
 /// A running container without this volume, in which a process can write to it.
 pub fn lingering_user(state: &Path, volume: &VolumeId) -> Result<Option<String>, HostError> {
@@ -25,36 +31,69 @@ pub fn lingering_user(state: &Path, volume: &VolumeId) -> Result<Option<String>,
     if others.is_empty() || !files.is_dir() {
         return Ok(None);
     }
-    let (mut search, cgroups) = (Search::new(&files).doing("open", &files)?, Cgroups::new(Path::new("/")));
+    let cgroups = Cgroups::new(Path::new("/"));
     for folder in others {
-        for pid in folder.running().map(|it| cgroups.processes_in(it.init.pid)).unwrap_or_default() {
-            let doing = || format!("read the open files of the process {pid} in the container `{}`", folder.name);
-            if search.process_may_write(pid).map_err(|cause| io_failure(doing(), &cause))? {
-                return Ok(Some(folder.name));
-            }
+        let mut search = Search::new(&files, &folder.overlaid()).doing("open", &files)?;
+        let processes = || folder.running().map(|it| cgroups.processes_in(it.init.pid)).unwrap_or_default();
+        let doing = format!("read the open files of the container `{}`", folder.name);
+        if search.any_may_write(processes).map_err(|cause| io_failure(doing, &cause))? {
+            return Ok(Some(folder.name));
         }
     }
     Ok(None)
 }
 
+/// Whether one of the processes sees an overlay that writes below a path. Once the disk there is removed, nothing shows that.
+pub fn has_upper_layer_in(processes: &[i32], at: &Path) -> bool {
+    let mut tables = processes.iter().filter_map(|pid| fs::read(format!("/proc/{pid}/mountinfo")).ok());
+    tables.any(|table| upper_layers(&table).any(|layer| layer.is_relative() || layer.starts_with(at)))
+}
+
+/// The search of one container for one volume.
 struct Search {
     root: File,
     subtree: Subtree,
+    /// Whether an overlay of the container may have its upper layer in the volume. Then every overlay counts.
+    is_overlaid: bool,
     /// The mount namespaces and root directories whose mount tables were read.
     tables: BTreeSet<[PathBuf; 2]>,
 }
 
 impl Search {
-    fn new(files: &Path) -> io::Result<Self> {
-        Ok(Self { root: File::open(files)?, subtree: Subtree::of(files)?, tables: BTreeSet::new() })
+    fn new(files: &Path, overlaid: &[(u64, u64)]) -> io::Result<Self> {
+        let root = File::open(files)?;
+        let is_overlaid = root.metadata().map(|it| overlaid.contains(&(it.dev(), it.ino())))?;
+        Ok(Self { root, subtree: Subtree::of(files)?, is_overlaid, tables: BTreeSet::new() })
     }
 
-    /// Asks the first thread that has not ended: the main thread may end before the others.
+    /// Lists the processes until none is new: one may have passed its files to a child, and ended.
+    fn any_may_write(&mut self, processes: impl Fn() -> Vec<i32>) -> io::Result<bool> {
+        let mut seen = BTreeSet::new();
+        for _ in 0..LISTINGS_MAX {
+            let new: Vec<i32> = processes().into_iter().filter(|pid| seen.insert(*pid)).collect();
+            if new.is_empty() {
+                break;
+            }
+            for pid in new {
+                if self.process_may_write(pid)? {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// Threads share their files, but not always their working directory. The main thread may end before the others.
     fn process_may_write(&mut self, pid: i32) -> io::Result<bool> {
-        for thread in fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten() {
-            let thread = Path::new("/proc").join(thread.file_name());
+        let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+        let threads: Vec<PathBuf> = threads.map(|it| Path::new("/proc").join(it.file_name())).collect();
+        if self.writes_through_any(threads.iter().map(|it| it.join("cwd"))) {
+            return Ok(true);
+        }
+        for thread in threads {
             match self.thread_may_write(&thread) {
-                Err(_) if has_ended(&thread) => {}
+                Ok(true) => return Ok(true),
+                _ if has_ended(&thread) => {}
                 answer => return answer,
             }
         }
@@ -62,17 +101,21 @@ impl Search {
     }
 
     fn thread_may_write(&mut self, thread: &Path) -> io::Result<bool> {
-        let table = [fs::read_link(thread.join("ns/mnt"))?, fs::read_link(thread.join("root"))?];
-        if !self.tables.contains(&table) {
-            if self.subtree.is_writable_in(&fs::read(thread.join("mountinfo"))?) {
+        let names = [fs::read_link(thread.join("ns/mnt"))?, fs::read_link(thread.join("root"))?];
+        if !self.tables.contains(&names) {
+            let table = fs::read(thread.join("mountinfo"))?;
+            if self.subtree.is_writable_in(&table) || (self.is_overlaid && upper_layers(&table).next().is_some()) {
                 return Ok(true);
             }
-            self.tables.insert(table);
+            self.tables.insert(names);
         }
         let open = fs::read_dir(thread.join("fd"))?.chain(fs::read_dir(thread.join("map_files"))?);
-        let mut links = open.flatten().map(|it| it.path()).chain(["cwd", "root"].map(|it| thread.join(it)));
-        // A link that cannot be followed was closed meanwhile.
-        Ok(links.any(|link| self.writes_through(&link).unwrap_or(false)))
+        Ok(self.writes_through_any(open.flatten().map(|it| it.path()).chain([thread.join("root")])))
+    }
+
+    /// A link that cannot be followed was closed meanwhile.
+    fn writes_through_any(&self, mut links: impl Iterator<Item = PathBuf>) -> bool {
+        links.any(|link| self.writes_through(&link).unwrap_or(false))
     }
 
     /// Whether a link of `/proc` leads to a directory of the volume, or to a file there that is open for writing.
@@ -87,7 +130,9 @@ impl Search {
         // The mode of the link is that of the open file.
         let is_writable = FileType::from_raw_mode(open.stx_mode.into()).is_dir()
             || link.symlink_metadata()?.mode() & Mode::WUSR.bits() != 0;
-        Ok(is_writable && self.holds(&path, identity) && !statvfs(link)?.f_flag.contains(StatVfsMountFlags::RDONLY))
+        Ok(is_writable
+            && (self.holds(&path, identity) || (self.is_overlaid && statfs(link)?.f_type == OVERLAY))
+            && !statvfs(link)?.f_flag.contains(StatVfsMountFlags::RDONLY))
     }
 
     /// The path in a link ends with the file's path in its volume, wherever that is or was mounted.
@@ -123,7 +168,7 @@ mod tests {
         let (files, pid) = (lab.path("files"), std::process::id().cast_signed());
         fs::create_dir(&files).expect("made");
         fs::write(files.join("data"), [0; 64]).expect("written");
-        let may_write = || Search::new(&files).expect("opened").process_may_write(pid).expect("read");
+        let may_write = || Search::new(&files, &[]).expect("opened").process_may_write(pid).expect("read");
         for is_writable in [false, true] {
             let file = File::options().read(true).write(is_writable).open(files.join("data")).expect("opened");
             // SAFETY: the kernel chooses the address, and nothing reads the memory.
