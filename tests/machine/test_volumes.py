@@ -119,9 +119,11 @@ class Volumes:
 
     def test_a_volume_moves_only_when_its_former_user_cannot_write_to_it(self):
         volume = f"seedbed storage volume {{}} {self.pool}"
-        move = f"seedbed storage volume move {self.pool}/home local/home"
+        move = f"seedbed storage volume move {self.pool}/home spare/home"
         self.start("c1")
-        self.addCleanup(self.guest.attempt, "seedbed storage volume delete local home")
+        self.guest.run("seedbed storage create spare btrfs source=/dev/vdc")
+        self.addCleanup(self.guest.run, "seedbed storage delete spare")
+        self.addCleanup(self.guest.attempt, "seedbed storage volume delete spare home")
         self.guest.run(f"{volume.format('create')} home; {volume.format('attach')} home c1 /srv")
         self.guest.run("lxc exec c1 -- sh -c 'mkdir -p /mnt; mount --bind /srv /mnt'")
         self.guest.run(f"{volume.format('detach')} home c1")
@@ -132,7 +134,7 @@ class Volumes:
         self.assertIn("open or mounted", self.guest.refusal(move))
         self.guest.run("lxc exec c1 -- sh -c ': >/end; while [ -e /end ]; do sleep 1; done'")
         self.guest.run(move)
-        self.assertEqual(self.guest.run(f"cat {POOLS}/local/custom/default_home/files/file"), "last")
+        self.assertEqual(self.guest.run(f"cat {POOLS}/spare/custom/default_home/files/file"), "last")
 
     def test_a_size_limits_a_volume_and_can_be_changed(self):
         create = f"seedbed storage volume create {self.pool} small size=24MiB"

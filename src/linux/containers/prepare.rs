@@ -166,7 +166,7 @@ impl LinuxContainers {
     ) -> Result<Option<MountSource>, HostError> {
         let (path, is_translated): (PathBuf, bool) = match &disk.source {
             DiskSource::Volume(id) => match self.give(id, desired, doing).await {
-                Err(error) if is_missing(&error) && !disk.required => return Ok(None),
+                Err(error) if volumes::is_missing(&error) && !disk.required => return Ok(None),
                 given => (volumes::files_of(&self.state, id)?, given?),
             },
             DiskSource::Path { path, shift, .. } => (path.clone(), *shift && !desired.is_privileged()),
@@ -217,11 +217,6 @@ impl LinuxContainers {
         let cause = format!("there is already an interface `{}`", nic.host_name);
         Err(HostError::permanent(doing, ReasonCode::InterfaceTaken, cause).hinting("give it another `host_name`"))
     }
-}
-
-/// Whether an error means that a volume is not there. An optional disk is then left out.
-pub(super) fn is_missing(error: &HostError) -> bool {
-    ReasonCode::is_any(error.reason, &[ReasonCode::VolumeMissing, ReasonCode::PoolMissing, ReasonCode::PoolNotMounted])
 }
 
 /// Refuses settings that this machine cannot start a container with. Returns the rules for the devices among them.

@@ -44,7 +44,7 @@ pub use backups::LinuxBackups;
 pub use drivers::Drivers;
 pub use metadata::LinuxMetadata;
 pub use ownership::{give, shifted};
-pub use place::{files_of, must_exist};
+pub use place::{files_of, is_missing, must_exist};
 pub use replicas::LinuxReplicas;
 pub use users::{Paused, VolumeUsers};
 

@@ -58,6 +58,11 @@ pub fn must_exist(state: &Path, id: &VolumeId) -> Result<(), HostError> {
     Err(HostError::transient(format!("use the volume `{id}`"), ReasonCode::VolumeMissing, "it is not there (yet)"))
 }
 
+/// Whether an error means that a volume is not there. An optional disk is then left out.
+pub fn is_missing(error: &HostError) -> bool {
+    ReasonCode::is_any(error.reason, &[ReasonCode::VolumeMissing, ReasonCode::PoolMissing, ReasonCode::PoolNotMounted])
+}
+
 /// The directory of a volume's files within its own.
 pub fn files(kind: VolumeKind) -> &'static str {
     match kind {

@@ -11,10 +11,9 @@ use crate::bind_mount::BindMount;
 use crate::containers::LinuxContainers;
 use crate::containers::config::inner_path;
 use crate::containers::inside::Inside;
-use crate::containers::prepare::is_missing;
 use crate::containers::record::Folder;
 use crate::process::Process;
-use crate::{Doing, io_failure, namespaces};
+use crate::{Doing, io_failure, namespaces, volumes};
 use seedbed_host::{DesiredContainer, Device, Disk, DiskSource, HostError, IdRange};
 use seedbed_model::ReasonCode;
 
@@ -176,7 +175,7 @@ impl LinuxContainers {
         let (doing, at) = (adding(name, &started.name), inner_path(name, disk)?.to_owned());
         let is_file = match &disk.source {
             DiskSource::Volume(id) => match self.check_volume(id, started, &doing).await {
-                Err(error) if is_missing(&error) && !disk.required => return Ok(()),
+                Err(error) if volumes::is_missing(&error) && !disk.required => return Ok(()),
                 checked => checked.map(|()| false)?,
             },
             DiskSource::Path { .. } => {

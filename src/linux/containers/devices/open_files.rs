@@ -156,30 +156,33 @@ fn has_ended(thread: &Path) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::os::fd::AsRawFd as _;
+    use std::io::Read as _;
+    use std::process::{Command, Stdio};
 
     use super::*;
     use crate::lab::Lab;
 
+    /// Python's module `mmap` would keep a copy of the descriptor.
+    const MAPPER: &str = "import ctypes, os, sys
+with open(sys.argv[1], sys.argv[2]) as file:
+    assert ctypes.CDLL(None).mmap(None, ctypes.c_long(64), 1, 1, file.fileno(), ctypes.c_long(0)) != -1
+os.write(1, b'!')
+sys.stdin.read()";
+
     #[test]
-    #[expect(unsafe_code, reason = "only the system call maps a file without keeping its descriptor")]
     fn a_mapped_file_counts_after_its_descriptor_is_closed() {
-        let Some(lab) = Lab::open(&[]) else { return };
-        let (files, pid) = (lab.path("files"), std::process::id().cast_signed());
+        let Some(lab) = Lab::open(&["python3"]) else { return };
+        let (files, data) = (lab.path("files"), lab.path("files/data"));
         fs::create_dir(&files).expect("made");
-        fs::write(files.join("data"), [0; 64]).expect("written");
-        let may_write = || Search::new(&files, &[]).expect("opened").process_may_write(pid).expect("read");
-        for is_writable in [false, true] {
-            let file = File::options().read(true).write(is_writable).open(files.join("data")).expect("opened");
-            // SAFETY: the kernel chooses the address, and nothing reads the memory.
-            let at =
-                unsafe { libc::mmap(std::ptr::null_mut(), 64, libc::PROT_READ, libc::MAP_SHARED, file.as_raw_fd(), 0) };
-            assert_ne!(at, libc::MAP_FAILED);
-            drop(file);
-            assert_eq!(may_write(), is_writable);
-            // SAFETY: it was mapped above.
-            assert_eq!(unsafe { libc::munmap(at, 64) }, 0);
+        fs::write(&data, [0; 64]).expect("written");
+        for (mode, is_writable) in [("rb", false), ("r+b", true)] {
+            let mut python = Command::new("python3");
+            python.args(["-c", MAPPER]).arg(&data).arg(mode).stdin(Stdio::piped()).stdout(Stdio::piped());
+            let mut child = python.spawn().expect("it runs");
+            child.stdout.take().expect("piped").read_exact(&mut [0]).expect("mapped");
+            let found = Search::new(&files, &[]).expect("opened").process_may_write(child.id().cast_signed());
+            child.wait().expect("it ends with its input");
+            assert_eq!(found.expect("read"), is_writable);
         }
-        assert!(!may_write());
     }
 }
