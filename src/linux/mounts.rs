@@ -44,10 +44,9 @@ fn rows(table: &[u8]) -> impl Iterator<Item = MountRow<'_>> {
     })
 }
 
-/// The upper layers of the overlays in a mount table, by the paths that they had when they were mounted.
-pub fn upper_layers(table: &[u8]) -> impl Iterator<Item = PathBuf> {
-    let options = rows(table).flat_map(|row| row.rest.split(|byte| *byte == b','));
-    options.filter_map(|option| option.strip_prefix(b"upperdir=").map(path))
+/// Whether a mount table has an overlay with an upper layer.
+pub fn has_writable_overlay(table: &[u8]) -> bool {
+    rows(table).flat_map(|row| row.rest.split(|byte| *byte == b',')).any(|option| option.starts_with(b"upperdir="))
 }
 
 /// A directory with everything below it, as the mount tables of all namespaces name it.

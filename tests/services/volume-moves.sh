@@ -69,7 +69,7 @@ section "an overlay has its upper layer in the volume"
 overlay='busybox mkdir /srv/work /srv/upper /srv/merged; busybox ln -s upper/log /srv/log
     busybox mount -t overlay none -o lowerdir=/etc,upperdir=/srv/upper,workdir=/srv/work'
 move_while_open i two node1 "$overlay /srv/merged; exec 3>/srv/merged/log" 'echo last >&3'
-move_while_open j two node1 "$overlay /mnt" 'echo last >/mnt/log; busybox umount /mnt'
+move_while_open j two node1 "busybox ln -s /srv /link; ${overlay//=\/srv/=/link} /mnt" 'echo last >/mnt/log; busybox umount /mnt'
 
 section "neither a reader nor a rename waits"
 deploy '{name: d, pool: one, members: {node1: {}}}' 'pool: one, source: d'

@@ -280,7 +280,7 @@ impl Folder {
         self.files.put_into(SOURCES, disk, identity)
     }
 
-    /// The sources that held the upper layer of an overlay when their disk was removed.
+    /// The sources whose disk was removed while the container had a writable overlay.
     pub fn overlaid(&self) -> Vec<(u64, u64)> {
         self.files.read(OVERLAID).unwrap_or_default()
     }

@@ -230,7 +230,7 @@ impl LinuxContainers {
         doing: &str,
     ) -> Result<(), HostError> {
         let Some(source) = folder.source(name) else { return Ok(()) };
-        if open_files::has_upper_layer_in(&self.cgroups.processes_in(init.pid), Path::new(&disk.path)) {
+        if open_files::sees_overlay(&self.cgroups.processes_in(init.pid)) {
             folder.remember_overlaid(source)?;
         }
         unmount(self.inside(&folder.name, doing)?, (PathBuf::from(&disk.path), source), init, doing).await

@@ -14,7 +14,7 @@ use rustix::fs::{
 
 use crate::containers::cgroups::Cgroups;
 use crate::containers::record;
-use crate::mounts::{Subtree, upper_layers};
+use crate::mounts::{Subtree, has_writable_overlay};
 use crate::{Doing as _, io_failure, volumes};
 use seedbed_host::{HostError, VolumeId};
 
@@ -43,10 +43,11 @@ pub fn lingering_user(state: &Path, volume: &VolumeId) -> Result<Option<String>,
     Ok(None)
 }
 
-/// Whether one of the processes sees an overlay that writes below a path. Once the disk there is removed, nothing shows that.
-pub fn has_upper_layer_in(processes: &[i32], at: &Path) -> bool {
+/// Whether one of the processes sees a writable overlay. Its upper layer may be on any disk: the kernel shows only the path
+/// that was typed, which can lead through links and other mounts.
+pub fn sees_overlay(processes: &[i32]) -> bool {
     let mut tables = processes.iter().filter_map(|pid| fs::read(format!("/proc/{pid}/mountinfo")).ok());
-    tables.any(|table| upper_layers(&table).any(|layer| layer.is_relative() || layer.starts_with(at)))
+    tables.any(|table| has_writable_overlay(&table))
 }
 
 /// The search of one container for one volume.
@@ -104,7 +105,7 @@ impl Search {
         let names = [fs::read_link(thread.join("ns/mnt"))?, fs::read_link(thread.join("root"))?];
         if !self.tables.contains(&names) {
             let table = fs::read(thread.join("mountinfo"))?;
-            if self.subtree.is_writable_in(&table) || (self.is_overlaid && upper_layers(&table).next().is_some()) {
+            if self.subtree.is_writable_in(&table) || (self.is_overlaid && has_writable_overlay(&table)) {
                 return Ok(true);
             }
             self.tables.insert(names);
