@@ -7,10 +7,15 @@ keys='replication.members: "node2,node3,node4", replication.interval: 2s, failov
 
 received_mib() { ip -n "$1" -s -j link | json "sum(link['stats64']['rx']['bytes'] for link in it) >> 20"; }
 is_newer_than() { [ "$(replica $db age_ms)" -lt "$((($(date +%s) - $1) * 1000))" ]; }
-# begin_move MEMBER: the move stands at its first pass until `release MEMBER`.
-begin_move() {
+# hold MEMBER PATTERN: its commands of btrfs that match wait until `release MEMBER`.
+hold() {
     : >gate
+    echo "$2" >held
     in_mounts_of "$1" mount --bind "$LAB/gated" "$(command -v btrfs)"
+}
+# begin_move MEMBER: the move stands at its first pass.
+begin_move() {
+    hold "$1" '^-q receive'
     service $db "$1" 1 "$keys" >site.yaml
     says '' seedbed apply site.yaml --timeout 1s
     within "$PATIENCE" test -s gate
@@ -35,7 +40,7 @@ site node1 node2 node3 node4
 cp "$(command -v btrfs)" btrfs
 cat >gated <<END
 #!/bin/sh
-[ "\$2" != receive ] || { truncate --no-create --size 1 $LAB/gate; while [ -e $LAB/gate ]; do sleep 0.1; done; }
+! echo "\$*" | grep -qf $LAB/held || { truncate --no-create --size 1 $LAB/gate; while [ -e $LAB/gate ]; do sleep 0.1; done; }
 exec $LAB/btrfs "\$@"
 END
 chmod +x gated
@@ -56,8 +61,14 @@ await_replica $db node4 node3 Armed
 within "$PATIENCE" is_newer_than "$(($(date +%s) + 1))"
 same "$(($(received_mib node3) - before < 15)) $(($(received_mib node4) < 60))" "1 1"
 
-section "a move to its standby"
+section "a move to its standby, whose former member is slow to delete the volume"
+hold node4 "^subvolume delete .*/custom/[^/]*\$"
 service $db node3 1 "$keys" >site.yaml
+says '' seedbed apply site.yaml --timeout 1s
+within "$PATIENCE" test -s gate
+eventually '^node3 .*(exists already|node2)' replica $db active standby problem
+same "$(replica $db standby)" node4
+release node4
 apply site.yaml
 await_replica $db node3 node4 Armed
 await_reports $db node3

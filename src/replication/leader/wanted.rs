@@ -2,6 +2,7 @@
 
 use crate::before_move;
 use crate::records::{CheckedChange, member_of, start_failure};
+use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::replication::{Replication, ReplicationPhase, ReplicationSettings, Takeover, followed_instance};
 use seedbed_kinds::standby::InstanceFiles;
@@ -108,13 +109,22 @@ fn choose<'a>(
         let is_there = answers || is_present && liveness.silent_ms(name).is_none_or(|ms| ms < LOST_AFTER_MS);
         // An evacuation passes, and its member is to get the instance back.
         let is_awaited = Evacuation::of(state, name).is_some() && (is_present || came_from.contains(*name));
-        let is_usable = is_there && (is_awaited || files.obstacle(name, all, state).is_none());
+        let has_no_rival = is_present || stored.is_none_or(|it| it.standby == *files.member);
+        let has_just_left = has_no_rival && has_moved_volume(files, name, state);
+        let is_usable = is_there && (is_awaited || has_just_left || files.obstacle(name, all, state).is_none());
         // One that is still seeding gives way to an earlier choice that has returned.
         let stays = is_present && (!is_usable || stored.is_some_and(|it| it.phase != ReplicationPhase::Seeding));
         (!is_usable, !stays, !is_awaited, !came_from.contains(*name))
     };
     let others = settings.members.iter().filter(|name| *name != files.member && settings.members.len() > 2);
     others.min_by_key(rank).unwrap_or_else(|| settings.standby(files.member))
+}
+
+/// Whether a member has yet to delete a volume that has moved away from it. That obstacle passes, and the first round of any other
+/// standby would delete the base of this member's increments.
+fn has_moved_volume(files: &InstanceFiles<'_>, member: &MemberName, state: &ClusterState) -> bool {
+    let mut earlier = files.volumes.iter().filter_map(|it| state.get(&it.key.unlocated().located(member)));
+    earlier.any(|it| matches!(FollowUp::of(&it.spec), Some(FollowUp::ReplacedBy(_))))
 }
 
 /// The changes that bring a forward to the member of the instance that it follows.
