@@ -45,9 +45,16 @@ pub fn scratch(name: &str) -> io::Result<File> {
 
 /// Does work that changes its thread for good, on one that ends with it.
 pub fn on_own_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+    let mut result = Err(io::ErrorKind::Interrupted.into());
+    run_thread(Box::new(|| result = work()))?;
+    result
+}
+
+/// Not generic, so that the code of a thread is compiled once.
+fn run_thread(work: Box<dyn FnOnce() + Send + '_>) -> io::Result<()> {
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().name("namespaces".to_owned()).spawn_scoped(scope, work)?;
-        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        thread.join().map_err(|panic| std::panic::resume_unwind(panic))
     })
 }
 
