@@ -1,7 +1,7 @@
 //! Freezes a container while its files are copied. To the instance's own loop it runs on, so that nobody thaws it.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use tokio::time::sleep;
@@ -14,7 +14,7 @@ use crate::Runner;
 use crate::files::gone;
 use crate::process::Process;
 use crate::volumes::{Paused, VolumeUsers};
-use seedbed_host::{HostError, HostFuture, VolumeId};
+use seedbed_host::{HostError, HostFuture, Locks, NameMarks, VolumeId};
 use seedbed_model::{ReasonCode, decode};
 
 /// The file with the daemon that has paused the container. After that daemon's end, the container counts as frozen.
@@ -22,6 +22,11 @@ const PAUSED_BY: &str = "paused.json";
 
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 const FREEZE_POLLS_MAX: u32 = 200;
+
+/// The pauses of this process, by the folder of their container. They can overlap, and the last one thaws it.
+static PAUSES: LazyLock<NameMarks> = LazyLock::new(NameMarks::default);
+/// Held while a pause begins or ends.
+static TURNS: LazyLock<Locks> = LazyLock::new(Locks::default);
 
 /// The running containers, as volumes see them.
 pub struct RunningContainers {
@@ -50,9 +55,11 @@ impl VolumeUsers for RunningContainers {
 }
 
 /// A container that is frozen until this is ended or dropped.
-struct Pause {
+pub struct Pause {
     /// `None` once it has ended.
     folder: Option<Folder>,
+    /// Its mark in [`PAUSES`].
+    mark: Option<Arc<()>>,
     runner: Arc<dyn Runner>,
 }
 
@@ -94,21 +101,41 @@ async fn thaw(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
     thawed.and(forgotten.map_err(|cause| HostError::transient(doing, ReasonCode::IoFailed, cause)))
 }
 
+fn key_of(folder: &Folder) -> String {
+    folder.path("").display().to_string()
+}
+
+/// Thaws a container, unless another pause goes on.
+async fn resume(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
+    let _turn = TURNS.hold(&key_of(folder)).await;
+    if PAUSES.has(&key_of(folder)) || !is_paused(folder) { Ok(()) } else { thaw(runner, folder).await }
+}
+
 impl Pause {
     /// See [`VolumeUsers::pause`].
-    async fn begin(state: &Path, name: &str, runner: &Arc<dyn Runner>) -> Result<Option<Box<dyn Paused>>, HostError> {
+    pub async fn begin(
+        state: &Path,
+        name: &str,
+        runner: &Arc<dyn Runner>,
+    ) -> Result<Option<Box<dyn Paused>>, HostError> {
         let folder = Folder::of(state, name)?;
+        let _turn = TURNS.hold(&key_of(&folder)).await;
+        let new = || Self {
+            folder: Some(folder.clone()),
+            mark: Some(PAUSES.mark(&key_of(&folder))),
+            runner: Arc::clone(runner),
+        };
         let Some(is_frozen) = is_frozen(&folder) else { return Ok(None) };
         if is_frozen {
             // The guard would thaw it in the middle of the copy.
             leases::must_hold(&folder, &format!("copy the files of `{name}`"))?;
-            return Ok((!is_paused(&folder)).then(|| Box::new(ForeignFreeze(folder)) as _));
+            return Ok(Some(if is_paused(&folder) { Box::new(new()) } else { Box::new(ForeignFreeze(folder)) }));
         }
         let doing = format!("freeze the container `{name}` to copy its files");
         power::until_started(&folder, &doing).await?;
         let daemon = Process::find(std::process::id().cast_signed());
         folder.write(PAUSED_BY, &serde_json::json!(daemon).to_string())?;
-        let pause = Self { folder: Some(folder.clone()), runner: Arc::clone(runner) };
+        let pause = new();
         if let Some(running) = folder.running().filter(|running| !running.init.is_before_exec()) {
             freeze_ahead(running).await;
         }
@@ -119,7 +146,8 @@ impl Pause {
     async fn finish(mut self) -> Result<(), HostError> {
         let Some(folder) = self.folder.clone() else { return Ok(()) };
         let was_frozen = is_frozen(&folder) == Some(true);
-        let thawed = thaw(self.runner.as_ref(), &folder).await;
+        self.mark = None;
+        let thawed = resume(self.runner.as_ref(), &folder).await;
         self.folder = None;
         if was_frozen { thawed } else { Err(disturbed(&folder, "it was stopped or restarted meanwhile")) }
     }
@@ -149,9 +177,10 @@ impl Paused for Pause {
 impl Drop for Pause {
     fn drop(&mut self) {
         let (Some(folder), Ok(runtime)) = (self.folder.take(), tokio::runtime::Handle::try_current()) else { return };
+        self.mark = None;
         let runner = Arc::clone(&self.runner);
         runtime.spawn(async move {
-            if let Err(error) = thaw(runner.as_ref(), &folder).await {
+            if let Err(error) = resume(runner.as_ref(), &folder).await {
                 tracing::warn!(%error, "a container stays frozen until its next reconcile");
             }
         });

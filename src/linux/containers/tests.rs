@@ -163,6 +163,20 @@ async fn the_copy_of_a_frozen_container_fails_if_somebody_thaws_it_meanwhile() {
 }
 
 #[tokio::test]
+async fn a_container_stays_frozen_until_the_last_of_its_pauses_ends() {
+    use crate::volumes::VolumeUsers as _;
+    let Some(lab) = Lab::with_engine() else { return };
+    lab.launch("c1").await;
+    let running = Folder::of(&lab.state(), "c1").expect("a name").running().expect("it runs");
+    let users = pause::RunningContainers { state: lab.state(), runner: Arc::new(crate::Tools) };
+    let (first, second) = tokio::join!(users.pause("c1"), users.pause("c1"));
+    for (pause, stays_frozen) in [(first, true), (users.pause("c1").await, true), (second, false)] {
+        pause.expect("frozen").expect("it runs").end().await.expect("it has stayed frozen");
+        assert_eq!(power::is_frozen(&Cgroups::new(Path::new("/")), running), stays_frozen);
+    }
+}
+
+#[tokio::test]
 async fn the_power_state_alone_agrees_with_the_full_state() {
     let Some(lab) = Lab::with_engine() else { return };
     let (desired, containers) = (lab.launch("c1").await, &lab.host.containers);

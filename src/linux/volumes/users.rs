@@ -7,7 +7,7 @@ pub trait VolumeUsers: Send + Sync {
     /// A running container that uses the volume.
     fn user_of(&self, volume: &VolumeId) -> Option<String>;
 
-    /// Freezes a container; `None` when it is stopped, or paused for another copy.
+    /// Freezes a container; `None` when it is stopped.
     fn pause<'a>(&'a self, container: &'a str) -> HostFuture<'a, Option<Box<dyn Paused>>>;
 
     /// Thaws a container that a daemon has paused before it died.
@@ -16,6 +16,6 @@ pub trait VolumeUsers: Send + Sync {
 
 /// A container that stays frozen until this is ended or dropped.
 pub trait Paused: Send + Sync {
-    /// Thaws the container, unless it was frozen before. Fails if it did not stay frozen.
+    /// Thaws the container, unless it was frozen before or another pause goes on. Fails if it did not stay frozen.
     fn end(self: Box<Self>) -> HostFuture<'static, ()>;
 }
