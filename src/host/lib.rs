@@ -72,7 +72,7 @@ pub use network::{
     ObservedBridge, Rules, Serve4, Serve6, Service, ServiceState,
 };
 pub use rejected_setting::RejectedSetting;
-pub use shutdown::{refuse_lingering_user, shut_down, shut_down_for_move, shut_down_users};
+pub use shutdown::{shut_down, shut_down_for_move, shut_down_users};
 pub use step_context::{StepContext, StepProgress, StepsUnderWay};
 pub use storage::{
     BTRFS_MOUNT_OPTIONS, DesiredPool, DriverState, ObservedPool, PoolMedium, PoolStep, PoolUsage, Storage,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use tokio::time::{Instant, sleep};
 
-use super::{ContainerStep, DesiredContainer, Host, HostError, Power, VolumeId, VolumeKind};
+use super::{ContainerStep, DesiredContainer, Host, HostError, Power, VolumeId};
 use crate::{MemberServices, Prerequisites};
 use seedbed_model::ReasonCode;
 
@@ -34,22 +34,9 @@ pub async fn shut_down_users(member: &MemberServices, volume: &VolumeId) -> Resu
 pub async fn shut_down_for_move(member: &MemberServices, volume: &VolumeId) -> Result<(), HostError> {
     await_detached(member.cluster.prerequisites.as_ref(), volume).await?;
     // The first check spares the users a needless stop. The second finds one that has detached the volume in between.
-    refuse_lingering_user(&member.host, volume).await?;
+    member.host.containers.refuse_lingering_user(volume).await?;
     shut_down_all(member, volume).await?;
-    refuse_lingering_user(&member.host, volume).await
-}
-
-/// Refuses the move of a custom volume that a container can write to, although its disk was removed.
-pub async fn refuse_lingering_user(host: &Host, volume: &VolumeId) -> Result<(), HostError> {
-    if volume.kind != VolumeKind::Custom {
-        return Ok(());
-    }
-    let Some(user) = host.containers.lingering_user(volume).await? else { return Ok(()) };
-    let cause = format!(
-        "a program in the container `{user}` still has files of the volume open or mounted, and its writes would be lost"
-    );
-    Err(HostError::permanent(format!("move the volume `{volume}`"), ReasonCode::VolumeInUse, cause)
-        .hinting("end that program, or restart the container"))
+    member.host.containers.refuse_lingering_user(volume).await
 }
 
 async fn shut_down_all(MemberServices { host, cluster }: &MemberServices, volume: &VolumeId) -> Result<(), HostError> {

@@ -1,16 +1,18 @@
-//! Where file systems are mounted, as this process sees it.
+//! Where file systems are mounted.
 
 use std::ffi::OsString;
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
+use rustix::fs::{AtFlags, CWD, Mode, OFlags, StatxFlags, openat, statx};
 use rustix::io::Errno;
 use rustix::mount::{UnmountFlags, unmount};
 
-use crate::Doing;
+use crate::{Doing, namespaces};
 use seedbed_host::HostError;
 use seedbed_model::ReasonCode;
 
@@ -20,33 +22,90 @@ pub const BUSY_ATTEMPTS: u32 = 20;
 
 /// Every mount point.
 pub fn mount_points() -> Vec<PathBuf> {
-    let table = std::fs::read("/proc/self/mountinfo").unwrap_or_default();
-    rows(&table).map(|row| path(row.at)).collect()
+    let table = MountTable(std::fs::read("/proc/self/mountinfo").unwrap_or_default());
+    table.rows().map(|row| row.mount_point()).collect()
+}
+
+/// The mounts of one namespace.
+#[derive(Default)]
+pub struct MountTable(Vec<u8>);
+
+impl MountTable {
+    /// That of this thread.
+    pub fn own() -> io::Result<Self> {
+        std::fs::read("/proc/thread-self/mountinfo").map(Self)
+    }
+
+    /// The table and the root directory of a namespace, which needs no process; `None` if it is no mount namespace.
+    pub fn of_namespace(namespace: &File) -> io::Result<Option<(Self, File)>> {
+        namespaces::on_own_thread(|| {
+            let (thread, mut table) = (File::open("/proc/thread-self")?, Vec::new());
+            match namespaces::enter_mounts(namespace) {
+                Err(Errno::INVAL) => return Ok(None),
+                entered => entered?,
+            }
+            let open =
+                |name: &str, flags| openat(&thread, name, flags | OFlags::CLOEXEC, Mode::empty()).map(File::from);
+            open("mountinfo", OFlags::RDONLY)?.read_to_end(&mut table)?;
+            Ok(Some((Self(table), open("root", OFlags::PATH)?)))
+        })
+    }
+
+    pub fn rows(&self) -> impl Iterator<Item = MountRow<'_>> {
+        self.0.split(|byte| *byte == b'\n').filter_map(|line| {
+            let fields: Vec<&[u8]> = line.split(|byte| *byte == b' ').collect();
+            let [id, _parent, device, root, at, options, ref rest @ ..] = fields[..] else { return None };
+            let dash = rest.iter().position(|field| *field == b"-")?;
+            let [kind, source, shared_options, ..] = rest[dash + 1..] else { return None };
+            Some(MountRow { id: number(id)?, device, root, at, options, kind, source, shared_options })
+        })
+    }
+
+    /// The mount that a file is on.
+    pub fn row_of(&self, file: &Path) -> Option<MountRow<'_>> {
+        let id = statx(CWD, file, AtFlags::empty(), StatxFlags::MNT_ID).ok()?.stx_mnt_id;
+        self.rows().find(|row| row.id == id)
+    }
+
+    /// The subtree at a directory of this namespace.
+    pub fn subtree(&self, directory: &Path) -> io::Result<Subtree> {
+        let directory = directory.canonicalize()?;
+        let found = self.row_of(&directory).and_then(|row| {
+            let root = path(row.root).join(directory.strip_prefix(row.mount_point()).ok()?);
+            Some(Subtree { device: row.device.to_vec(), root })
+        });
+        found.ok_or_else(|| io::Error::other("its file system is not in the mount table"))
+    }
 }
 
 /// A line of a mount table.
-struct MountRow<'a> {
-    id: &'a [u8],
+pub struct MountRow<'a> {
+    pub id: u64,
     device: &'a [u8],
     /// What it shows, as a path within its file system.
     root: &'a [u8],
     at: &'a [u8],
     options: &'a [u8],
-    /// Its propagation, and the type, source and options of its file system.
-    rest: &'a [u8],
+    /// The type, the source and the options of its file system.
+    pub kind: &'a [u8],
+    pub source: &'a [u8],
+    shared_options: &'a [u8],
 }
 
-fn rows(table: &[u8]) -> impl Iterator<Item = MountRow<'_>> {
-    table.split(|byte| *byte == b'\n').filter_map(|line| {
-        let fields: Vec<&[u8]> = line.splitn(7, |byte| *byte == b' ').collect();
-        let [id, _parent, device, root, at, options, rest] = fields[..] else { return None };
-        Some(MountRow { id, device, root, at, options, rest })
-    })
-}
+impl MountRow<'_> {
+    pub fn mount_point(&self) -> PathBuf {
+        path(self.at)
+    }
 
-/// Whether a mount table has an overlay with an upper layer.
-pub fn has_writable_overlay(table: &[u8]) -> bool {
-    rows(table).flat_map(|row| row.rest.split(|byte| *byte == b',')).any(|option| option.starts_with(b"upperdir="))
+    /// Whether it is an overlay with an upper layer.
+    pub fn is_writable_overlay(&self) -> bool {
+        self.kind == b"overlay" && String::from_utf8_lossy(self.shared_options).contains(",upperdir=")
+    }
+
+    /// The inode of the mount namespace that it keeps alive.
+    pub fn mount_namespace(&self) -> Option<u64> {
+        number(self.root.strip_prefix(b"mnt:[")?.strip_suffix(b"]")?)
+    }
 }
 
 /// A directory with everything below it, as the mount tables of all namespaces name it.
@@ -56,21 +115,9 @@ pub struct Subtree {
 }
 
 impl Subtree {
-    pub fn of(directory: &Path) -> std::io::Result<Self> {
-        let (directory, table) = (directory.canonicalize()?, std::fs::read("/proc/thread-self/mountinfo")?);
-        let id = statx(CWD, &directory, AtFlags::empty(), StatxFlags::MNT_ID)?.stx_mnt_id.to_string();
-        let found = rows(&table).find(|row| row.id == id.as_bytes()).and_then(|row| {
-            let root = path(row.root).join(directory.strip_prefix(path(row.at)).ok()?);
-            Some(Self { device: row.device.to_vec(), root })
-        });
-        found.ok_or_else(|| std::io::Error::other("its file system is not in the mount table"))
-    }
-
-    /// Whether a mount table has a writable mount of the directory, or of a part of it.
-    pub fn is_writable_in(&self, table: &[u8]) -> bool {
-        rows(table)
-            .filter(|row| row.device == self.device && row.options.starts_with(b"rw"))
-            .any(|row| path(row.root).starts_with(&self.root))
+    /// Whether a mount is writable, and shows the directory or a part of it.
+    pub fn is_writable_through(&self, row: &MountRow<'_>) -> bool {
+        row.device == self.device && row.options.starts_with(b"rw") && path(row.root).starts_with(&self.root)
     }
 }
 
@@ -109,6 +156,10 @@ pub fn must_hold_none(tree: &Path) -> Result<(), HostError> {
     }
 }
 
+fn number(field: &[u8]) -> Option<u64> {
+    std::str::from_utf8(field).ok()?.parse().ok()
+}
+
 /// A path of the table, in which blanks and some others are written as octal numbers.
 fn path(field: &[u8]) -> PathBuf {
     let mut bytes = Vec::with_capacity(field.len());
@@ -145,7 +196,10 @@ mod tests {
     #[test]
     fn only_writable_mounts_from_within_a_subtree_count() {
         let subtree = Subtree { device: b"8:1".to_vec(), root: "/my pool/a".into() };
-        let counts = |row: &str| subtree.is_writable_in(format!("30 29 {row} - ext4 /dev/sda1 rw\n").as_bytes());
+        let counts = |row: &str| {
+            let table = MountTable(format!("30 29 {row} - ext4 /dev/sda1 rw\n").into_bytes());
+            subtree.is_writable_through(&table.rows().next().expect("a row"))
+        };
         assert!(counts("8:1 /my\\040pool/a /mnt rw,relatime"));
         assert!(counts("8:1 /my\\040pool/a/log /mnt rw shared:2"));
         assert!(!counts("8:1 /my\\040pool/a /mnt ro,relatime"));

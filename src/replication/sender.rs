@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seedbed_api::ApiError;
 use seedbed_host::replication::{IncrementFormat, PieceReceiver};
-use seedbed_host::{ByteStream, refuse_lingering_user, shut_down_for_move, task};
+use seedbed_host::{ByteStream, shut_down_for_move, task};
 use seedbed_kinds::custom_volume;
 use seedbed_kinds::replication::{ReplicatedPart, Replication};
 use seedbed_kinds::standby::part_of_volume;
@@ -40,7 +40,7 @@ async fn refuse_blocked_move(server: &ServerCore, request: &IncrementRequest) ->
         if let Some(part) = part_of_volume(&object).filter(is_wanted)
             && is_leaving(&server.replica, &object)?
         {
-            refuse_lingering_user(&server.host, &part.volume.id).await.map_err(failed)?;
+            server.host.containers.refuse_lingering_user(&part.volume.id).await.map_err(failed)?;
         }
     }
     Ok(())

@@ -127,11 +127,11 @@ class Volumes:
         self.guest.run(f"{volume.format('create')} home; {volume.format('attach')} home c1 /srv")
         self.guest.run("lxc exec c1 -- sh -c 'mkdir -p /mnt; mount --bind /srv /mnt'")
         self.guest.run(f"{volume.format('detach')} home c1")
-        self.assertIn("open or mounted", self.guest.refusal(move))
+        self.assertIn('is mounted at "/mnt"', self.guest.refusal(move))
         writer = "exec 3>/mnt/file; umount -l /mnt; until [ -e /end ]; do sleep 1; done; echo last >&3; exec 3>&-"
         self.guest.run(f"lxc exec c1 -- sh -c '({writer}; rm /end) >/dev/null 2>&1 </dev/null &'")
         until("the unmount", lambda: "/mnt" not in self.guest.run("lxc exec c1 -- cat /proc/mounts"))
-        self.assertIn("open or mounted", self.guest.refusal(move))
+        self.assertIn("uses its files", self.guest.refusal(move))
         self.guest.run("lxc exec c1 -- sh -c ': >/end; while [ -e /end ]; do sleep 1; done'")
         self.guest.run(move)
         self.assertEqual(self.guest.run(f"cat {POOLS}/spare/custom/default_home/files/file"), "last")

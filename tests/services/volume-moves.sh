@@ -44,7 +44,7 @@ move_while_open() {
     start_writer "$4" "$5"
     manifest "{name: $1, pool: $2, members: {$3: {}}}"
     seedbed apply site.yaml --timeout 1s >/dev/null 2>&1 && fail "the apply has converged"
-    eventually "container .$app. still has files of the volume open" seedbed status
+    eventually "container .$app. may still write to the volume" seedbed status
     [ -z "${6:-}" ] || "$6"
     end_writer
     eventually '^last$' cat "disks/$3/$2/custom/default_$1/files/log"
@@ -70,6 +70,11 @@ overlay='busybox mkdir /srv/work /srv/upper /srv/merged; busybox ln -s upper/log
     busybox mount -t overlay none -o lowerdir=/etc,upperdir=/srv/upper,workdir=/srv/work'
 move_while_open i two node1 "$overlay /srv/merged; exec 3>/srv/merged/log" 'echo last >&3'
 move_while_open j two node1 "busybox ln -s /srv /link; ${overlay//=\/srv/=/link} /mnt" 'echo last >/mnt/log; busybox umount /mnt'
+move_while_open k two node1 "$overlay /mnt; cd /mnt; busybox umount -l /mnt" 'echo last >log'
+
+section "a directory passes from each process to its child"
+inside $app "echo 'if [ -e /end ]; then echo last >log; else sh /relay & fi' >/relay"
+move_while_open l two node1 '(cd /srv; sh /relay)' :
 
 section "neither a reader nor a rename waits"
 deploy '{name: d, pool: one, members: {node1: {}}}' 'pool: one, source: d'
@@ -87,7 +92,7 @@ section "a move by hand is refused"
 deploy '' 'pool: three, source: e'
 start_writer 'exec 3>/srv/log' :
 deploy ''
-expect 1 'still has files of the volume open' seedbed storage volume move three/e two/e
+expect 1 'may still write to the volume' seedbed storage volume move three/e two/e
 end_writer
 
 section "a disk stays until the volume that replaces it is there"

@@ -113,9 +113,9 @@ pub trait Containers: Send + Sync {
     /// The names of the running containers that have a volume.
     fn users_of(&self, volume: &VolumeId) -> Vec<String>;
 
-    /// A container that has detached a volume, and whose programs can still write to it.
-    fn lingering_user<'a>(&'a self, _volume: &'a VolumeId) -> HostFuture<'a, Option<String>> {
-        Box::pin(std::future::ready(Ok(None)))
+    /// Refuses the move of a volume that a container can write to, although its disk was removed.
+    fn refuse_lingering_user<'a>(&'a self, _volume: &'a VolumeId) -> HostFuture<'a, ()> {
+        Box::pin(std::future::ready(Ok(())))
     }
 
     /// The guest API sockets of all containers that run now or start later. Only the first call gets them.

@@ -12,6 +12,7 @@ mod engine;
 mod exec;
 mod exit_watch;
 mod files;
+mod former_users;
 mod guard;
 mod guest_sockets;
 mod inside;
@@ -336,12 +337,8 @@ impl Containers for LinuxContainers {
         record::users_of(&self.state, volume).collect()
     }
 
-    fn lingering_user<'a>(&'a self, volume: &'a seedbed_host::VolumeId) -> HostFuture<'a, Option<String>> {
-        let (state, volume) = (self.state.clone(), volume.clone());
-        Box::pin(async move {
-            let found = tokio::task::spawn_blocking(move || devices::lingering_user(&state, &volume)).await;
-            found.map_err(|cause| HostError::transient("look for open files", ReasonCode::Panicked, cause))?
-        })
+    fn refuse_lingering_user<'a>(&'a self, volume: &'a seedbed_host::VolumeId) -> HostFuture<'a, ()> {
+        Box::pin(self.refuse_former_users(volume))
     }
 
     fn has_taken(&self, interface: &str) -> bool {

@@ -30,7 +30,7 @@ const FILTERED: &str = "filtered";
 const ENDED: &str = "ended";
 const UNFINISHED: &str = "unfinished.json";
 const SOURCES: &str = "sources.json";
-const OVERLAID: &str = "overlaid.json";
+const REMOVED_SOURCES: &str = "removed-sources.json";
 const LINKS: &str = "links.json";
 const PROXIES: &str = "proxies.json";
 
@@ -280,14 +280,14 @@ impl Folder {
         self.files.put_into(SOURCES, disk, identity)
     }
 
-    /// The sources whose disk was removed while the container had a writable overlay.
-    pub fn overlaid(&self) -> Vec<(u64, u64)> {
-        self.files.read(OVERLAID).unwrap_or_default()
+    /// The sources of the writable disks that were removed since the start.
+    pub fn removed_sources(&self) -> Vec<(u64, u64)> {
+        self.files.read(REMOVED_SOURCES).unwrap_or_default()
     }
 
     /// Writes down one of them.
-    pub fn remember_overlaid(&self, identity: (u64, u64)) -> Result<(), HostError> {
-        self.files.add_to(OVERLAID, &identity)
+    pub fn remember_removed_source(&self, identity: (u64, u64)) -> Result<(), HostError> {
+        self.files.add_to(REMOVED_SOURCES, &identity)
     }
 
     /// The machine's ends of the interfaces that were added since the start: their names and indexes.
@@ -317,7 +317,7 @@ impl Folder {
 
     /// Forgets what was said of an earlier start. Who runs stays: a start that was cut short goes on by itself.
     pub fn begin(&self) -> Result<(), HostError> {
-        ["lxc.log", "hook.log", UNFINISHED, OVERLAID, LINKS, PROXIES, NODES, SWAP]
+        ["lxc.log", "hook.log", UNFINISHED, REMOVED_SOURCES, LINKS, PROXIES, NODES, SWAP]
             .iter()
             .try_for_each(|file| self.files.remove(file))
     }

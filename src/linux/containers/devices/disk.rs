@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
-use super::{adding, open_files};
+use super::adding;
 use crate::bind_mount::BindMount;
 use crate::containers::LinuxContainers;
 use crate::containers::config::inner_path;
@@ -230,8 +230,8 @@ impl LinuxContainers {
         doing: &str,
     ) -> Result<(), HostError> {
         let Some(source) = folder.source(name) else { return Ok(()) };
-        if open_files::sees_overlay(&self.cgroups.processes_in(init.pid)) {
-            folder.remember_overlaid(source)?;
+        if !disk.read_only {
+            folder.remember_removed_source(source)?;
         }
         unmount(self.inside(&folder.name, doing)?, (PathBuf::from(&disk.path), source), init, doing).await
     }

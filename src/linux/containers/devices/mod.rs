@@ -10,7 +10,6 @@ mod filter;
 mod nat;
 mod nic;
 mod node;
-mod open_files;
 mod proxy;
 mod routed;
 
@@ -23,7 +22,6 @@ use seedbed_model::ReasonCode;
 
 pub use disk::{MountSource, PreparedDisk};
 pub use node::{device_rules, wanted_nodes};
-pub use open_files::lingering_user;
 
 fn adding(device: &str, container: &str) -> String {
     format!("add the device `{device}` to the container `{container}`")

@@ -3,15 +3,15 @@
 
 use std::path::Path;
 
-use rustix::fs::{AtFlags, CWD, StatxFlags, statvfs, statx};
+use rustix::fs::statvfs;
 
+use crate::mounts::MountTable;
 use crate::volumes::files_of;
 use seedbed_host::{DesiredContainer, Device, DiskSource, FileSystemUsage};
 
 /// The file systems of a container. One that cannot be read is left out.
 pub fn of(state: &Path, container: &DesiredContainer) -> Vec<FileSystemUsage> {
-    let mounts = std::fs::read("/proc/thread-self/mountinfo").unwrap_or_default();
-    let mounts = String::from_utf8_lossy(&mounts);
+    let mounts = MountTable::own().unwrap_or_default();
     let disks = container.devices.values().filter_map(|device| {
         let Device::Disk(disk) = device else { return None };
         Some(match &disk.source {
@@ -23,13 +23,10 @@ pub fn of(state: &Path, container: &DesiredContainer) -> Vec<FileSystemUsage> {
     root.into_iter().chain(disks).filter_map(|(path, source)| measure(path, &source, &mounts)).collect()
 }
 
-fn measure(path: &str, source: &Path, mounts: &str) -> Option<FileSystemUsage> {
+fn measure(path: &str, source: &Path, mounts: &MountTable) -> Option<FileSystemUsage> {
     let space = statvfs(source).ok()?;
-    let mount = statx(CWD, source, AtFlags::empty(), StatxFlags::MNT_ID).ok()?.stx_mnt_id;
-    // A line begins with the number of its mount, and has the type and the device after a dash.
-    let line = mounts.lines().find_map(|line| line.strip_prefix(&format!("{mount} "))?.split_once(" - "));
-    let mut words = line.unwrap_or_default().1.split(' ').map(str::to_owned);
-    let (kind, device) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+    let text = |field| String::from_utf8_lossy(field).into_owned();
+    let (kind, device) = mounts.row_of(source).map(|row| (text(row.kind), text(row.source))).unwrap_or_default();
     let bytes = [space.f_blocks, space.f_bfree, space.f_bavail].map(|blocks| blocks.saturating_mul(space.f_frsize));
     Some(FileSystemUsage { path: path.to_owned(), device, kind, bytes })
 }

@@ -1,0 +1,230 @@
+//! Reads what the processes of a container hold: directories, open files and mount namespaces.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io;
+use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{
+    AtFlags, CWD, FileType, Mode, OFlags, ResolveFlags, StatVfsMountFlags, Statx, StatxFlags, makedev, openat2,
+    statvfs, statx,
+};
+
+use super::access::WriteAccess;
+use crate::mounts::{MountTable, Subtree};
+
+/// How many mount namespaces can lie between a process and a mount.
+const NESTING_MAX: u32 = 8;
+const HANDLE: OFlags = OFlags::PATH.union(OFlags::CLOEXEC);
+
+/// The search of one container for one volume.
+pub struct ProcessSearch {
+    root: File,
+    subtree: Subtree,
+    /// The sources of the writable disks that the container has given up.
+    removed_sources: Vec<(u64, u64)>,
+    /// Whether the volume is among those. Then whatever may lead to it counts too.
+    is_former_user: bool,
+    /// The device of all namespaces.
+    nsfs: u64,
+    /// The inodes of the namespaces that were read, and the ids of their mounts.
+    namespaces: BTreeSet<u64>,
+    mounts: BTreeSet<u64>,
+    /// The links to directories whose mounts were in none of those.
+    unplaced: Vec<PathBuf>,
+    /// The first failure to read. A writer that is found after it is the better answer.
+    failure: Option<WriteAccess>,
+}
+
+impl ProcessSearch {
+    pub fn new(files: &Path, removed_sources: Vec<(u64, u64)>) -> io::Result<Self> {
+        let (root, table, own) = (File::open(files)?, MountTable::own()?, fs::metadata("/proc/thread-self/ns/mnt")?);
+        let mut search = Self {
+            root,
+            subtree: table.subtree(files)?,
+            is_former_user: removed_sources.contains(&identity(&inspect(files)?)),
+            removed_sources,
+            nsfs: own.dev(),
+            namespaces: BTreeSet::new(),
+            mounts: BTreeSet::new(),
+            unplaced: Vec::new(),
+            failure: None,
+        };
+        // A command of `exec` joins the control group before it leaves the daemon's mounts.
+        search.namespaces.insert(own.ino());
+        search.mounts.extend(table.rows().map(|row| row.id));
+        Ok(search)
+    }
+
+    /// Fails if one of these processes may write to the volume.
+    pub fn run(mut self, processes: &[i32]) -> Result<(), WriteAccess> {
+        for pid in processes {
+            let mut links = self.list(format!("/proc/{pid}/map_files").as_ref());
+            for thread in self.list(format!("/proc/{pid}/task").as_ref()) {
+                for name in ["ns/mnt", "root", "cwd"] {
+                    links.push(thread.join(name));
+                }
+                if !shares_descriptors(*pid, &thread) {
+                    links.append(&mut self.list(&thread.join("fd")));
+                }
+            }
+            self.check_each(&links, Self::check_link)?;
+        }
+        let unplaced = std::mem::take(&mut self.unplaced);
+        self.check_each(&unplaced, Self::check_unplaced)?;
+        self.failure.map_or(Ok(()), Err)
+    }
+
+    fn list(&mut self, directory: &Path) -> Vec<PathBuf> {
+        let mut paths = Vec::new();
+        let mut read = || {
+            for entry in fs::read_dir(directory)? {
+                paths.push(entry?.path());
+            }
+            Ok(())
+        };
+        if let Err(WriteAccess::Unknown(cause)) = read() {
+            self.note_failure(directory, &cause);
+        }
+        paths
+    }
+
+    fn check_each(
+        &mut self,
+        links: &[PathBuf],
+        check: fn(&mut Self, &Path) -> Result<(), WriteAccess>,
+    ) -> Result<(), WriteAccess> {
+        for link in links {
+            match check(self, link) {
+                Err(WriteAccess::Unknown(cause)) => self.note_failure(link, &cause),
+                checked => checked?,
+            }
+        }
+        Ok(())
+    }
+
+    /// What has ended or was closed holds nothing.
+    fn note_failure(&mut self, path: &Path, cause: &str) {
+        if self.failure.is_none() && !matches!(inspect(path), Err(rustix::io::Errno::NOENT)) {
+            self.failure = Some(WriteAccess::Unknown(format!("cannot read the program {:?}: {cause}", program(path))));
+        }
+    }
+
+    fn check_link(&mut self, link: &Path) -> Result<(), WriteAccess> {
+        let found = inspect(link)?;
+        if identity(&found).0 == self.nsfs {
+            return self.check_namespace(&rustix::fs::open(link, HANDLE, Mode::empty())?, found.stx_ino, 0);
+        }
+        let kind = FileType::from_raw_mode(found.stx_mode.into());
+        // The mode of the link is that of the open file.
+        let is_writable = kind.is_dir() || kind.is_file() && link.symlink_metadata()?.mode() & Mode::WUSR.bits() != 0;
+        if is_writable && self.holds(&fs::read_link(link)?, identity(&found)) && !is_read_only(link)? {
+            return Err(WriteAccess::Program(program(link)));
+        }
+        if self.is_former_user && kind.is_dir() && !self.mounts.contains(&found.stx_mnt_id) {
+            self.unplaced.push(link.to_owned());
+        }
+        // systemd stores the network namespaces and the locks of its services in sockets, for as long as they run.
+        if self.is_former_user && kind.is_socket() && has_descriptors_queued(link)? && program(link) != "systemd" {
+            return Err(WriteAccess::InTransit(program(link)));
+        }
+        Ok(())
+    }
+
+    fn check_namespace(&mut self, handle: &OwnedFd, inode: u64, nesting: u32) -> Result<(), WriteAccess> {
+        if self.namespaces.contains(&inode) {
+            return Ok(());
+        }
+        let link = PathBuf::from(format!("/proc/self/fd/{}", handle.as_raw_fd()));
+        if identity(&inspect(&link)?) != (self.nsfs, inode) || nesting > NESTING_MAX {
+            let cause = format!("a mount namespace is covered by a mount, or nested in more than {NESTING_MAX} others");
+            return Err(WriteAccess::Unknown(cause));
+        }
+        let entered = MountTable::of_namespace(&File::open(link)?)?;
+        self.namespaces.insert(inode);
+        let Some((table, root)) = entered else { return Ok(()) };
+        for row in table.rows() {
+            self.mounts.insert(row.id);
+            if self.subtree.is_writable_through(&row) {
+                return Err(WriteAccess::Mount(row.mount_point()));
+            }
+            if self.is_former_user && row.is_writable_overlay() {
+                return Err(WriteAccess::Overlay(row.mount_point()));
+            }
+        }
+        for row in table.rows() {
+            if let Some(inode) = row.mount_namespace().filter(|_| self.is_former_user) {
+                self.check_namespace(&open_below(&root, &row.mount_point())?, inode, nesting + 1)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks a directory once all mount tables are read. It is harmless on another disk that was removed.
+    fn check_unplaced(&mut self, link: &Path) -> Result<(), WriteAccess> {
+        if self.mounts.contains(&inspect(link)?.stx_mnt_id) || is_read_only(link)? {
+            return Ok(());
+        }
+        let top = identity(&inspect(&link.join("../".repeat(fs::read_link(link)?.components().count())))?);
+        match self.removed_sources.contains(&top) && !self.holds(Path::new("/"), top) {
+            true => Ok(()),
+            false => Err(WriteAccess::DetachedMount(program(link))),
+        }
+    }
+
+    /// The path in a link ends with the file's path in its volume, if all of that is or was mounted.
+    fn holds(&self, path: &Path, identity: (u64, u64)) -> bool {
+        let mut rest = path.components();
+        while rest.next().is_some() {
+            let found = open_below(&self.root, &Path::new(".").join(&rest)).map(File::from);
+            if found.is_ok_and(|file| file.metadata().is_ok_and(|it| (it.dev(), it.ino()) == identity)) {
+                return true;
+            }
+        }
+        false
+    }
+}
+
+/// Asks for no field, and gets what the kernel has cached: the file system may not answer, or refuse the host's root.
+fn inspect(path: &Path) -> rustix::io::Result<Statx> {
+    statx(CWD, path, AtFlags::STATX_DONT_SYNC, StatxFlags::empty())
+}
+
+fn identity(file: &Statx) -> (u64, u64) {
+    (makedev(file.stx_dev_major, file.stx_dev_minor), file.stx_ino)
+}
+
+fn open_below(root: &File, path: &Path) -> rustix::io::Result<OwnedFd> {
+    openat2(root, path, HANDLE, Mode::empty(), ResolveFlags::IN_ROOT | ResolveFlags::NO_SYMLINKS)
+}
+
+fn is_read_only(link: &Path) -> rustix::io::Result<bool> {
+    Ok(statvfs(link)?.f_flag.contains(StatVfsMountFlags::RDONLY))
+}
+
+/// The name of the process that a path below `/proc/PID` belongs to.
+fn program(path: &Path) -> String {
+    let pid = path.iter().nth(2).unwrap_or_default();
+    fs::read_to_string(Path::new("/proc").join(pid).join("comm")).unwrap_or_default().trim_end().to_owned()
+}
+
+fn has_descriptors_queued(socket: &Path) -> io::Result<bool> {
+    let socket = socket.to_string_lossy();
+    // Packet sockets can be mapped, and carry no descriptors.
+    if !socket.contains("/fd/") {
+        return Ok(false);
+    }
+    let info = fs::read_to_string(socket.replace("/fd/", "/fdinfo/"))?;
+    Ok(info.contains("scm_fds:") && !info.contains("scm_fds: 0\n"))
+}
+
+/// Whether a thread other than the main one has the descriptors of that, as almost all do.
+#[expect(unsafe_code, reason = "no crate in use here knows this system call")]
+fn shares_descriptors(pid: i32, thread: &Path) -> bool {
+    const KCMP_FILES: libc::c_int = 2;
+    let id: i32 = thread.file_name().and_then(|name| name.to_str()?.parse().ok()).unwrap_or(pid);
+    // SAFETY: the call compares two threads, and touches no memory.
+    id != pid && unsafe { libc::syscall(libc::SYS_kcmp, pid, id, KCMP_FILES, 0_usize, 0_usize) } == 0
+}
