@@ -219,6 +219,17 @@ class ThickLvm(Volumes, GuestTest):
         size = "lvs --noheadings -o lv_size thick/containers_c1"
         until("the smaller volume", lambda: self.guest.run(size) == "64.00m")
 
+    def test_a_volume_shrinks_only_when_its_former_user_cannot_write_to_it(self):
+        volume = "seedbed storage volume {} thick home"
+        self.start("c1")
+        self.guest.run(f"{volume.format('create')}; {volume.format('attach')} c1 /srv")
+        self.guest.run(f"lxc exec c1 -- sh -c 'mkdir -p /mnt; mount --bind /srv /mnt'; {volume.format('detach')} c1")
+        self.assertIn("may still write", self.guest.refusal(f"{volume.format('set')} size=64MiB"))
+        self.guest.run("lxc exec c1 -- sh -c 'echo last >/mnt/file; umount /mnt'")
+        self.guest.run(f"{volume.format('set')} size=72MiB")
+        self.assertEqual(self.guest.run("lvs --noheadings -o lv_size thick/custom_default_home"), "72.00m")
+        self.assertEqual(self.guest.run(f"cat {POOLS}/thick/custom/default_home/files/file"), "last")
+
 
 class ExistingThinPool(Volumes, GuestTest):
     pool, create = "given", "lvm source=users lvm.thinpool_name=fast"

@@ -92,8 +92,21 @@ section "a move by hand is refused"
 deploy '' 'pool: three, source: e'
 start_writer 'exec 3>/srv/log' :
 deploy ''
-expect 1 'may still write to the volume' seedbed storage volume move three/e two/e
+expect 1 'may still write to the volume: the program .[a-z]+. \(PID [0-9]+\) uses its files' seedbed storage volume move three/e two/e
 end_writer
+
+section "an unrelated overlay holds a move only if the instance has had the volume since its start"
+unrelated='busybox mkdir -p /upper /work; busybox mount -t overlay none -o lowerdir=/etc,upperdir=/upper,workdir=/work /mnt'
+deploy '{name: m, pool: one, members: {node1: {}}}' 'pool: one, source: m'
+deploy '' 'pool: three, source: e'
+inside $app "$unrelated"
+expect 1 'overlay at ./mnt.; unmount it, or restart' seedbed storage volume move one/m two/m
+expect 0 '' seedbed restart --force $app
+inside $app "$unrelated"
+deploy '' 'pool: one, source: m, readonly: true'
+deploy ''
+expect 0 '' seedbed storage volume move one/m two/m
+inside $app 'busybox umount /mnt'
 
 section "a disk stays until the volume that replaces it is there"
 deploy '{name: f, pool: two, members: {node1: {}}}' 'pool: three, source: e'

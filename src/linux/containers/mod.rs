@@ -27,6 +27,7 @@ mod record;
 mod start;
 mod tail;
 mod terminal;
+mod volume_users;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -52,7 +53,7 @@ use seedbed_host::{
 use seedbed_model::{CollectMap as _, ReasonCode};
 
 pub use guard::{GUARD_COMMAND, LinuxGuard, run_guard};
-pub use pause::RunningContainers;
+pub use volume_users::RunningContainers;
 
 /// The containers of this machine.
 pub struct LinuxContainers {
@@ -338,7 +339,13 @@ impl Containers for LinuxContainers {
     }
 
     fn refuse_lingering_user<'a>(&'a self, volume: &'a seedbed_host::VolumeId) -> HostFuture<'a, ()> {
-        Box::pin(self.refuse_former_users(volume))
+        Box::pin(async move {
+            match self.open_volume(volume).await {
+                Err(error) if crate::volumes::is_missing(&error) => return Ok(()),
+                opened => opened?,
+            }
+            former_users::refuse(&self.state, &self.runner, volume, &format!("move the volume `{volume}`")).await
+        })
     }
 
     fn has_taken(&self, interface: &str) -> bool {

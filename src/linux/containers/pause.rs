@@ -1,6 +1,6 @@
 //! Freezes a container while its files are copied. To the instance's own loop it runs on, so that nobody thaws it.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use tokio::time::sleep;
 use super::cgroups::Cgroups;
 use super::guard::leases;
 use super::power;
-use super::record::{self, Folder, Running};
+use super::record::{Folder, Running};
 use crate::Runner;
 use crate::files::gone;
 use crate::process::Process;
-use crate::volumes::{Paused, VolumeUsers};
-use seedbed_host::{HostError, HostFuture, Locks, NameMarks, VolumeId};
+use crate::volumes::Paused;
+use seedbed_host::{HostError, HostFuture, Locks, NameMarks};
 use seedbed_model::{ReasonCode, decode};
 
 /// The file with the daemon that has paused the container. After that daemon's end, the container counts as frozen.
@@ -27,32 +27,6 @@ const FREEZE_POLLS_MAX: u32 = 200;
 static PAUSES: LazyLock<NameMarks> = LazyLock::new(NameMarks::default);
 /// Held while a pause begins or ends.
 static TURNS: LazyLock<Locks> = LazyLock::new(Locks::default);
-
-/// The running containers, as volumes see them.
-pub struct RunningContainers {
-    /// The state directory.
-    pub state: PathBuf,
-    /// Runs the tools that freeze and thaw.
-    pub runner: Arc<dyn Runner>,
-}
-
-impl VolumeUsers for RunningContainers {
-    fn user_of(&self, volume: &VolumeId) -> Option<String> {
-        record::users_of(&self.state, volume).next()
-    }
-
-    fn pause<'a>(&'a self, container: &'a str) -> HostFuture<'a, Option<Box<dyn Paused>>> {
-        Box::pin(Pause::begin(&self.state, container, &self.runner))
-    }
-
-    fn resume_abandoned<'a>(&'a self, container: &'a str) -> HostFuture<'a, ()> {
-        Box::pin(async move {
-            let folder = Folder::of(&self.state, container)?;
-            let is_abandoned = folder.path(PAUSED_BY).exists() && !is_paused(&folder);
-            if is_abandoned { thaw(self.runner.as_ref(), &folder).await } else { Ok(()) }
-        })
-    }
-}
 
 /// A container that is frozen until this is ended or dropped.
 pub struct Pause {
@@ -91,6 +65,12 @@ pub async fn until_resumed(folder: &Folder) {
     }
 }
 
+/// Thaws a container that a daemon has paused before it died.
+pub async fn resume_abandoned(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
+    let is_abandoned = folder.path(PAUSED_BY).exists() && !is_paused(folder);
+    if is_abandoned { thaw(runner, folder).await } else { Ok(()) }
+}
+
 async fn thaw(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
     let doing = format!("thaw the container `{}` after its files were copied", folder.name);
     let thawed = match is_frozen(folder) {
@@ -112,7 +92,7 @@ async fn resume(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
 }
 
 impl Pause {
-    /// See [`VolumeUsers::pause`].
+    /// Freezes a container; `None` when it is stopped.
     pub async fn begin(
         state: &Path,
         name: &str,

@@ -50,6 +50,7 @@ impl LinuxContainers {
         let is_translated = self.give(&desired.root, desired, doing).await?;
         let mut started = desired.clone();
         started.devices.retain(|_, device| device.is_of_engine());
+        folder.forget_sources()?;
         let mut disks = Vec::new();
         for (name, device) in Device::in_order(&desired.devices) {
             if let Device::Disk(disk) = device {

@@ -134,7 +134,7 @@ async fn a_pause_that_meets_a_start_lets_the_start_end() {
     desired.settings.start.raw_lxc = "lxc.hook.start-host = /bin/sleep 2".to_owned();
     lab.make(&desired).await;
     let folder = Folder::of(&lab.state(), "c1").expect("a name");
-    let users = pause::RunningContainers { state: lab.state(), runner: Arc::new(crate::Tools) };
+    let users = RunningContainers { state: lab.state(), runner: Arc::new(crate::Tools) };
     let pause = async {
         while folder.running().is_none() {
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -152,7 +152,7 @@ async fn the_copy_of_a_frozen_container_fails_if_somebody_thaws_it_meanwhile() {
     use crate::volumes::VolumeUsers as _;
     let Some(lab) = Lab::with_engine() else { return };
     let desired = lab.launch("c1").await;
-    let users = pause::RunningContainers { state: lab.state(), runner: Arc::new(crate::Tools) };
+    let users = RunningContainers { state: lab.state(), runner: Arc::new(crate::Tools) };
     let begin = async || users.pause("c1").await.expect("no error").expect("it is watched");
     lab.act(&desired, ContainerStep::Freeze).await;
     begin().await.end().await.expect("it has stayed frozen");
@@ -168,7 +168,7 @@ async fn a_container_stays_frozen_until_the_last_of_its_pauses_ends() {
     let Some(lab) = Lab::with_engine() else { return };
     lab.launch("c1").await;
     let running = Folder::of(&lab.state(), "c1").expect("a name").running().expect("it runs");
-    let users = pause::RunningContainers { state: lab.state(), runner: Arc::new(crate::Tools) };
+    let users = RunningContainers { state: lab.state(), runner: Arc::new(crate::Tools) };
     let (first, second) = tokio::join!(users.pause("c1"), users.pause("c1"));
     for (pause, stays_frozen) in [(first, true), (users.pause("c1").await, true), (second, false)] {
         pause.expect("frozen").expect("it runs").end().await.expect("it has stayed frozen");

@@ -12,6 +12,9 @@ pub trait VolumeUsers: Send + Sync {
 
     /// Thaws a container that a daemon has paused before it died.
     fn resume_abandoned<'a>(&'a self, container: &'a str) -> HostFuture<'a, ()>;
+
+    /// Fails while a container can write to an open volume, although its disk was removed.
+    fn refuse_former_users<'a>(&'a self, volume: &'a VolumeId, doing: &'a str) -> HostFuture<'a, ()>;
 }
 
 /// A container that stays frozen until this is ended or dropped.

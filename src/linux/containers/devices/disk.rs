@@ -230,10 +230,8 @@ impl LinuxContainers {
         doing: &str,
     ) -> Result<(), HostError> {
         let Some(source) = folder.source(name) else { return Ok(()) };
-        if !disk.read_only {
-            folder.remember_removed_source(source)?;
-        }
-        unmount(self.inside(&folder.name, doing)?, (PathBuf::from(&disk.path), source), init, doing).await
+        unmount(self.inside(&folder.name, doing)?, (PathBuf::from(&disk.path), source), init, doing).await?;
+        if disk.read_only { folder.forget_source(name) } else { Ok(()) }
     }
 }
 

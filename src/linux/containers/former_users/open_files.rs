@@ -21,7 +21,7 @@ pub fn refuse_any(top: &Path, task: &TaskContext) -> Result<(), WriteAccess> {
     let (top, flags) = (File::open(top)?, OFlags::NONBLOCK | OFlags::NOATIME | OFlags::NOCTTY | OFlags::CLOEXEC);
     let open =
         |path: &Path| openat2(&top, path, flags, Mode::empty(), ResolveFlags::IN_ROOT | ResolveFlags::NO_SYMLINKS);
-    let mut pending = vec![PathBuf::from("/")];
+    let mut pending = vec![PathBuf::from(".")];
     while let Some(directory) = pending.pop() {
         let mut entries = Dir::new(open(&directory)?)?;
         while let Some(entry) = entries.read().transpose()? {

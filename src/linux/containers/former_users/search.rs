@@ -12,7 +12,7 @@ use rustix::fs::{
     statvfs, statx,
 };
 
-use super::access::WriteAccess;
+use super::access::{GuestProcess, WriteAccess};
 use crate::mounts::{MountTable, Subtree};
 
 /// How many mount namespaces can lie between a process and a mount.
@@ -23,8 +23,8 @@ const HANDLE: OFlags = OFlags::PATH.union(OFlags::CLOEXEC);
 pub struct ProcessSearch {
     root: File,
     subtree: Subtree,
-    /// The sources of the writable disks that the container has given up.
-    removed_sources: Vec<(u64, u64)>,
+    /// The sources of the disks that the container has had since its start.
+    sources: Vec<(u64, u64)>,
     /// Whether the volume is among those. Then whatever may lead to it counts too.
     is_former_user: bool,
     /// The device of all namespaces.
@@ -39,13 +39,13 @@ pub struct ProcessSearch {
 }
 
 impl ProcessSearch {
-    pub fn new(files: &Path, removed_sources: Vec<(u64, u64)>) -> io::Result<Self> {
+    pub fn new(files: &Path, sources: Vec<(u64, u64)>) -> io::Result<Self> {
         let (root, table, own) = (File::open(files)?, MountTable::own()?, fs::metadata("/proc/thread-self/ns/mnt")?);
         let mut search = Self {
             root,
             subtree: table.subtree(files)?,
-            is_former_user: removed_sources.contains(&identity(&inspect(files)?)),
-            removed_sources,
+            is_former_user: sources.contains(&identity(&inspect(files)?)),
+            sources,
             nsfs: own.dev(),
             namespaces: BTreeSet::new(),
             mounts: BTreeSet::new(),
@@ -108,32 +108,43 @@ impl ProcessSearch {
     /// What has ended or was closed holds nothing.
     fn note_failure(&mut self, path: &Path, cause: &str) {
         if self.failure.is_none() && !matches!(inspect(path), Err(rustix::io::Errno::NOENT)) {
-            self.failure = Some(WriteAccess::Unknown(format!("cannot read the program {:?}: {cause}", program(path))));
+            self.failure = Some(WriteAccess::Unknown(format!("cannot read {}: {cause}", GuestProcess::of(path))));
         }
     }
 
     fn check_link(&mut self, link: &Path) -> Result<(), WriteAccess> {
         let found = inspect(link)?;
         if identity(&found).0 == self.nsfs {
-            return self.check_namespace(&rustix::fs::open(link, HANDLE, Mode::empty())?, found.stx_ino, 0);
+            return self.check_namespace(link, &rustix::fs::open(link, HANDLE, Mode::empty())?, found.stx_ino, 0);
         }
         let kind = FileType::from_raw_mode(found.stx_mode.into());
         // The mode of the link is that of the open file.
         let is_writable = kind.is_dir() || kind.is_file() && link.symlink_metadata()?.mode() & Mode::WUSR.bits() != 0;
         if is_writable && self.holds(&fs::read_link(link)?, identity(&found)) && !is_read_only(link)? {
-            return Err(WriteAccess::Program(program(link)));
+            return Err(WriteAccess::Program(GuestProcess::of(link)));
         }
         if self.is_former_user && kind.is_dir() && !self.mounts.contains(&found.stx_mnt_id) {
             self.unplaced.push(link.to_owned());
         }
         // systemd stores the network namespaces and the locks of its services in sockets, for as long as they run.
-        if self.is_former_user && kind.is_socket() && has_descriptors_queued(link)? && program(link) != "systemd" {
-            return Err(WriteAccess::InTransit(program(link)));
+        if self.is_former_user
+            && kind.is_socket()
+            && has_descriptors_queued(link)?
+            && !GuestProcess::of(link).is_systemd()
+        {
+            return Err(WriteAccess::InTransit(GuestProcess::of(link)));
         }
         Ok(())
     }
 
-    fn check_namespace(&mut self, handle: &OwnedFd, inode: u64, nesting: u32) -> Result<(), WriteAccess> {
+    /// `holder` is the link that has led to it.
+    fn check_namespace(
+        &mut self,
+        holder: &Path,
+        handle: &OwnedFd,
+        inode: u64,
+        nesting: u32,
+    ) -> Result<(), WriteAccess> {
         if self.namespaces.contains(&inode) {
             return Ok(());
         }
@@ -148,15 +159,15 @@ impl ProcessSearch {
         for row in table.rows() {
             self.mounts.insert(row.id);
             if self.subtree.is_writable_through(&row) {
-                return Err(WriteAccess::Mount(row.mount_point()));
+                return Err(WriteAccess::Mount(row.mount_point(), GuestProcess::of(holder)));
             }
             if self.is_former_user && row.is_writable_overlay() {
-                return Err(WriteAccess::Overlay(row.mount_point()));
+                return Err(WriteAccess::Overlay(row.mount_point(), GuestProcess::of(holder)));
             }
         }
         for row in table.rows() {
             if let Some(inode) = row.mount_namespace().filter(|_| self.is_former_user) {
-                self.check_namespace(&open_below(&root, &row.mount_point())?, inode, nesting + 1)?;
+                self.check_namespace(holder, &open_below(&root, &row.mount_point())?, inode, nesting + 1)?;
             }
         }
         Ok(())
@@ -168,9 +179,9 @@ impl ProcessSearch {
             return Ok(());
         }
         let top = identity(&inspect(&link.join("../".repeat(fs::read_link(link)?.components().count())))?);
-        match self.removed_sources.contains(&top) && !self.holds(Path::new("/"), top) {
+        match self.sources.contains(&top) && !self.holds(Path::new("/"), top) {
             true => Ok(()),
-            false => Err(WriteAccess::DetachedMount(program(link))),
+            false => Err(WriteAccess::DetachedMount(GuestProcess::of(link))),
         }
     }
 
@@ -202,12 +213,6 @@ fn open_below(root: &File, path: &Path) -> rustix::io::Result<OwnedFd> {
 
 fn is_read_only(link: &Path) -> rustix::io::Result<bool> {
     Ok(statvfs(link)?.f_flag.contains(StatVfsMountFlags::RDONLY))
-}
-
-/// The name of the process that a path below `/proc/PID` belongs to.
-fn program(path: &Path) -> String {
-    let pid = path.iter().nth(2).unwrap_or_default();
-    fs::read_to_string(Path::new("/proc").join(pid).join("comm")).unwrap_or_default().trim_end().to_owned()
 }
 
 fn has_descriptors_queued(socket: &Path) -> io::Result<bool> {

@@ -65,19 +65,19 @@ fn found(lab: &Lab, case: &str, is_former_user: bool) -> Option<WriteAccess> {
 #[test]
 fn every_way_to_write_holds_a_move() {
     let Some(lab) = Lab::open(&["python3"]) else { return };
-    let (app, data) = (|| "app".to_owned(), || OpenFile("/sub/data".into()));
+    let (app, data) = (|| access::GuestProcess { name: "app".to_owned(), pid: None }, || OpenFile("./sub/data".into()));
     for (case, access) in [
         ("writer('/srv/sub/data')", Program(app())),
         ("mapped(writer('/srv/sub/data'))", Program(app())),
         ("thread(FS, lambda: os.chdir('/srv/sub'))", Program(app())),
         ("thread(FILES, lambda: directory('/srv'))", Program(app())),
-        ("thread(NEWNS, lambda: None)", Mount("/srv".into())),
-        ("namespace()", Mount("/srv".into())),
-        ("pin(namespace())", Mount("/srv".into())),
-        ("bind('/srv/sub', '/mnt')", Mount("/mnt".into())),
+        ("thread(NEWNS, lambda: None)", Mount("/srv".into(), app())),
+        ("namespace()", Mount("/srv".into(), app())),
+        ("pin(namespace())", Mount("/srv".into(), app())),
+        ("bind('/srv/sub', '/mnt')", Mount("/mnt".into(), app())),
         ("bind('/srv/sub', '/mnt'); os.chdir('/mnt'); detach('/mnt')", DetachedMount(app())),
         ("bind('/srv/sub', '/mnt'); writer('/mnt/data'); detach('/mnt')", data()),
-        ("overlay()", Overlay("/mnt".into())),
+        ("overlay()", Overlay("/mnt".into(), app())),
         ("overlay(); directory('/mnt'); detach('/mnt')", DetachedMount(app())),
         ("overlay(); writer('/mnt/data'); detach('/mnt')", data()),
         ("send(directory('/srv'))", InTransit(app())),
@@ -97,6 +97,7 @@ fn readers_and_users_of_other_files_hold_no_move() {
         "os.mkfifo('/srv/pipe'); os.symlink('/', '/srv/link'); os.memfd_create('memory')",
         "os.chdir('/other/sub'); log = open('log', 'w')",
         "detach('/srv'); pin(namespace()); directory('/proc/self/ns/net')",
+        "name('(sd-pam)'); send(directory('/proc/self/ns/net'))",
         "name('systemd'); send(directory('/proc/self/ns/net'))",
     ] {
         assert_eq!(found(&lab, case, true), None, "{case}");

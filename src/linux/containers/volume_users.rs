@@ -1,0 +1,39 @@
+//! What containers do for the volumes that they use.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use super::former_users;
+use super::pause::{self, Pause};
+use super::record::{self, Folder};
+use crate::Runner;
+use crate::volumes::{Paused, VolumeUsers};
+use seedbed_host::{HostFuture, VolumeId};
+
+/// The running containers, as volumes see them.
+pub struct RunningContainers {
+    /// The state directory.
+    pub state: PathBuf,
+    /// Runs the tools that freeze and thaw.
+    pub runner: Arc<dyn Runner>,
+}
+
+impl VolumeUsers for RunningContainers {
+    fn user_of(&self, volume: &VolumeId) -> Option<String> {
+        record::users_of(&self.state, volume).next()
+    }
+
+    fn pause<'a>(&'a self, container: &'a str) -> HostFuture<'a, Option<Box<dyn Paused>>> {
+        Box::pin(Pause::begin(&self.state, container, &self.runner))
+    }
+
+    fn resume_abandoned<'a>(&'a self, container: &'a str) -> HostFuture<'a, ()> {
+        Box::pin(
+            async move { pause::resume_abandoned(self.runner.as_ref(), &Folder::of(&self.state, container)?).await },
+        )
+    }
+
+    fn refuse_former_users<'a>(&'a self, volume: &'a VolumeId, doing: &'a str) -> HostFuture<'a, ()> {
+        Box::pin(former_users::refuse(&self.state, &self.runner, volume, doing))
+    }
+}
