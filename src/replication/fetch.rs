@@ -27,6 +27,9 @@ pub struct IncrementRequest {
     pub container: Option<String>,
     /// For the last increment of a move, the object that moves. Its users are shut down first.
     pub leaving: Option<Key>,
+    /// Whether the replicas are about to replace the volumes. No other container may then be able to write to those.
+    #[serde(default)]
+    pub is_switchover: bool,
 }
 
 impl IncrementRequest {
@@ -37,7 +40,7 @@ impl IncrementRequest {
             let (pieces, format) = (host.replicas.pieces(own).await?, host.replicas.format(&own.pool));
             wanted.push(WantedVolume { volume: volume.clone(), pieces, format, receiver: PieceReceiver::default() });
         }
-        Ok(Self { volumes: wanted, container: None, leaving: None })
+        Ok(Self { volumes: wanted, container: None, leaving: None, is_switchover: false })
     }
 
     /// The same request for everything.

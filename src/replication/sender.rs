@@ -75,7 +75,12 @@ pub async fn answer(service: &Arc<ReplicationService>, mut request: IncrementReq
     }
     let service = Arc::clone(service);
     let send = async move {
-        let IncrementRequest { volumes, container, leaving } = &request;
+        let IncrementRequest { volumes, container, leaving, is_switchover } = &request;
+        if *is_switchover {
+            for wanted in volumes {
+                host.containers.refuse_lingering_user(&wanted.volume.id).await.map_err(failed)?;
+            }
+        }
         let leaving = || volumes.iter().filter(|_| leaving.is_some()).map(|it| &it.volume.id);
         for volume in leaving() {
             shut_down_for_move(&service.server.services(), volume).await.map_err(failed)?;

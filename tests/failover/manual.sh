@@ -56,6 +56,16 @@ expect 0 '' seedbed storage volume delete three $db-failover-test --target node3
 expect 0 'boots' seedbed failover test $db
 same "$(seedbed status | grep -c failover-test || true)" 0
 
+section "a switchover is refused while a former user of the volume can write to it"
+expect 0 '' seedbed launch box $db-former --target node2
+expect 0 '' seedbed config device add $db-former data disk pool=three source=$db path=/srv
+inside $db-former 'busybox mkdir /mnt; busybox mount --bind /srv /mnt'
+expect 0 '' seedbed config device remove $db-former data
+eventually '^Ready $' replica $db state problem
+expect 1 "$db-former. may still write to the volume.*unmount it" seedbed failover $db --yes
+same "$(boots $db)" 1
+inside $db-former 'echo last >/mnt/log; busybox umount /mnt'
+
 section "a switchover loses nothing, and the manifest does not move the instance back"
 hwaddr=$(inside $db 'busybox cat /sys/class/net/eth0/address')
 expect 5 'not confirmed' seedbed failover $db
@@ -65,6 +75,8 @@ await_address $db 1 node3
 same "$(awk '{ print $4 }' reports | uniq -d)" ""
 same "$(inside $db 'busybox cat /sys/class/net/eth0/address')" "$hwaddr"
 [ "$DRIVER" != btrfs ] || same "$(inside $db 'busybox cat /inner/seen-inner')" seen-inner
+same "$(inside $db 'busybox cat /srv/log')" last
+expect 0 '' seedbed delete --force $db-former
 await_replica $db node3 node2 Ready
 expect 0 "stays on node3" seedbed plan site.yaml
 eventually '^$' kept_state $db

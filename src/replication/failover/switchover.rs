@@ -11,7 +11,8 @@ use crate::collector::end_container;
 use crate::kept;
 use crate::records::{self, ALL_KINDS, StoredReplication};
 use crate::standby::files::{self, SnapshotSet};
-use crate::standby::{readiness, rounds};
+use crate::standby::readiness;
+use crate::standby::rounds::{self, RoundPurpose};
 use crate::state::ReplicationService;
 use seedbed_api::ApiError;
 use seedbed_host::task;
@@ -134,7 +135,7 @@ async fn switch(
     }
     let _held = service.lock(key).await;
     must_be_able(service, record).await?;
-    rounds::round(service, record).await?;
+    rounds::round(service, record, RoundPurpose::Switchover).await?;
     commit_changes(server, by, || stop(server, record, false)).await?;
     match until_settled(server, record).await {
         Err(_) if cause != SwitchoverCause::Operator && server.replica.liveness().is_reachable(&record.active) => {
@@ -165,7 +166,7 @@ async fn finish(service: &ReplicationService, record: &Replication, by: &str) ->
         return Err(ApiError::conflict("it was changed or started meanwhile"));
     }
     // The entry expects the instance as it is in this state, so it has not run since.
-    rounds::round(service, record).await?;
+    rounds::round(service, record, RoundPurpose::Switchover).await?;
     must_be_able(service, record).await?;
     let mut stored = StoredReplication::named(key, &records::read_current(&server.replica, &ALL_KINDS).await?)?;
     if (stored.it.uid, &stored.it.standby) != (record.uid, &me) {

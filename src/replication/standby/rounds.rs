@@ -105,7 +105,7 @@ pub async fn scheduled(service: &ReplicationService, instance: &Key, seeds: &Sem
         records::commit(server, [stored.in_phase(ReplicationPhase::Seeding)]).await?;
     }
     let _turn = if is_seeding { seeds.acquire().await.ok() } else { None };
-    let outcome = round(service, &stored.it).await;
+    let outcome = round(service, &stored.it, RoundPurpose::Update).await;
     // A replica that has outlasted its record is complete without a round.
     if SnapshotSet::read(&server.host, &stored.it).is_none() {
         return outcome;
@@ -114,8 +114,15 @@ pub async fn scheduled(service: &ReplicationService, instance: &Key, seeds: &Sem
     records::commit(server, seeded.map(|it| it.in_phase(ReplicationPhase::Ready))).await.and(outcome)
 }
 
+/// Why a round is made.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum RoundPurpose {
+    Update,
+    Switchover,
+}
+
 /// Brings a replica up to date. The caller has its lock.
-pub async fn round(service: &ReplicationService, record: &Replication) -> Result<(), ApiError> {
+pub async fn round(service: &ReplicationService, record: &Replication, purpose: RoundPurpose) -> Result<(), ApiError> {
     let host = &service.server.host;
     let own: Vec<VolumeId> = record.parts.iter().map(|part| part.volume.id.clone()).collect();
     if SnapshotSet::read(host, record).is_none_or(|(set, _)| record.parts.iter().any(|it| set.content_of(it).is_none()))
@@ -135,7 +142,7 @@ pub async fn round(service: &ReplicationService, record: &Replication) -> Result
     }
     // The capture is later than this, so an age is never too low.
     let as_of = super::files::now(host);
-    let fetched = fetch_set(service, record, &own).await;
+    let fetched = fetch_set(service, record, &own, purpose).await;
     // A member that returns has pieces already, in pools that were not mounted when the sweep began.
     if before.iter().any(BTreeSet::is_empty) || SnapshotSet::read(host, record).is_none() {
         service.moves.new_pieces.notify_one();
@@ -172,6 +179,7 @@ async fn fetch_set(
     service: &ReplicationService,
     record: &Replication,
     own: &[VolumeId],
+    purpose: RoundPurpose,
 ) -> Result<Vec<ReplicaContent>, HostError> {
     let (server, context) = (&service.server, StepContext::detached());
     let (member, volumes) = (
@@ -180,6 +188,7 @@ async fn fetch_set(
     );
     let request = IncrementRequest {
         container: Some(machine_name(&record.instance)),
+        is_switchover: purpose == RoundPurpose::Switchover,
         ..IncrementRequest::new(&server.host, &volumes, own).await?
     };
     let has_bases = request.volumes.iter().any(|it| !it.pieces.is_empty());
