@@ -12,11 +12,11 @@ mod engine;
 mod exec;
 mod exit_watch;
 mod files;
-mod former_users;
 mod guard;
 mod guest_sockets;
 mod inside;
 mod interfaces;
+mod lingering_users;
 mod logs;
 mod lxcfs;
 mod observe;
@@ -344,7 +344,7 @@ impl Containers for LinuxContainers {
                 Err(error) if crate::volumes::is_missing(&error) => return Ok(()),
                 opened => opened?,
             }
-            former_users::refuse(&self.state, &self.runner, volume, &format!("move the volume `{volume}`")).await
+            lingering_users::refuse(&self.state, &self.runner, volume, &format!("move the volume `{volume}`")).await
         })
     }
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::former_users;
+use super::lingering_users;
 use super::pause::{self, Pause};
 use super::record::{self, Folder};
 use crate::Runner;
@@ -33,7 +33,7 @@ impl VolumeUsers for RunningContainers {
         )
     }
 
-    fn refuse_former_users<'a>(&'a self, volume: &'a VolumeId, doing: &'a str) -> HostFuture<'a, ()> {
-        Box::pin(former_users::refuse(&self.state, &self.runner, volume, doing))
+    fn refuse_lingering_user<'a>(&'a self, volume: &'a VolumeId, doing: &'a str) -> HostFuture<'a, ()> {
+        Box::pin(lingering_users::refuse(&self.state, &self.runner, volume, doing))
     }
 }

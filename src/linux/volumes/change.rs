@@ -55,7 +55,7 @@ pub async fn resize(site: &VolumeContext<'_>) -> Result<(), HostError> {
         return Err(HostError::permanent(doing, ReasonCode::VolumeInUse, cause)
             .hinting("stop the container, or set `size` back"));
     }
-    site.users.refuse_former_users(&volume.id, &doing).await?;
+    site.users.refuse_lingering_user(&volume.id, &doing).await?;
     site.driver.copy(&volume, &site.place.staging(), size, site.guard.context).await?;
     site.finish_staging(mark).await?;
     site.driver.replace(&site.place, &site.guard).await

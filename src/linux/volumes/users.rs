@@ -14,7 +14,7 @@ pub trait VolumeUsers: Send + Sync {
     fn resume_abandoned<'a>(&'a self, container: &'a str) -> HostFuture<'a, ()>;
 
     /// Fails while a container can write to an open volume, although its disk was removed.
-    fn refuse_former_users<'a>(&'a self, volume: &'a VolumeId, doing: &'a str) -> HostFuture<'a, ()>;
+    fn refuse_lingering_user<'a>(&'a self, volume: &'a VolumeId, doing: &'a str) -> HostFuture<'a, ()>;
 }
 
 /// A container that stays frozen until this is ended or dropped.

@@ -1,3 +1,5 @@
+//! Each way to hold on to a volume, tried by a real process.
+
 use std::fs;
 use std::io::Read as _;
 use std::process::{Command, Stdio};
@@ -45,7 +47,7 @@ os.write(1, b'!'); sys.stdin.read(); os._exit(0)
 "#;
 
 /// What holds the move of the volume while the program runs.
-fn found(lab: &Lab, case: &str, is_former_user: bool) -> Option<WriteAccess> {
+fn found(lab: &Lab, case: &str, has_had_volume: bool) -> Option<WriteAccess> {
     for directory in ["root", "other/sub", "files/sub", "files/work"] {
         fs::create_dir_all(lab.path(directory)).expect("made");
     }
@@ -55,7 +57,7 @@ fn found(lab: &Lab, case: &str, is_former_user: bool) -> Option<WriteAccess> {
     let mut child = python.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it runs");
     child.stdout.take().expect("piped").read_exact(&mut [0]).expect(case);
     let identity = |name| lab.path(name).metadata().map(|it| (it.dev(), it.ino())).expect("there");
-    let removed = if is_former_user { vec![identity("files"), identity("other")] } else { Vec::new() };
+    let removed = if has_had_volume { vec![identity("files"), identity("other")] } else { Vec::new() };
     let searched = ProcessSearch::new(&lab.path("files"), removed).expect("opened").run(&[child.id().cast_signed()]);
     let found = searched.and_then(|()| open_files::refuse_any(&lab.path("files"), &TaskContext::default())).err();
     child.wait().expect("it ends with its input");

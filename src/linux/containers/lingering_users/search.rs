@@ -26,7 +26,7 @@ pub struct ProcessSearch {
     /// The sources of the disks that the container has had since its start.
     sources: Vec<(u64, u64)>,
     /// Whether the volume is among those. Then whatever may lead to it counts too.
-    is_former_user: bool,
+    has_had_volume: bool,
     /// The device of all namespaces.
     nsfs: u64,
     /// The inodes of the namespaces that were read, and the ids of their mounts.
@@ -44,7 +44,7 @@ impl ProcessSearch {
         let mut search = Self {
             root,
             subtree: table.subtree(files)?,
-            is_former_user: sources.contains(&identity(&inspect(files)?)),
+            has_had_volume: sources.contains(&identity(&inspect(files)?)),
             sources,
             nsfs: own.dev(),
             namespaces: BTreeSet::new(),
@@ -123,11 +123,11 @@ impl ProcessSearch {
         if is_writable && self.holds(&fs::read_link(link)?, identity(&found)) && !is_read_only(link)? {
             return Err(WriteAccess::Program(GuestProcess::of(link)));
         }
-        if self.is_former_user && kind.is_dir() && !self.mounts.contains(&found.stx_mnt_id) {
+        if self.has_had_volume && kind.is_dir() && !self.mounts.contains(&found.stx_mnt_id) {
             self.unplaced.push(link.to_owned());
         }
         // systemd stores the network namespaces and the locks of its services in sockets, for as long as they run.
-        if self.is_former_user
+        if self.has_had_volume
             && kind.is_socket()
             && has_descriptors_queued(link)?
             && !GuestProcess::of(link).is_systemd()
@@ -161,12 +161,12 @@ impl ProcessSearch {
             if self.subtree.is_writable_through(&row) {
                 return Err(WriteAccess::Mount(row.mount_point(), GuestProcess::of(holder)));
             }
-            if self.is_former_user && row.is_writable_overlay() {
+            if self.has_had_volume && row.is_writable_overlay() {
                 return Err(WriteAccess::Overlay(row.mount_point(), GuestProcess::of(holder)));
             }
         }
         for row in table.rows() {
-            if let Some(inode) = row.mount_namespace().filter(|_| self.is_former_user) {
+            if let Some(inode) = row.mount_namespace().filter(|_| self.has_had_volume) {
                 self.check_namespace(holder, &open_below(&root, &row.mount_point())?, inode, nesting + 1)?;
             }
         }
