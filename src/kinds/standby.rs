@@ -1,6 +1,7 @@
 //! What a standby needs of an instance, and whether the stored state lets it take over.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use crate::custom_volume::VolumeName;
 use crate::data::{self, DataSource};
@@ -105,6 +106,33 @@ impl<'a> InstanceFiles<'a> {
         })
     }
 
+    /// The fixed addresses that its member reserves for it, also while it is stopped, each with its bridge.
+    fn fixed_addresses(&self) -> Vec<(&str, IpAddr)> {
+        let mut all = Vec::new();
+        for nic in self.expanded.devices.values().filter(|it| it.value("nictype").is_none_or(|kind| kind == "bridged"))
+        {
+            for key in ["ipv4.address", "ipv6.address"] {
+                all.extend(
+                    nic.value("network").or(nic.value("parent")).zip(nic.value(key).and_then(|it| it.parse().ok())),
+                );
+            }
+        }
+        all
+    }
+
+    /// The obstacle of an address that another instance has on the standby. One of another project is not named.
+    fn address_clash(&self, standby: &MemberName, all: &[Self]) -> Option<String> {
+        let (key, own) = (&self.instance.key, self.fixed_addresses());
+        all.iter().filter(|it| !own.is_empty() && it.member == standby && it.instance.key != *key).find_map(|other| {
+            let (bridge, address) = other.fixed_addresses().into_iter().find(|it| own.contains(it))?;
+            let holder = match &other.instance.key {
+                other if other.project == key.project => other.to_string(),
+                _ => "an instance of another project".to_owned(),
+            };
+            Some(format!("{holder} on {standby} has {address} on `{bridge}` too (give one of them another address)"))
+        })
+    }
+
     /// Why the standby cannot take over, whatever its replica has. `all` are all instances.
     pub fn obstacle(&self, standby: &MemberName, all: &[Self], state: &ClusterState) -> Option<String> {
         if state.get(&Key::member(standby)).is_none_or(|record| record.phase != Phase::Created) {
@@ -120,6 +148,9 @@ impl<'a> InstanceFiles<'a> {
             architecture(standby).zip(architecture(self.member)).filter(|(there, here)| there != here)
         {
             return Some(format!("{standby} has the architecture {there}, not {here}"));
+        }
+        if let Some(clash) = self.address_clash(standby, all) {
+            return Some(clash);
         }
         self.volumes.iter().chain(&self.blank).find_map(|Object { key, spec, phase, .. }| {
             let shares = |other: &&Self| {

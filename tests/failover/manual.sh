@@ -56,14 +56,27 @@ expect 0 '' seedbed storage volume delete three $db-failover-test --target node3
 expect 0 'boots' seedbed failover test $db
 same "$(seedbed status | grep -c failover-test || true)" 0
 
+section "a switchover is refused while an instance on the standby has the same address"
+expect 0 '' seedbed launch box $db-twin --target node3
+expect 0 '' seedbed stop --force $db-twin
+expect 0 '' seedbed config device add $db-twin eth0 nic network=lan ipv4.address=10.88.0.101
+expect 5 "cannot fail over to node3: instance/$db-twin on node3 has 10.88.0.101" seedbed failover $db --yes
+eventually "$db-twin on node3 has 10.88.0.101" replica $db problem
+expect 0 '' seedbed config device set $db-twin eth0 ipv4.address=10.88.0.102
+eventually '^Ready $' replica $db state problem
+expect 0 '' seedbed delete $db-twin
+
 section "a switchover is refused while a former user of the volume can write to it"
+# Without idmapped mounts, as on ZFS 2.1, a volume belongs to one running container.
+expect 0 '' seedbed stop $db
 expect 0 '' seedbed launch box $db-former --target node2
 expect 0 '' seedbed config device add $db-former data disk pool=three source=$db path=/srv
-inside $db-former 'busybox mkdir /mnt; busybox mount --bind /srv /mnt'
+inside $db-former 'busybox mkdir /mnt; busybox mount --bind /srv /mnt; : >/mnt/log; busybox chmod 777 /mnt /mnt/log'
 expect 0 '' seedbed config device remove $db-former data
+expect 0 '' seedbed start $db
 eventually '^Ready $' replica $db state problem
 expect 1 "$db-former. may still write to the volume.*unmount it" seedbed failover $db --yes
-same "$(boots $db)" 1
+same "$(boots $db)" 2
 inside $db-former 'echo last >/mnt/log; busybox umount /mnt'
 
 section "a switchover loses nothing, and the manifest does not move the instance back"

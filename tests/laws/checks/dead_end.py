@@ -9,6 +9,8 @@ broken = partial(Violation, "dead-end")
 
 # Refusals of a way back that the manual describes, and that leave the operator a way on.
 DOCUMENTED = re.compile(r"two applies|renamed and moved|is protected|may contain data")
+# The refusal of a failover to a member on which a copy has the address of the instance.
+ADDRESS_TAKEN = "too (give one of them another address)"
 
 
 def converges(view):
@@ -29,9 +31,8 @@ def source_recovers(name, status):
 
 def has_obstacle(replica):
     """Whether the manifests keep an instance from failing over, as the manual describes."""
-    return any(
-        it in replica.get("problem", "") for it in ("would be left without it", "cannot fail over: it starts after")
-    )
+    obstacles = ("would be left without it", "cannot fail over: it starts after", ADDRESS_TAKEN)
+    return any(it in replica.get("problem", "") for it in obstacles)
 
 
 def replicas_recover(replicas):

@@ -23,11 +23,15 @@ def can_fail_over(world, key):
     return replica and not dead_end.has_obstacle(replica)
 
 
-def succeed(world, line):
+def succeed(world, line, unless=None):
+    """Returns False if the command is refused with the text `unless`."""
     result = world.lab.do(line)
+    if result.code and unless and unless in result.text:
+        return False
     if world.report(dead_end.succeeds(line, result)):
         raise Derailed
     world.promise.remarks += result.text.splitlines()
+    return True
 
 
 def test_failover(world, identity):

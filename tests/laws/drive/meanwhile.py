@@ -4,7 +4,7 @@ Each is a generator. It acts, and yields a check of what must outlast the way ba
 is resumed, it takes the act back, so that the cluster matches the manifests again.
 """
 
-from ..checks import data, undo
+from ..checks import data, dead_end, undo
 from ..observe import view
 from ..observe.plans import key_of
 from ..site import volume_key
@@ -139,7 +139,9 @@ def fail_over(world, detour, identity, _member):
     if not can_fail_over(world, key) or home not in stored["expanded_config"]["replication.members"]:
         return
     standby = world.replicas()[key]["standby"]
-    succeed(world, command("failover", stored, "--yes"))
+    # The list may not know yet of a copy that the act before has made.
+    if not succeed(world, command("failover", stored, "--yes"), unless=dead_end.ADDRESS_TAKEN):
+        return
     world.promise.may_restart.add(key)
     detour.displaced |= {volume_key(*it, home): volume_key(*it, standby) for it in volumes_of(stored)}
     yield lambda: stays_on(world, key, standby)
