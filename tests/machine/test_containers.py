@@ -126,6 +126,23 @@ class Nested(GuestTest):
         page = self.guest.run(f"curl -sS --retry 20 --retry-all-errors --retry-delay 2 http://{address}:8080/")
         self.assertEqual(page, "from docker")
 
+    def test_a_move_waits_for_docker_but_not_for_the_services_of_systemd(self):
+        run, move = self.guest.run, "seedbed storage volume move local/home spare/home"
+        self.addCleanup(self.guest.attempt, "seedbed storage volume delete spare home; seedbed storage delete spare")
+        self.addCleanup(self.guest.attempt, "seedbed storage volume delete local home")
+        run("seedbed storage create spare dir; seedbed storage volume create local home")
+        self.launch("docker", "dock", "--stopped -c security.nesting=true")
+        run("seedbed storage volume attach local home dock /srv; seedbed start dock")
+        until("Docker", lambda: self.guest.succeeds("lxc exec dock -- docker info"), 900)
+        run("lxc exec dock -- docker import /root/busybox.tar busybox")
+        run("lxc exec dock -- docker run --detach --name app --volume /srv:/data busybox /busybox sleep 9000")
+        run("seedbed storage volume detach local home dock")
+        self.assertIn("may still write", self.guest.refusal(move))
+        run("lxc exec dock -- docker exec app /busybox sh -c 'echo last >/data/file'")
+        run("lxc exec dock -- sh -c 'docker rm --force app && touch /run/same-boot'")
+        run(f"{move}; lxc exec dock -- test -e /run/same-boot")
+        self.assertEqual(run("cat /var/lib/seedbed/storage-pools/spare/custom/default_home/files/file"), "last")
+
 
 class HostResources(GuestTest):
     def test_a_mapped_user_a_vlan_and_a_size_of_swap(self):
