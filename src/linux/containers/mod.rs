@@ -145,8 +145,8 @@ impl LinuxContainers {
                 self.expecting_the_end(running, power::kill(running, &doing)).await?;
                 self.unplug(&folder).await
             }
-            (ContainerStep::Freeze, Some(_)) => power::freeze(self.runner.as_ref(), &folder, true, &doing).await,
-            (ContainerStep::Unfreeze, Some(running)) => self.unfreeze(&folder, running, &doing).await,
+            (ContainerStep::Freeze, Some(_)) => pause::freeze(self.runner.as_ref(), &folder, &doing).await,
+            (ContainerStep::Unfreeze, Some(_)) => pause::unfreeze(self.runner.as_ref(), &folder, &doing).await,
             (ContainerStep::Freeze, None) => Err(not_running(doing)),
             (_, None) => self.unplug(&folder).await,
         }
@@ -208,6 +208,7 @@ impl LinuxContainers {
         Ok(())
     }
 
+    /// Thaws a container for its end, also during a pause.
     async fn unfreeze(&self, folder: &Folder, running: Running, doing: &str) -> Result<(), HostError> {
         match power::is_frozen(&self.cgroups, running) {
             true => power::freeze(self.runner.as_ref(), folder, false, doing).await,

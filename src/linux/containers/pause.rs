@@ -1,4 +1,5 @@
-//! Freezes a container while its files are copied. To the instance's own loop it runs on, so that nobody thaws it.
+//! Freezes a container while its files are copied or its processes are read. To the instance's own loop it runs on.
+//! That loop freezes it too, for a user or a snapshot. The container is thawed when neither the loop nor a pause needs it frozen.
 
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
@@ -25,7 +26,7 @@ const FREEZE_POLLS_MAX: u32 = 200;
 
 /// The pauses of this process, by the folder of their container. They can overlap, and the last one thaws it.
 static PAUSES: LazyLock<NameMarks> = LazyLock::new(NameMarks::default);
-/// Held while a pause begins or ends.
+/// Held while a pause begins or ends, and while the loop freezes or thaws.
 static TURNS: LazyLock<Locks> = LazyLock::new(Locks::default);
 
 /// A container that is frozen until this is ended or dropped.
@@ -34,6 +35,8 @@ pub struct Pause {
     folder: Option<Folder>,
     /// Its mark in [`PAUSES`].
     mark: Option<Arc<()>>,
+    /// The processes that were frozen.
+    running: Running,
     runner: Arc<dyn Runner>,
 }
 
@@ -71,21 +74,48 @@ pub async fn resume_abandoned(runner: &dyn Runner, folder: &Folder) -> Result<()
     if is_abandoned { thaw(runner, folder).await } else { Ok(()) }
 }
 
+/// Freezes a container for its own loop. The end of a pause then leaves it frozen.
+pub async fn freeze(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<(), HostError> {
+    let _turn = TURNS.hold(&key_of(folder)).await;
+    power::freeze(runner, folder, true, doing).await?;
+    forget_pause(folder, doing)
+}
+
+/// Thaws a container for its own loop, or leaves that to the last of its pauses.
+pub async fn unfreeze(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<(), HostError> {
+    let _turn = TURNS.hold(&key_of(folder)).await;
+    match is_frozen(folder) {
+        Some(true) if PAUSES.has(&key_of(folder)) => {
+            leases::must_hold(folder, doing).and_then(|()| record_pause(folder))
+        }
+        Some(true) => power::freeze(runner, folder, false, doing).await,
+        _ => Ok(()),
+    }
+}
+
+fn record_pause(folder: &Folder) -> Result<(), HostError> {
+    folder.write(PAUSED_BY, &serde_json::json!(Process::find(std::process::id().cast_signed())).to_string())
+}
+
+fn forget_pause(folder: &Folder, doing: &str) -> Result<(), HostError> {
+    gone(std::fs::remove_file(folder.path(PAUSED_BY)))
+        .map_err(|cause| HostError::transient(doing, ReasonCode::IoFailed, cause))
+}
+
 async fn thaw(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
-    let doing = format!("thaw the container `{}` after its files were copied", folder.name);
+    let doing = format!("thaw the container `{}`", folder.name);
     let thawed = match is_frozen(folder) {
         Some(_) => power::freeze(runner, folder, false, &doing).await,
         None => Ok(()),
     };
-    let forgotten = gone(std::fs::remove_file(folder.path(PAUSED_BY)));
-    thawed.and(forgotten.map_err(|cause| HostError::transient(doing, ReasonCode::IoFailed, cause)))
+    thawed.and(forget_pause(folder, &doing))
 }
 
 fn key_of(folder: &Folder) -> String {
     folder.path("").display().to_string()
 }
 
-/// Thaws a container, unless another pause goes on.
+/// Thaws a container, unless another pause goes on, or its loop or the guard has frozen it.
 async fn resume(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
     let _turn = TURNS.hold(&key_of(folder)).await;
     if PAUSES.has(&key_of(folder)) || !is_paused(folder) { Ok(()) } else { thaw(runner, folder).await }
@@ -100,23 +130,23 @@ impl Pause {
     ) -> Result<Option<Box<dyn Paused>>, HostError> {
         let folder = Folder::of(state, name)?;
         let _turn = TURNS.hold(&key_of(&folder)).await;
+        let Some(running) = folder.running() else { return Ok(None) };
         let new = || Self {
             folder: Some(folder.clone()),
             mark: Some(PAUSES.mark(&key_of(&folder))),
+            running,
             runner: Arc::clone(runner),
         };
-        let Some(is_frozen) = is_frozen(&folder) else { return Ok(None) };
-        if is_frozen {
+        let doing = format!("freeze the container `{name}`");
+        if is_frozen(&folder) == Some(true) {
             // The guard would thaw it in the middle of the copy.
-            leases::must_hold(&folder, &format!("copy the files of `{name}`"))?;
-            return Ok(Some(if is_paused(&folder) { Box::new(new()) } else { Box::new(ForeignFreeze(folder)) }));
+            leases::must_hold(&folder, &doing)?;
+            return Ok(Some(Box::new(new())));
         }
-        let doing = format!("freeze the container `{name}` to copy its files");
         power::until_started(&folder, &doing).await?;
-        let daemon = Process::find(std::process::id().cast_signed());
-        folder.write(PAUSED_BY, &serde_json::json!(daemon).to_string())?;
+        record_pause(&folder)?;
         let pause = new();
-        if let Some(running) = folder.running().filter(|running| !running.init.is_before_exec()) {
+        if !running.init.is_before_exec() {
             freeze_ahead(running).await;
         }
         power::freeze(runner.as_ref(), &folder, true, &doing).await?;
@@ -125,26 +155,16 @@ impl Pause {
 
     async fn finish(mut self) -> Result<(), HostError> {
         let Some(folder) = self.folder.clone() else { return Ok(()) };
-        let was_frozen = is_frozen(&folder) == Some(true);
+        // The guard thaws just after a lease is renewed, which is also when the standby asks for its next round.
+        let was_frozen = folder.running() == Some(self.running) && is_frozen(&folder) == Some(true);
         self.mark = None;
         let thawed = resume(self.runner.as_ref(), &folder).await;
         self.folder = None;
-        if was_frozen { thawed } else { Err(disturbed(&folder, "it was stopped or restarted meanwhile")) }
-    }
-}
-
-fn disturbed(folder: &Folder, cause: &str) -> HostError {
-    HostError::transient(format!("copy the files of the container `{}`", folder.name), ReasonCode::SourceRuns, cause)
-}
-
-/// A container that a user or the guard has frozen. They may thaw it during the copy: the guard does so just after a lease is
-/// renewed, which is also when the standby asks for its next round.
-struct ForeignFreeze(Folder);
-
-impl Paused for ForeignFreeze {
-    fn end(self: Box<Self>) -> HostFuture<'static, ()> {
-        let has_held = is_frozen(&self.0) == Some(true);
-        Box::pin(async move { if has_held { Ok(()) } else { Err(disturbed(&self.0, "it was thawed meanwhile")) } })
+        if was_frozen {
+            return thawed;
+        }
+        let doing = format!("keep the container `{}` frozen", folder.name);
+        Err(HostError::transient(doing, ReasonCode::SourceRuns, "it was thawed, stopped or restarted meanwhile"))
     }
 }
 

@@ -158,8 +158,38 @@ async fn the_copy_of_a_frozen_container_fails_if_somebody_thaws_it_meanwhile() {
     begin().await.end().await.expect("it has stayed frozen");
     assert_eq!(observed(&lab, &desired).await.power, Power::Frozen);
     let copy = begin().await;
-    lab.act(&desired, ContainerStep::Unfreeze).await;
-    assert!(copy.end().await.expect_err("it has run").to_string().contains("thawed meanwhile"));
+    let running = Folder::of(&lab.state(), "c1").expect("a name").running().expect("it runs");
+    Cgroups::new(Path::new("/")).set_frozen(running.init.pid, false);
+    assert!(copy.end().await.expect_err("it has run").to_string().contains("thawed, stopped or restarted"));
+
+    let copy = begin().await;
+    for step in [ContainerStep::Kill, ContainerStep::Start, ContainerStep::Freeze] {
+        lab.act(&desired, step).await;
+    }
+    assert!(copy.end().await.expect_err("it has run").to_string().contains("thawed, stopped or restarted"));
+}
+
+#[tokio::test]
+async fn a_container_stays_frozen_for_its_loop_and_for_a_pause_in_every_order() {
+    use crate::volumes::VolumeUsers as _;
+    let Some(lab) = Lab::with_engine() else { return };
+    let desired = lab.launch("c1").await;
+    let running = Folder::of(&lab.state(), "c1").expect("a name").running().expect("it runs");
+    let users = RunningContainers { state: lab.state(), runner: Arc::new(crate::Tools) };
+    for order in ["freeze pause", "pause freeze"].into_iter().flat_map(|it| [[it, "thaw end"], [it, "end thaw"]]) {
+        let (mut pause, mut power) = (None, Power::Running);
+        for event in order.join(" ").split(' ') {
+            match event {
+                "pause" => pause = users.pause("c1").await.expect("frozen"),
+                "end" => pause.take().expect("begun").end().await.expect("it has stayed frozen"),
+                "freeze" => (_, power) = (lab.act(&desired, ContainerStep::Freeze).await, Power::Frozen),
+                _ => (_, power) = (lab.act(&desired, ContainerStep::Unfreeze).await, Power::Running),
+            }
+            let is_frozen = power::is_frozen(&Cgroups::new(Path::new("/")), running);
+            assert_eq!(is_frozen, pause.is_some() || power == Power::Frozen, "after {event} in {order:?}");
+            assert_eq!(observed(&lab, &desired).await.power, power, "after {event} in {order:?}");
+        }
+    }
 }
 
 #[tokio::test]
