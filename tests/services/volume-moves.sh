@@ -53,9 +53,10 @@ move_while_open() {
 
 expect 0 '' cluster node1 node2
 
-section "a file is open for writing"
+section "a file is open"
 move_while_open a three node1 'exec 3>/srv/log' 'echo last >&3'
 move_while_open b two node2 'exec 3>/srv/log' 'echo last >&3'
+move_while_open n two node1 ': >/srv/log; exec 3</srv/log' 'echo last >/proc/self/fd/3'
 
 section "the working directory is in the volume"
 move_while_open c one node2 'cd /srv' 'echo last >log' leaves_no_more_pieces
@@ -76,11 +77,11 @@ section "a directory passes from each process to its child"
 inside $app "echo 'if [ -e /end ]; then echo last >log; else sh /relay & fi' >/relay"
 move_while_open l two node1 '(cd /srv; sh /relay)' :
 
-section "neither a reader nor a rename waits"
+section "a move waits for no read-only disk, and a rename for nothing"
 deploy '{name: d, pool: one, members: {node1: {}}}' 'pool: one, source: d'
-start_writer ': >/srv/log; exec 3</srv/log' :
+inside $app ': >/srv/log'
 deploy '' 'pool: one, source: d, readonly: true'
-start_writer 'cd /srv' :
+start_writer 'cd /srv; exec 3<log' :
 deploy '{name: d, pool: three, members: {node1: {}}}'
 deploy '{name: d, pool: three, members: {node1: {}}}' 'pool: three, source: d'
 start_writer 'exec 3>/srv/log' 'echo last >&3'

@@ -39,15 +39,15 @@ impl fmt::Display for GuestProcess {
 /// What holds a move.
 #[derive(Debug, PartialEq, Eq)]
 pub enum WriteAccess {
-    /// A program uses a directory of the volume, or has a file open for writing.
+    /// A program uses a directory of the volume, or has one of its files open.
     Program(GuestProcess),
-    /// A file that is open for writing, by its path in the volume.
+    /// A file that is open, by its path in the volume.
     OpenFile(PathBuf),
     /// Another mount of the volume, and a process that sees it.
     Mount(PathBuf, GuestProcess),
     /// An overlay. The kernel shows its upper layer only by the path that was typed, so that may be on any disk.
     Overlay(PathBuf, GuestProcess),
-    /// A program uses a directory whose mount is in no table. That may be an overlay, or have the volume below it.
+    /// A program uses a file or directory whose mount is in no table. That may be an overlay, or have the volume below it.
     DetachedMount(GuestProcess),
     /// A program has yet to receive descriptors from a socket. The kernel tells only their number.
     InTransit(GuestProcess),
@@ -64,12 +64,12 @@ impl WriteAccess {
         };
         let (evidence, remedy) = match self {
             Self::Program(process) => (format!("{process} uses its files"), end),
-            Self::OpenFile(path) => (format!("the file {path:?} in the volume is open for writing"), "close that file"),
+            Self::OpenFile(path) => (format!("the file {path:?} in the volume is open"), "close that file"),
             Self::Mount(at, process) => mounted(format!("it is mounted at {at:?}"), process),
             Self::Overlay(at, process) => {
                 mounted(format!("it may be the upper layer of the overlay at {at:?}"), process)
             }
-            Self::DetachedMount(process) => (format!("{process} uses a directory of a detached mount"), end),
+            Self::DetachedMount(process) => (format!("{process} uses a detached mount"), end),
             Self::InTransit(process) => {
                 (format!("open files wait in a socket of {process}"), "try again, end that program")
             }

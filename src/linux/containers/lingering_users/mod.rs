@@ -1,9 +1,9 @@
 //! Refuses to replace a volume by its copy while a running container that has given it up may still write to it.
 //! Unmounting a disk closes none of its files, and leaves the mounts that programs have made of it.
 //!
-//! A program writes to a file that is open already, or opens one by a path. A path starts at a directory or in a mount namespace,
-//! and [`search`] reads all of those while the container is frozen. If none leads to the volume, no more files can be opened.
-//! The kernel then tells whether any is still open for writing, whoever holds it: [`open_files`].
+//! A program writes to a file that is open already, or opens one by a path. A path starts at a descriptor, at a directory or in a
+//! mount namespace, and [`search`] reads all of those while the container is frozen. If none leads to the volume, no more files
+//! can be opened. The kernel then tells whether any is still open for writing, whoever holds it: [`open_files`].
 
 mod access;
 mod open_files;
@@ -38,8 +38,8 @@ pub async fn refuse(state: &Path, runner: &Arc<dyn Runner>, volume: &VolumeId, d
     // Every container is searched, because one can also reach the volume by a path of the host.
     for folder in &others {
         match search(folder, &files).await? {
-            None | Some(WriteAccess::Unknown(_)) => {}
-            Some(access) => return Err(access.refusal(doing, &folder.name)),
+            Ok(_) | Err(WriteAccess::Unknown(_)) => {}
+            Err(access) => return Err(access.refusal(doing, &folder.name)),
         }
     }
     let root = files.metadata().doing("inspect", &files)?;
@@ -47,27 +47,25 @@ pub async fn refuse(state: &Path, runner: &Arc<dyn Runner>, volume: &VolumeId, d
     if others.is_empty() || record::users_of(state, volume).next().is_some() {
         return Ok(());
     }
-    let mut names = Vec::new();
+    let (mut names, mut held) = (Vec::new(), Vec::new());
     for folder in &others {
         let Some(pause) = Pause::begin(state, &folder.name, runner).await? else { continue };
         let found = search(folder, &files).await;
-        if let Some(access) = pause.end().await.and(found)? {
-            return Err(access.refusal(doing, &folder.name));
-        }
+        held.append(&mut pause.end().await.and(found)?.map_err(|access| access.refusal(doing, &folder.name))?);
         names.push(folder.name.as_str());
     }
     if names.is_empty() {
         return Ok(());
     }
-    let found = find(Box::new(move |task| open_files::refuse_any(&files, task))).await?;
-    found.map_or(Ok(()), |access| Err(access.refusal(doing, &names.join("` or `"))))
+    let found = find(Box::new(move |task| open_files::refuse_any(&files, &held, task).map(|()| held))).await?;
+    found.map(drop).map_err(|access| access.refusal(doing, &names.join("` or `")))
 }
 
-async fn search(folder: &Folder, files: &Path) -> Result<Option<WriteAccess>, HostError> {
-    let Some(running) = folder.running() else { return Ok(None) };
+async fn search(folder: &Folder, files: &Path) -> Result<SearchOutcome, HostError> {
+    let Some(running) = folder.running() else { return Ok(Ok(Vec::new())) };
     let mut processes = Cgroups::new(Path::new("/")).processes_in(running.init.pid);
     if processes.is_empty() && running.init.runs() {
-        return Ok(Some(WriteAccess::Unknown("its control group lists no process".to_owned())));
+        return Ok(Err(WriteAccess::Unknown("its control group lists no process".to_owned())));
     }
     // A mount is reported with the first process that sees it.
     if let Some(init) = processes.iter().position(|pid| *pid == running.init.pid) {
@@ -75,14 +73,16 @@ async fn search(folder: &Folder, files: &Path) -> Result<Option<WriteAccess>, Ho
     }
     let search = ProcessSearch::new(files, folder.sources_since_start()).doing("open", files)?;
     tokio::time::timeout(SEARCH_MAX, find(Box::new(move |_| search.run(&processes)))).await.unwrap_or_else(|_| {
-        Ok(Some(WriteAccess::Unknown(format!("reading its processes takes more than {} s", SEARCH_MAX.as_secs()))))
+        Ok(Err(WriteAccess::Unknown(format!("reading its processes takes more than {} s", SEARCH_MAX.as_secs()))))
     })
 }
 
-type AccessCheck = Box<dyn FnOnce(&TaskContext) -> Result<(), WriteAccess> + Send>;
+/// What holds the move, or else the files that are open on detached mounts.
+type SearchOutcome = Result<Vec<(u64, u64)>, WriteAccess>;
+type AccessCheck = Box<dyn FnOnce(&TaskContext) -> SearchOutcome + Send>;
 
-async fn find(check: AccessCheck) -> Result<Option<WriteAccess>, HostError> {
-    in_background(&StepContext::detached(), DOING, move |task| Ok(check(task).err())).await
+async fn find(check: AccessCheck) -> Result<SearchOutcome, HostError> {
+    in_background(&StepContext::detached(), DOING, move |task| Ok(check(task))).await
 }
 
 #[cfg(test)]

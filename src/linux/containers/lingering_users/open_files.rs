@@ -16,8 +16,8 @@ use crate::background::TaskContext;
 /// The command of fcntl(2), which `libc` lacks.
 const F_SETSIG: libc::c_int = 10;
 
-/// Fails at the first file below `top` that is open for writing.
-pub fn refuse_any(top: &Path, task: &TaskContext) -> Result<(), WriteAccess> {
+/// Fails at the first file below `top` that is open for writing, or among those that are `held` open.
+pub fn refuse_any(top: &Path, held: &[(u64, u64)], task: &TaskContext) -> Result<(), WriteAccess> {
     let (top, flags) = (File::open(top)?, OFlags::NONBLOCK | OFlags::NOATIME | OFlags::NOCTTY | OFlags::CLOEXEC);
     let open =
         |path: &Path| openat2(&top, path, flags, Mode::empty(), ResolveFlags::IN_ROOT | ResolveFlags::NO_SYMLINKS);
@@ -28,9 +28,13 @@ pub fn refuse_any(top: &Path, task: &TaskContext) -> Result<(), WriteAccess> {
             task.did(1).map_err(|error| WriteAccess::Unknown(error.cause))?;
             let name = entry.file_name();
             let path = directory.join(OsStr::from_bytes(name.to_bytes()));
-            match FileType::from_raw_mode(statat(entries.fd()?, name, AtFlags::SYMLINK_NOFOLLOW)?.st_mode) {
+            let found = statat(entries.fd()?, name, AtFlags::SYMLINK_NOFOLLOW)?;
+            let is_held = held.contains(&(found.st_dev, found.st_ino));
+            match FileType::from_raw_mode(found.st_mode) {
                 FileType::Directory if name != c"." && name != c".." => pending.push(path),
-                FileType::RegularFile if is_open_for_writing(open(&path)?)? => return Err(WriteAccess::OpenFile(path)),
+                FileType::RegularFile if is_held || is_open_for_writing(open(&path)?)? => {
+                    return Err(WriteAccess::OpenFile(path));
+                }
                 _ => {}
             }
         }

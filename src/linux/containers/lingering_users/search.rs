@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{
-    AtFlags, CWD, FileType, Mode, OFlags, ResolveFlags, StatVfsMountFlags, Statx, StatxFlags, makedev, openat2,
+    AtFlags, CWD, FileType, Mode, OFlags, ResolveFlags, StatVfsMountFlags, Statx, StatxFlags, makedev, openat2, statfs,
     statvfs, statx,
 };
 
@@ -32,8 +32,10 @@ pub struct ProcessSearch {
     /// The inodes of the namespaces that were read, and the ids of their mounts.
     namespaces: BTreeSet<u64>,
     mounts: BTreeSet<u64>,
-    /// The links to directories whose mounts were in none of those.
+    /// The links to files and directories whose mounts were in none of those.
     unplaced: Vec<PathBuf>,
+    /// The files on detached mounts. Their paths do not tell whether they are in the volume.
+    detached_files: Vec<(u64, u64)>,
     /// The first failure to read. A writer that is found after it is the better answer.
     failure: Option<WriteAccess>,
 }
@@ -50,6 +52,7 @@ impl ProcessSearch {
             namespaces: BTreeSet::new(),
             mounts: BTreeSet::new(),
             unplaced: Vec::new(),
+            detached_files: Vec::new(),
             failure: None,
         };
         // A command of `exec` joins the control group before it leaves the daemon's mounts.
@@ -58,8 +61,8 @@ impl ProcessSearch {
         Ok(search)
     }
 
-    /// Fails if one of these processes may write to the volume.
-    pub fn run(mut self, processes: &[i32]) -> Result<(), WriteAccess> {
+    /// Fails if one of these processes may write to the volume. Returns the files that they have open on detached mounts.
+    pub fn run(mut self, processes: &[i32]) -> Result<Vec<(u64, u64)>, WriteAccess> {
         for pid in processes {
             let mut links = self.list(format!("/proc/{pid}/map_files").as_ref());
             for thread in self.list(format!("/proc/{pid}/task").as_ref()) {
@@ -74,7 +77,7 @@ impl ProcessSearch {
         }
         let unplaced = std::mem::take(&mut self.unplaced);
         self.check_each(&unplaced, Self::check_unplaced)?;
-        self.failure.map_or(Ok(()), Err)
+        self.failure.map_or(Ok(self.detached_files), Err)
     }
 
     fn list(&mut self, directory: &Path) -> Vec<PathBuf> {
@@ -118,12 +121,13 @@ impl ProcessSearch {
             return self.check_namespace(link, &rustix::fs::open(link, HANDLE, Mode::empty())?, found.stx_ino, 0);
         }
         let kind = FileType::from_raw_mode(found.stx_mode.into());
-        // The mode of the link is that of the open file.
-        let is_writable = kind.is_dir() || kind.is_file() && link.symlink_metadata()?.mode() & Mode::WUSR.bits() != 0;
+        // A descriptor can be opened again for writing. A mapping has the mode of its link.
+        let is_writable = kind.is_dir()
+            || kind.is_file() && (is_descriptor(link) || link.symlink_metadata()?.mode() & Mode::WUSR.bits() != 0);
         if is_writable && self.holds(&fs::read_link(link)?, identity(&found)) && !is_read_only(link)? {
             return Err(WriteAccess::Program(GuestProcess::of(link)));
         }
-        if self.has_had_volume && kind.is_dir() && !self.mounts.contains(&found.stx_mnt_id) {
+        if self.has_had_volume && is_writable && !self.mounts.contains(&found.stx_mnt_id) {
             self.unplaced.push(link.to_owned());
         }
         // systemd stores the network namespaces and the locks of its services in sockets, for as long as they run.
@@ -173,9 +177,18 @@ impl ProcessSearch {
         Ok(())
     }
 
-    /// Checks a directory once all mount tables are read. It is harmless on another disk that was removed.
+    /// Checks a link once all mount tables are read. A directory is harmless on another disk that was removed.
     fn check_unplaced(&mut self, link: &Path) -> Result<(), WriteAccess> {
-        if self.mounts.contains(&inspect(link)?.stx_mnt_id) || is_read_only(link)? {
+        let found = inspect(link)?;
+        if self.mounts.contains(&found.stx_mnt_id) || is_read_only(link)? {
+            return Ok(());
+        }
+        if FileType::from_raw_mode(found.stx_mode.into()).is_file() {
+            if statfs(link)?.f_type == libc::OVERLAYFS_SUPER_MAGIC {
+                return Err(WriteAccess::DetachedMount(GuestProcess::of(link)));
+            }
+            // Shared memory has no name, and a deleted file does not move.
+            self.detached_files.extend((found.stx_nlink > 0).then_some(identity(&found)));
             return Ok(());
         }
         let top = identity(&inspect(&link.join("../".repeat(fs::read_link(link)?.components().count())))?);
@@ -215,13 +228,16 @@ fn is_read_only(link: &Path) -> rustix::io::Result<bool> {
     Ok(statvfs(link)?.f_flag.contains(StatVfsMountFlags::RDONLY))
 }
 
+fn is_descriptor(link: &Path) -> bool {
+    link.parent().is_some_and(|directory| directory.ends_with("fd"))
+}
+
 fn has_descriptors_queued(socket: &Path) -> io::Result<bool> {
-    let socket = socket.to_string_lossy();
     // Packet sockets can be mapped, and carry no descriptors.
-    if !socket.contains("/fd/") {
+    if !is_descriptor(socket) {
         return Ok(false);
     }
-    let info = fs::read_to_string(socket.replace("/fd/", "/fdinfo/"))?;
+    let info = fs::read_to_string(socket.to_string_lossy().replace("/fd/", "/fdinfo/"))?;
     Ok(info.contains("scm_fds:") && !info.contains("scm_fds: 0\n"))
 }
 

@@ -20,6 +20,7 @@ def bind(source, at): call('mount', source, at, None, 0x1000, None)
 def detach(at): call('umount2', at, 2)
 def overlay(): call('mount', 'none', '/mnt', 'overlay', 0, 'lowerdir=/other,upperdir=/srv/sub,workdir=/srv/work')
 def directory(path): return os.open(path, os.O_RDONLY)
+reader = directory
 def writer(path): return os.open(path, os.O_RDWR)
 def mapped(fd): call('mmap', None, ctypes.c_long(64), 1, 1, fd, ctypes.c_long(0)); os.close(fd)
 pair = socket.socketpair()
@@ -59,7 +60,8 @@ fn found(lab: &Lab, case: &str, has_had_volume: bool) -> Option<WriteAccess> {
     let identity = |name| lab.path(name).metadata().map(|it| (it.dev(), it.ino())).expect("there");
     let removed = if has_had_volume { vec![identity("files"), identity("other")] } else { Vec::new() };
     let searched = ProcessSearch::new(&lab.path("files"), removed).expect("opened").run(&[child.id().cast_signed()]);
-    let found = searched.and_then(|()| open_files::refuse_any(&lab.path("files"), &TaskContext::default())).err();
+    let found =
+        searched.and_then(|held| open_files::refuse_any(&lab.path("files"), &held, &TaskContext::default())).err();
     child.wait().expect("it ends with its input");
     found
 }
@@ -70,6 +72,8 @@ fn every_way_to_write_holds_a_move() {
     let (app, data) = (|| access::GuestProcess { name: "app".to_owned(), pid: None }, || OpenFile("./sub/data".into()));
     for (case, access) in [
         ("writer('/srv/sub/data')", Program(app())),
+        ("reader('/srv/sub/data')", Program(app())),
+        ("os.open('/srv/sub/data', os.O_PATH)", Program(app())),
         ("mapped(writer('/srv/sub/data'))", Program(app())),
         ("thread(FS, lambda: os.chdir('/srv/sub'))", Program(app())),
         ("thread(FILES, lambda: directory('/srv'))", Program(app())),
@@ -79,9 +83,10 @@ fn every_way_to_write_holds_a_move() {
         ("bind('/srv/sub', '/mnt')", Mount("/mnt".into(), app())),
         ("bind('/srv/sub', '/mnt'); os.chdir('/mnt'); detach('/mnt')", DetachedMount(app())),
         ("bind('/srv/sub', '/mnt'); writer('/mnt/data'); detach('/mnt')", data()),
+        ("bind('/srv/sub', '/mnt'); reader('/mnt/data'); detach('/mnt')", data()),
         ("overlay()", Overlay("/mnt".into(), app())),
         ("overlay(); directory('/mnt'); detach('/mnt')", DetachedMount(app())),
-        ("overlay(); writer('/mnt/data'); detach('/mnt')", data()),
+        ("overlay(); writer('/mnt/data'); detach('/mnt')", DetachedMount(app())),
         ("send(directory('/srv'))", InTransit(app())),
         ("name('systemd'); send(writer('/srv/sub/data'))", data()),
     ] {
@@ -92,10 +97,11 @@ fn every_way_to_write_holds_a_move() {
 }
 
 #[test]
-fn readers_and_users_of_other_files_hold_no_move() {
+fn those_that_cannot_write_hold_no_move() {
     let Some(lab) = Lab::open(&["python3"]) else { return };
     for case in [
-        "os.open('/srv/sub/data', os.O_RDONLY); mapped(os.open('/srv/sub/data', os.O_RDONLY))",
+        "mapped(reader('/srv/sub/data'))",
+        "call('mount', None, '/srv', None, 0x1021, None); reader('/srv/sub/data')",
         "os.mkfifo('/srv/pipe'); os.symlink('/', '/srv/link'); os.memfd_create('memory')",
         "os.chdir('/other/sub'); log = open('log', 'w')",
         "detach('/srv'); pin(namespace()); directory('/proc/self/ns/net')",
