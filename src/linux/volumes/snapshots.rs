@@ -2,6 +2,7 @@
 
 use super::VolumeContext;
 use super::make::make_snapshots;
+use super::still::Still;
 use crate::storage::mark::Mark;
 use seedbed_host::HostError;
 use seedbed_model::{ReasonCode, Revision};
@@ -13,7 +14,17 @@ pub async fn make(site: &VolumeContext<'_>, name: &str, request: Revision) -> Re
     if !driver.exists(&at).await? {
         make_snapshots(site).await?;
         driver.remove(&at.staging(), &site.guard).await?;
-        if let Err(error) = driver.snapshot(&volume, &at, size, site.guard.context).await {
+        let still = match driver.abilities().is_copy_on_write {
+            true => Still::of(volume.clone()),
+            false => Still::begin(site.users, driver, volume.clone(), &site.guard).await?,
+        };
+        let taken = driver.snapshot(&volume, &at, size, site.guard.context).await;
+        // The move of another volume can shut the container down meanwhile. The files are then from different moments.
+        let held = still.end(driver, &site.guard).await;
+        if taken.is_ok() && held.is_err() {
+            driver.remove(&at, &site.guard).await?;
+        }
+        if let Err(error) = taken.and(held) {
             // Its request may be taken back, and then nobody would free the disk that it has filled.
             driver.discard(&at.staging(), &site.guard).await;
             return Err(error);

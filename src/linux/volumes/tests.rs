@@ -296,3 +296,44 @@ async fn the_volume_of_a_running_container_is_not_taken_away() {
     let at = files_of(&lab.state(), &container.root).expect("a place");
     assert!(!at.exists());
 }
+
+/// A container that does not stay frozen.
+struct ThawedUser;
+
+impl VolumeUsers for ThawedUser {
+    fn user_of(&self, _: &VolumeId) -> Option<String> {
+        Some("c1".to_owned())
+    }
+
+    fn pause<'a>(&'a self, _: &'a str) -> HostFuture<'a, Option<Box<dyn Paused>>> {
+        Box::pin(async { Ok(Some(Box::new(Self) as _)) })
+    }
+
+    fn resume_abandoned<'a>(&'a self, _: &'a str) -> HostFuture<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    fn refuse_lingering_user<'a>(&'a self, _: &'a VolumeId, _: &'a str) -> HostFuture<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+}
+
+impl Paused for ThawedUser {
+    fn end(self: Box<Self>) -> HostFuture<'static, ()> {
+        Box::pin(async { Err(HostError::transient("keep it frozen", ReasonCode::SourceRuns, "it was thawed")) })
+    }
+}
+
+#[tokio::test]
+async fn a_copied_snapshot_is_discarded_if_its_container_has_run_meanwhile() {
+    let Some(lab) = Lab::with_engine() else { return };
+    let root = root(&lab.launch("c1").await);
+    let drivers = Arc::new(Drivers::new(&lab.state(), Arc::new(crate::Tools)));
+    let volumes = LinuxVolumes::new(&lab.state(), drivers, Arc::new(ThawedUser));
+    let snapshots = async || volumes.observe(&root).await.expect("looked").expect("there").snapshots;
+    let refused = volumes.act(&root, &snapshot("first"), &StepContext::detached()).await;
+    assert_eq!(refused.expect_err("it has run").reason, "SourceRuns");
+    assert!(snapshots().await.is_empty());
+    done(&lab.host, &root, snapshot("first")).await;
+    assert_eq!(snapshots().await, ["first"]);
+}
