@@ -41,6 +41,12 @@ impl LinuxContainers {
         let running = folder.running();
         if let Some(running) = running {
             self.exit_watch.watch(running.monitor);
+            // Without a declared state, no step would thaw it.
+            if self.cgroups.must_be_there().is_ok()
+                && let Err(error) = pause::resume_abandoned(self.runner.as_ref(), &folder).await
+            {
+                tracing::warn!(%error, "a container that an earlier daemon has paused stays frozen");
+            }
         }
         let (recorded, started) = (folder.desired(), folder.started().filter(|_| running.is_some()));
         let (settings, desired) = (&desired.settings, &folder.as_recorded(desired, recorded.as_ref()));

@@ -18,7 +18,7 @@ use crate::volumes::Paused;
 use seedbed_host::{HostError, HostFuture, Locks, NameMarks};
 use seedbed_model::{ReasonCode, decode};
 
-/// The file with the daemon that has paused the container. After that daemon's end, the container counts as frozen.
+/// The file with the daemon that has paused the container. After that daemon's end, the next one thaws it.
 const PAUSED_BY: &str = "paused.json";
 
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -70,8 +70,12 @@ pub async fn until_resumed(folder: &Folder) {
 
 /// Thaws a container that a daemon has paused before it died.
 pub async fn resume_abandoned(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
-    let is_abandoned = folder.path(PAUSED_BY).exists() && !is_paused(folder);
-    if is_abandoned { thaw(runner, folder).await } else { Ok(()) }
+    let is_abandoned = || folder.path(PAUSED_BY).exists() && !is_paused(folder);
+    if !is_abandoned() {
+        return Ok(());
+    }
+    let _turn = TURNS.hold(&key_of(folder)).await;
+    if is_abandoned() { thaw(runner, folder).await } else { Ok(()) }
 }
 
 /// Freezes a container for its own loop. The end of a pause then leaves it frozen.

@@ -193,6 +193,24 @@ async fn a_container_stays_frozen_for_its_loop_and_for_a_pause_in_every_order() 
 }
 
 #[tokio::test]
+async fn the_pause_of_a_daemon_that_has_died_ends_unless_a_user_has_frozen_the_container_since() {
+    let Some(lab) = Lab::with_engine() else { return };
+    let desired = lab.launch("c1").await;
+    let folder = Folder::of(&lab.state(), "c1").expect("a name");
+    for power in [Power::Running, Power::Frozen] {
+        lab.act(&desired, ContainerStep::Freeze).await;
+        let mut daemon = std::process::Command::new("true").spawn().expect("it runs");
+        let process = crate::process::Process::find(daemon.id().cast_signed());
+        folder.write("paused.json", &serde_json::json!(process).to_string()).expect("written");
+        daemon.wait().expect("it ends");
+        if power == Power::Frozen {
+            lab.act(&desired, ContainerStep::Freeze).await;
+        }
+        assert_eq!(observed(&lab, &desired).await.power, power);
+    }
+}
+
+#[tokio::test]
 async fn a_container_stays_frozen_until_the_last_of_its_pauses_ends() {
     use crate::volumes::VolumeUsers as _;
     let Some(lab) = Lab::with_engine() else { return };
