@@ -3,7 +3,7 @@
 
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 
@@ -28,6 +28,8 @@ const FREEZE_POLLS_MAX: u32 = 200;
 static PAUSES: LazyLock<NameMarks> = LazyLock::new(NameMarks::default);
 /// Held while a pause begins or ends, and while the loop freezes or thaws.
 static TURNS: LazyLock<Locks> = LazyLock::new(Locks::default);
+/// When a container was last frozen again, after it had run during a pause.
+static INTERRUPTIONS: parking_lot::Mutex<Vec<(String, Instant)>> = parking_lot::Mutex::new(Vec::new());
 
 /// A container that is frozen until this is ended or dropped.
 pub struct Pause {
@@ -35,8 +37,7 @@ pub struct Pause {
     folder: Option<Folder>,
     /// Its mark in [`PAUSES`].
     mark: Option<Arc<()>>,
-    /// The processes that were frozen.
-    running: Running,
+    begun: Instant,
     runner: Arc<dyn Runner>,
 }
 
@@ -81,6 +82,7 @@ pub async fn resume_abandoned(runner: &dyn Runner, folder: &Folder) -> Result<()
 /// Freezes a container for its own loop. The end of a pause then leaves it frozen.
 pub async fn freeze(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<(), HostError> {
     let _turn = TURNS.hold(&key_of(folder)).await;
+    record_interruption(folder);
     power::freeze(runner, folder, true, doing).await?;
     forget_pause(folder, doing)
 }
@@ -94,6 +96,16 @@ pub async fn unfreeze(runner: &dyn Runner, folder: &Folder, doing: &str) -> Resu
         }
         Some(true) => power::freeze(runner, folder, false, doing).await,
         _ => Ok(()),
+    }
+}
+
+/// Comes before every freeze, which would hide from the pauses under way that their container has run.
+fn record_interruption(folder: &Folder) {
+    let key = key_of(folder);
+    if PAUSES.has(&key) && is_frozen(folder) != Some(true) {
+        let mut all = INTERRUPTIONS.lock();
+        all.retain(|(other, _)| *other != key);
+        all.push((key, Instant::now()));
     }
 }
 
@@ -138,7 +150,7 @@ impl Pause {
         let new = || Self {
             folder: Some(folder.clone()),
             mark: Some(PAUSES.mark(&key_of(&folder))),
-            running,
+            begun: Instant::now(),
             runner: Arc::clone(runner),
         };
         let doing = format!("freeze the container `{name}`");
@@ -148,6 +160,7 @@ impl Pause {
             return Ok(Some(Box::new(new())));
         }
         power::until_started(&folder, &doing).await?;
+        record_interruption(&folder);
         record_pause(&folder)?;
         let pause = new();
         if !running.init.is_before_exec() {
@@ -160,7 +173,8 @@ impl Pause {
     async fn finish(mut self) -> Result<(), HostError> {
         let Some(folder) = self.folder.clone() else { return Ok(()) };
         // The guard thaws just after a lease is renewed, which is also when the standby asks for its next round.
-        let was_frozen = folder.running() == Some(self.running) && is_frozen(&folder) == Some(true);
+        let was_frozen = is_frozen(&folder) == Some(true)
+            && !INTERRUPTIONS.lock().iter().any(|(key, at)| *key == key_of(&folder) && *at > self.begun);
         self.mark = None;
         let thawed = resume(self.runner.as_ref(), &folder).await;
         self.folder = None;

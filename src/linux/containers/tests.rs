@@ -162,6 +162,12 @@ async fn the_copy_of_a_frozen_container_fails_if_somebody_thaws_it_meanwhile() {
     Cgroups::new(Path::new("/")).set_frozen(running.init.pid, false);
     assert!(copy.end().await.expect_err("it has run").to_string().contains("thawed, stopped or restarted"));
 
+    let earlier = begin().await;
+    Cgroups::new(Path::new("/")).set_frozen(running.init.pid, false);
+    let later = begin().await;
+    assert!(earlier.end().await.expect_err("it has run").to_string().contains("thawed, stopped or restarted"));
+    later.end().await.expect("it has stayed frozen since");
+
     let copy = begin().await;
     for step in [ContainerStep::Kill, ContainerStep::Start, ContainerStep::Freeze] {
         lab.act(&desired, step).await;
