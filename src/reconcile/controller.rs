@@ -224,6 +224,12 @@ impl Controller {
         let known: BTreeSet<Key> = objects.iter().map(|object| object.key.clone()).collect();
         let mut more = self.inputs.stale(state, &self.me)?;
         more.extend(self.attempts.failing().map(|(key, _)| key.clone()));
+        // Before the first attempt at an object, only a resync finds its changed input.
+        for (key, task) in self.queue.iter() {
+            if task.trigger == Trigger::Change && !known.contains(key) {
+                more.insert(key.clone());
+            }
+        }
         for key in more.difference(&known) {
             objects.extend(state.get(key)?);
         }

@@ -109,6 +109,11 @@ impl<T> WorkQueue<T> {
         self.waiting.get(key).map(|waiting| &waiting.task)
     }
 
+    /// The queued objects with their tasks.
+    pub fn iter(&self) -> impl Iterator<Item = (&Key, &T)> {
+        self.waiting.iter().map(|(key, waiting)| (key, &waiting.task))
+    }
+
     /// Whether the object is queued or being worked on.
     pub fn has(&self, key: &Key) -> bool {
         self.waiting.contains_key(key) || self.working.contains_key(key)

@@ -33,7 +33,8 @@ async fn a_change_of_an_input_is_taken_up_by_its_users() {
     // A change while the daemon is down is found by its first resync.
     bench.controller = Controller::with_kinds(me(), bench.machine.member(), bench.under_way.clone(), guest::registry);
     describe(&mut bench, "three");
-    bench.sync(Trigger::Resync);
+    // It stays queued, although the state is read again before its turn.
+    bench.controller.sync(&bench.store.state, Trigger::Resync).expect("memory can be read");
     bench.settle().await;
     assert_eq!(made().as_deref(), Some("three"));
     assert_ne!(bench.object(&key).placements[&me()].inputs, remembered);
