@@ -11,11 +11,12 @@ use crate::snapshots::moment;
 use crate::state::Workloads;
 use seedbed_api::{ApiError, BackupsPost};
 use seedbed_host::transfer::{BackupFiles, ExportMode, VolumeExport};
-use seedbed_host::{DesiredVolume, Held, Power, VolumeKind};
+use seedbed_host::{DesiredVolume, Held, Power, VolumeId, VolumeKind};
 use seedbed_model::{Object, OrderBy as _};
 use seedbed_service::machine::failed;
 use seedbed_service::objects::backup_records::{self, BackupRecord, RECORD, identity_of, read};
 use seedbed_service::objects::volume::volume_of;
+use seedbed_service::server::ServerCore;
 
 /// A backup that is still to be written.
 pub struct NewBackup {
@@ -48,14 +49,7 @@ impl NewBackup {
         let (file, created_at) = (uuid::Uuid::new_v4().to_string(), server.replica.now());
         let (of, uid, identity) = (object.key.clone(), object.uid, identity_of(object));
         let record = BackupRecord { name, file, of, uid, identity, expires_at, created_at, is_alone };
-        let is_running = volume.id.kind == VolumeKind::Container
-            && matches!(runtime::one(server, object).await, RuntimeState::Now(now) if now.power == Power::Running);
-        let warning = is_running.then(|| {
-            format!(
-                "{} is running, so its exported files may be inconsistent; stop it, or export a copy from `seedbed copy`",
-                object.key
-            )
-        });
+        let warning = inconsistency(server, object, &volume.id).await;
         Ok(Self { record, warning, volume, export, _name: held })
     }
 
@@ -75,6 +69,18 @@ impl NewBackup {
         let _first_error_wins = remove(workloads, file).await;
         Err(failed(error))
     }
+}
+
+/// The warning for an export during which an instance may write.
+async fn inconsistency(server: &ServerCore, object: &Object, volume: &VolumeId) -> Option<String> {
+    let (cause, remedy) = if volume.kind == VolumeKind::Container {
+        let runs = matches!(runtime::one(server, object).await, RuntimeState::Now(now) if now.power == Power::Running);
+        runs.then_some(("is running", "stop it, or export a copy from `seedbed copy`"))?
+    } else {
+        let is_used = !server.host.containers.users_of(volume).is_empty();
+        is_used.then_some(("is in use", "stop its instances, or export a copy from `seedbed storage volume copy`"))?
+    };
+    Some(format!("{} {cause}, so its exported files may be inconsistent; {remedy}", object.key))
 }
 
 /// Gives a backup of an object another name.
