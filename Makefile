@@ -156,7 +156,7 @@ service: service-image test-program
 	PATH="$(CURDIR)/target/sops/bin:$$PATH" tests/cargo test --test cluster service:: -- --skip drill:: --ignored --nocapture --test-threads 1
 
 service-quick: test-program
-	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts services/files services/disks services/network services/volume-moves
+	PROGRAM=$(TEST_PROGRAM) tests/laws/run-scripts services/files services/disks services/network services/volume-moves services/volume-copies
 
 service backups bench-backups service-image: PACKAGES += mmdebstrap age
 .PHONY: sops

@@ -139,9 +139,9 @@ async fn write_set(
     let (cluster, volumes) = (server.replica.cluster_id()?, volumes_of(server, set).await?);
     let own = is_instance(&set.subject.key).then(|| machine_name(&set.subject.key));
     let users = volumes.iter().flat_map(|volume| server.host.containers.users_of(&volume.id));
-    let containers = Vec::from_iter(users.chain(own.clone()).collect::<BTreeSet<_>>());
+    let containers: BTreeSet<String> = users.chain(own.clone()).collect();
     job.step.report("waiting for another backup", 0, None);
-    let names: Vec<String> = volumes.iter().map(|it| it.id.to_string()).chain(containers.clone()).collect();
+    let names: Vec<String> = volumes.iter().map(|it| it.id.to_string()).chain(containers).collect();
     let _no_other_backup_runs = service.lock_files(names).await;
     job.step.report("opening the repository", 0, None);
     repository::ensure(service, &repository.target).await?;
@@ -152,7 +152,7 @@ async fn write_set(
     }
     let hook = |key| own.clone().zip(set.value(key).map(str::to_owned));
     let ids = volumes.iter().map(|volume| volume.id.clone()).collect();
-    let mut leftovers = Leftovers { target: repository.target.clone(), volumes: ids, containers, after: hook(AFTER) };
+    let mut leftovers = Leftovers { target: repository.target.clone(), volumes: ids, after: hook(AFTER) };
     let journal = JobJournal::begin(service, &leftovers).await?;
     let written = async {
         let path = journal.tree().join(DESCRIPTION);
@@ -235,9 +235,8 @@ async fn capture(
             run_hook(&server.host, BEFORE, before).await?;
         }
         job.passed("backup: prepared");
-        let _suspended = Vec::from_iter(leftovers.containers.iter().map(|name| server.cluster.probes.suspend(name)));
         let taken_at = server.replica.now();
-        let captured = server.host.backups.capture(volumes, &leftovers.containers, &job.step).await.map_err(failed)?;
+        let captured = server.host.backups.capture(volumes, &job.step).await.map_err(failed)?;
         job.passed("backup: captured");
         Ok((captured, taken_at))
     };

@@ -34,8 +34,6 @@ pub struct Leftovers {
     pub target: String,
     /// The volumes of which it may have copies.
     pub volumes: Vec<VolumeId>,
-    /// The containers that it may have frozen.
-    pub containers: Vec<String>,
     /// The container and its command `backups.after`, until that has run.
     pub after: Option<(String, String)>,
 }
@@ -129,7 +127,6 @@ async fn clean_up_host(
     leftovers: &mut Leftovers,
 ) -> Result<(), ApiError> {
     let (host, store) = (&service.server.host, service.server.replica.store());
-    host.backups.clean_up(&[], &leftovers.containers).await.map_err(failed)?;
     if let Some(after) = leftovers.after.take() {
         let _no_later_backup_runs = service.lock_files([after.0.clone()]).await;
         if let Err(error) = run_hook(host, AFTER, &after).await {
@@ -142,5 +139,5 @@ async fn clean_up_host(
         journal.write(leftovers)?;
     }
     leftovers.volumes.retain(|volume| !matches!(store.get(&StoragePool::key(&volume.pool)), Ok(None)));
-    host.backups.clean_up(&leftovers.volumes, &[]).await.map_err(failed)
+    host.backups.clean_up(&leftovers.volumes).await.map_err(failed)
 }

@@ -62,12 +62,7 @@ impl Backups for FakeBackups {
         Box::pin(ready(Ok(RepositoryListing { backups, unreadable: Vec::new() })))
     }
 
-    fn capture(
-        &self,
-        volumes: &[DesiredVolume],
-        _: &[String],
-        _: &StepContext,
-    ) -> HostFuture<'_, Box<dyn CapturedVolumes>> {
+    fn capture(&self, volumes: &[DesiredVolume], _: &StepContext) -> HostFuture<'_, Box<dyn CapturedVolumes>> {
         let capture = |volume: &DesiredVolume| {
             let directory = PathBuf::from(volume.id.to_string());
             self.captured.lock().insert(directory.clone(), self.volumes.capture(volume)?);
@@ -132,7 +127,7 @@ impl Backups for FakeBackups {
         NoBackups.maintain(repository, task, context)
     }
 
-    fn clean_up(&self, _: &[VolumeId], _: &[String]) -> HostFuture<'_, ()> {
+    fn clean_up(&self, _: &[VolumeId]) -> HostFuture<'_, ()> {
         self.captured.lock().clear();
         Box::pin(ready(Ok(())))
     }

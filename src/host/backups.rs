@@ -16,11 +16,10 @@ pub trait Backups: Send + Sync {
     /// The backups in a repository. It needs no lock.
     fn list<'a>(&'a self, repository: &'a BackupRepository) -> HostFuture<'a, RepositoryListing>;
 
-    /// Copies volumes at one moment. The containers are frozen meanwhile, unless a single snapshot does it.
+    /// Copies volumes at one moment. The containers that write to them are frozen meanwhile, unless a single snapshot does it.
     fn capture<'a>(
         &'a self,
         volumes: &'a [DesiredVolume],
-        containers: &'a [String],
         context: &'a StepContext,
     ) -> HostFuture<'a, Box<dyn CapturedVolumes>>;
 
@@ -60,8 +59,8 @@ pub trait Backups: Send + Sync {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()>;
 
-    /// Removes the copies of these volumes and thaws these containers, after a daemon has died during a backup.
-    fn clean_up<'a>(&'a self, volumes: &'a [VolumeId], containers: &'a [String]) -> HostFuture<'a, ()>;
+    /// Removes the copies of these volumes, after a daemon has died during a backup.
+    fn clean_up<'a>(&'a self, volumes: &'a [VolumeId]) -> HostFuture<'a, ()>;
 }
 
 /// Copies of volumes from one moment.
@@ -234,7 +233,7 @@ impl Backups for NoBackups {
         refuse()
     }
 
-    fn capture(&self, _: &[DesiredVolume], _: &[String], _: &StepContext) -> HostFuture<'_, Box<dyn CapturedVolumes>> {
+    fn capture(&self, _: &[DesiredVolume], _: &StepContext) -> HostFuture<'_, Box<dyn CapturedVolumes>> {
         refuse()
     }
 
@@ -258,7 +257,7 @@ impl Backups for NoBackups {
         refuse()
     }
 
-    fn clean_up(&self, _: &[VolumeId], _: &[String]) -> HostFuture<'_, ()> {
+    fn clean_up(&self, _: &[VolumeId]) -> HostFuture<'_, ()> {
         Box::pin(ready(Ok(())))
     }
 }

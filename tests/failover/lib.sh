@@ -74,13 +74,6 @@ holders() {
 boots() { inside "$1" 'busybox wc -l </boots'; }
 
 in_mounts_of() { nsenter --mount --target "$(cat "$1.pid")" "${@:2}"; }
-init_of() { sed -n '3s/ .*//p' "$1/containers/$2/run"; }
-is_frozen() { grep -qsE '^(FROZEN|frozen 1)' "$(group_of "$@")"/{freezer.state,cgroup.events}; }
-group_of() {
-    local group
-    group=$(grep -oE '/.*lxc\.payload[^/]*' "/proc/$(init_of "$@")/cgroup" | head -n 1)
-    if [ -d /sys/fs/cgroup/freezer ]; then echo "/sys/fs/cgroup/freezer$group"; else echo "/sys/fs/cgroup$group"; fi
-}
 guard_of() { json 'it["pid"]' <"$1/guard/process.json"; }
 
 # cut_off MEMBER [OTHER…]: it reaches none of these members, or none at all. Its containers still reach the observer.

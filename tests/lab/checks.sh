@@ -43,6 +43,15 @@ follow() {
 json() { python3 -c "import json, sys; it = json.load(sys.stdin); print($1)"; }
 inside() { seedbed exec "$1" -- sh -c "$2"; }
 
+# These take a member and a container.
+init_of() { sed -n '3s/ .*//p' "$1/containers/$2/run"; }
+is_frozen() { grep -qsE '^(FROZEN|frozen 1)' "$(group_of "$@")"/{freezer.state,cgroup.events}; }
+group_of() {
+    local group
+    group=$(grep -oE '/.*lxc\.payload[^/]*' "/proc/$(init_of "$@")/cgroup" | head -n 1)
+    if [ -d /sys/fs/cgroup/freezer ]; then echo "/sys/fs/cgroup/freezer$group"; else echo "/sys/fs/cgroup$group"; fi
+}
+
 # subscribe EVENTS: the file `events` gets the messages of a webhook with these events, and of one with the default ones.
 subscribe() {
     python3 "$here/receiver.py" >events 2>/dev/null &

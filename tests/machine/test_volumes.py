@@ -117,6 +117,26 @@ class Volumes:
         self.guest.run(f"{volume.format('attach')} copy c1 /mnt; lxc start c1")
         self.assertEqual([self.read("c1", "/srv/file"), self.read("c1", "/mnt/file")], ["early", "late"])
 
+    def test_copies_of_a_volume_in_use_have_the_files_of_one_moment(self):
+        volume = "seedbed storage volume"
+        self.start("c1")
+        self.guest.run("seedbed storage create spare btrfs source=/dev/vdc")
+        self.addCleanup(self.guest.run, "seedbed storage delete spare")
+        self.guest.run(f"{volume} create {self.pool} home; {volume} attach {self.pool} home c1 /srv")
+        writer = "while :; do i=$((i+1)); for n in $(seq 100); do echo $i >>/srv/$n; done; done"
+        self.guest.run(f"lxc exec c1 -- sh -c '({writer}) >/dev/null 2>&1 </dev/null &'")
+        until("the first round", lambda: "100" in self.guest.run("lxc exec c1 -- ls /srv"))
+        self.guest.run(f"{volume} snapshot {self.pool} home then")
+        for name, source in [("now", "home"), ("then", "home/then")]:
+            self.addCleanup(self.guest.attempt, f"{volume} delete spare {name}")
+            self.guest.run(f"{volume} copy {self.pool}/{source} spare/{name} --volume-only")
+            self.guest.run(f"{volume} attach spare {name} c1 /{name}")
+            lines = self.guest.run(f"lxc exec c1 -- sh -c 'for n in $(seq 100); do wc -l </{name}/$n; done'")
+            self.guest.run(f"{volume} detach spare {name} c1")
+            rounds = [int(count) for count in lines.split()]
+            self.assertEqual(rounds, sorted(rounds, reverse=True))
+            self.assertLessEqual(rounds[0] - rounds[99], 1)
+
     def test_a_volume_moves_only_when_its_former_user_cannot_write_to_it(self):
         volume = f"seedbed storage volume {{}} {self.pool}"
         move = f"seedbed storage volume move {self.pool}/home spare/home"

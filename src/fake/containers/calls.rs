@@ -161,6 +161,11 @@ impl Containers for FakeContainers {
         Duration::from_secs(self.configured(name).map(|it| it.settings.halt).unwrap_or_default().timeout_s.into())
     }
 
+    /// Simulated volumes are copied at once.
+    fn is_paused(&self, _: &str) -> bool {
+        false
+    }
+
     /// A simulated container takes no interface away from its machine.
     fn has_taken(&self, _: &str) -> bool {
         false

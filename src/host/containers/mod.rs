@@ -63,6 +63,9 @@ pub trait Containers: Send + Sync {
     /// The power state alone, which costs less than [`state`](Self::state).
     fn power_of<'a>(&'a self, name: &'a str) -> HostFuture<'a, Power>;
 
+    /// Whether the host has frozen a container for work of its own, such as a copy of its files.
+    fn is_paused(&self, name: &str) -> bool;
+
     /// Runs a program in a running container.
     fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution>;
 

@@ -27,9 +27,7 @@ pub struct Probes {
     running: Mutex<BTreeMap<String, Arc<RunningCheck>>>,
     changed: Mutex<BTreeSet<Key>>,
     has_changed: Notify,
-    /// The containers that are frozen on purpose, each for as long as its token lives.
-    suspended: NameMarks,
-    /// Those that are about to be stopped or changed.
+    /// The containers that are about to be stopped or changed.
     withdrawn: NameMarks,
 }
 
@@ -83,11 +81,6 @@ impl Probes {
         self.running.lock().remove(name);
     }
 
-    /// Ignores the failures of a container's check until the token is dropped.
-    pub fn suspend(&self, name: &str) -> Arc<()> {
-        self.suspended.mark(name)
-    }
-
     /// Withdraws containers from the names of their counts until the tokens are dropped, and gives clients the time to notice.
     pub async fn drain(&self, names: &[String]) -> Vec<Arc<()>> {
         let serving = names.iter().filter(|name| self.is_healthy(name));
@@ -138,9 +131,10 @@ async fn repeat(
 ) {
     let mut first = Some(first);
     while let Some(policy) = check.upgrade().map(|check| check.tracker.lock().policy().clone()) {
+        let was_paused = containers.is_paused(&name);
         let result = policy.probe.run(containers.as_ref(), &name, policy.timeout).await;
         let Some((probes, check)) = probes.upgrade().zip(check.upgrade()) else { return };
-        let counts = result.is_ok() || !probes.suspended.has(&name);
+        let counts = result.is_ok() || !(was_paused || containers.is_paused(&name));
         let has_changed = counts && check.tracker.lock().record(result, Instant::now());
         let is_awaited = first.take().is_some_and(|first| first.send(()).is_ok());
         if has_changed && !is_awaited {

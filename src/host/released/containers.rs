@@ -184,6 +184,10 @@ frozen_trait! {
             Box::pin(async move { Ok(self.0.state(name).await?.power) })
         }
 
+        fn is_paused(&self, _: &str) -> bool {
+            false
+        }
+
         fn configured(&self, _: &str) -> Option<crate::DesiredContainer> {
             None
         }

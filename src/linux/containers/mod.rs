@@ -264,8 +264,12 @@ impl Containers for LinuxContainers {
     fn power_of<'a>(&'a self, name: &'a str) -> HostFuture<'a, Power> {
         Box::pin(async {
             let folder = Folder::of(&self.state, name)?;
-            Ok(self.power_beside_pause(&folder, folder.running().filter(|it| it.init.runs())))
+            Ok(self.power_beside_pause(&folder, folder.running().filter(|it| it.init.runs())).await)
         })
+    }
+
+    fn is_paused(&self, name: &str) -> bool {
+        Folder::of(&self.state, name).is_ok_and(|folder| pause::is_under_way(&folder))
     }
 
     fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution> {

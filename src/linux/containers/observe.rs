@@ -11,8 +11,14 @@ use seedbed_host::{
 use seedbed_model::ReasonCode;
 
 impl LinuxContainers {
-    /// The power of a container, for which a pause of this daemon does not count.
-    pub(super) fn power_beside_pause(&self, folder: &Folder, running: Option<Running>) -> Power {
+    /// The power of a container, for which a pause does not count. One that a dead daemon has left ends here.
+    pub(super) async fn power_beside_pause(&self, folder: &Folder, running: Option<Running>) -> Power {
+        if running.is_some()
+            && self.cgroups.must_be_there().is_ok()
+            && let Err(error) = pause::resume_abandoned(self.runner.as_ref(), folder).await
+        {
+            tracing::warn!(%error, "a container that an earlier daemon has paused stays frozen");
+        }
         match self.power(running) {
             Power::Frozen if pause::is_paused(folder) => Power::Running,
             power => power,
@@ -41,12 +47,6 @@ impl LinuxContainers {
         let running = folder.running();
         if let Some(running) = running {
             self.exit_watch.watch(running.monitor);
-            // Without a declared state, no step would thaw it.
-            if self.cgroups.must_be_there().is_ok()
-                && let Err(error) = pause::resume_abandoned(self.runner.as_ref(), &folder).await
-            {
-                tracing::warn!(%error, "a container that an earlier daemon has paused stays frozen");
-            }
         }
         let (recorded, started) = (folder.desired(), folder.started().filter(|_| running.is_some()));
         let (settings, desired) = (&desired.settings, &folder.as_recorded(desired, recorded.as_ref()));
@@ -58,7 +58,7 @@ impl LinuxContainers {
         Ok(Some(ObservedContainer {
             medium: medium(desired, recorded.as_ref(), &folder),
             root: recorded.as_ref().map(|recorded| recorded.root.clone()),
-            power: self.power_beside_pause(&folder, running),
+            power: self.power_beside_pause(&folder, running).await,
             is_configured: recorded.as_ref() == Some(desired) && has_settings,
             is_limited: started.is_none_or(|started| started.limits == desired.limits),
             has_devices: self.has_devices(&folder, desired, settings, running.is_some()).await,

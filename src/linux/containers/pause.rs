@@ -47,6 +47,15 @@ pub fn is_paused(folder: &Folder) -> bool {
     decode::text::<Process>(&text).is_ok_and(Process::runs)
 }
 
+/// Whether this daemon has a pause of a container, also of one that its loop had frozen already.
+pub fn is_under_way(folder: &Folder) -> bool {
+    PAUSES.has(&key_of(folder))
+}
+
+fn is_abandoned(folder: &Folder) -> bool {
+    folder.path(PAUSED_BY).exists() && !is_paused(folder)
+}
+
 fn is_frozen(folder: &Folder) -> Option<bool> {
     folder.running().map(|running| power::is_frozen(&Cgroups::new(Path::new("/")), running))
 }
@@ -71,12 +80,11 @@ pub async fn until_resumed(folder: &Folder) {
 
 /// Thaws a container that a daemon has paused before it died.
 pub async fn resume_abandoned(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
-    let is_abandoned = || folder.path(PAUSED_BY).exists() && !is_paused(folder);
-    if !is_abandoned() {
+    if !is_abandoned(folder) {
         return Ok(());
     }
     let _turn = TURNS.hold(&key_of(folder)).await;
-    if is_abandoned() { thaw(runner, folder).await } else { Ok(()) }
+    if is_abandoned(folder) { thaw(runner, folder).await } else { Ok(()) }
 }
 
 /// Freezes a container for its own loop. The end of a pause then leaves it frozen.
@@ -91,9 +99,7 @@ pub async fn freeze(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result
 pub async fn unfreeze(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<(), HostError> {
     let _turn = TURNS.hold(&key_of(folder)).await;
     match is_frozen(folder) {
-        Some(true) if PAUSES.has(&key_of(folder)) => {
-            leases::must_hold(folder, doing).and_then(|()| record_pause(folder))
-        }
+        Some(true) if is_under_way(folder) => leases::must_hold(folder, doing).and_then(|()| record_pause(folder)),
         Some(true) => power::freeze(runner, folder, false, doing).await,
         _ => Ok(()),
     }
@@ -134,7 +140,7 @@ fn key_of(folder: &Folder) -> String {
 /// Thaws a container, unless another pause goes on, or its loop or the guard has frozen it.
 async fn resume(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
     let _turn = TURNS.hold(&key_of(folder)).await;
-    if PAUSES.has(&key_of(folder)) || !is_paused(folder) { Ok(()) } else { thaw(runner, folder).await }
+    if is_under_way(folder) || !is_paused(folder) { Ok(()) } else { thaw(runner, folder).await }
 }
 
 impl Pause {
@@ -157,6 +163,10 @@ impl Pause {
         if is_frozen(&folder) == Some(true) {
             // The guard would thaw it in the middle of the copy.
             leases::must_hold(&folder, &doing)?;
+            // It takes over the pause of a dead daemon, which would be ended in the middle too.
+            if is_abandoned(&folder) {
+                record_pause(&folder)?;
+            }
             return Ok(Some(Box::new(new())));
         }
         power::until_started(&folder, &doing).await?;

@@ -1,14 +1,17 @@
 //! What containers do for the volumes that they use.
 
+mod writers;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::lingering_users;
-use super::pause::{self, Pause};
-use super::record::{self, Folder};
+use super::pause::Pause;
+use super::record;
 use crate::Runner;
 use crate::volumes::{Paused, VolumeUsers};
 use seedbed_host::{HostFuture, VolumeId};
+use writers::PausedWriters;
 
 /// The running containers, as volumes see them.
 pub struct RunningContainers {
@@ -27,10 +30,8 @@ impl VolumeUsers for RunningContainers {
         Box::pin(Pause::begin(&self.state, container, &self.runner))
     }
 
-    fn resume_abandoned<'a>(&'a self, container: &'a str) -> HostFuture<'a, ()> {
-        Box::pin(
-            async move { pause::resume_abandoned(self.runner.as_ref(), &Folder::of(&self.state, container)?).await },
-        )
+    fn pause_writers<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Box<dyn Paused>> {
+        Box::pin(PausedWriters::begin(&self.state, volume, &self.runner))
     }
 
     fn refuse_lingering_user<'a>(&'a self, volume: &'a VolumeId, doing: &'a str) -> HostFuture<'a, ()> {

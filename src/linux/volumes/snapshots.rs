@@ -2,6 +2,7 @@
 
 use super::VolumeContext;
 use super::make::make_snapshots;
+use super::place::VolumeSlot;
 use super::still::Still;
 use crate::storage::mark::Mark;
 use seedbed_host::HostError;
@@ -14,17 +15,11 @@ pub async fn make(site: &VolumeContext<'_>, name: &str, request: Revision) -> Re
     if !driver.exists(&at).await? {
         make_snapshots(site).await?;
         driver.remove(&at.staging(), &site.guard).await?;
-        let still = match driver.abilities().is_copy_on_write {
-            true => Still::of(volume.clone()),
-            false => Still::begin(site.users, driver, volume.clone(), &site.guard).await?,
+        let taken = match driver.abilities().is_copy_on_write {
+            true => driver.snapshot(&volume, &at).await,
+            false => copy(site, &at, size).await,
         };
-        let taken = driver.snapshot(&volume, &at, size, site.guard.context).await;
-        // The move of another volume can shut the container down meanwhile. The files are then from different moments.
-        let held = still.end(driver, &site.guard).await;
-        if taken.is_ok() && held.is_err() {
-            driver.remove(&at, &site.guard).await?;
-        }
-        if let Err(error) = taken.and(held) {
+        if let Err(error) = taken {
             // Its request may be taken back, and then nobody would free the disk that it has filled.
             driver.discard(&at.staging(), &site.guard).await;
             return Err(error);
@@ -35,6 +30,16 @@ pub async fn make(site: &VolumeContext<'_>, name: &str, request: Revision) -> Re
         Err(error) if error.reason == ReasonCode::DiskFull => Ok(()),
         saved => saved,
     }
+}
+
+/// Copies the files into a snapshot. That gets its name only if no container could change them meanwhile.
+async fn copy(site: &VolumeContext<'_>, at: &VolumeSlot, size: Option<u64>) -> Result<(), HostError> {
+    let (driver, guard, staging) = (&site.driver, &site.guard, at.staging());
+    let still = Still::begin(site.users, driver, site.place.main(), guard).await?;
+    let copied = driver.copy(still.slot(), &staging, size, guard.context).await;
+    copied.and(still.end(driver, guard).await)?;
+    driver.sync(&staging, guard.context).await?;
+    driver.rename(&staging, at).await
 }
 
 /// Fills the staging slot with a snapshot of the volume, and returns its mark.

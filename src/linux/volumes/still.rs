@@ -1,10 +1,10 @@
-//! The files of a volume at one moment, while a container may run with it.
+//! The files of a volume at one moment, while containers may run with it.
 
 use super::drivers::Driver;
 use super::place::{SlotRole, VolumeSlot};
 use super::step::StepGuard;
 use super::users::{Paused, VolumeUsers};
-use seedbed_host::{HostError, VolumeKind};
+use seedbed_host::HostError;
 
 /// A slot that does not change while it is read.
 pub struct Still {
@@ -18,17 +18,18 @@ impl Still {
         Self { slot, pause: None }
     }
 
-    /// Clones the root of a running container where that takes no time, and freezes the container elsewhere.
+    /// Clones an open volume that is in use where that takes no time, and freezes its writers elsewhere.
     pub async fn begin(
         users: &dyn VolumeUsers,
         driver: &Driver,
         slot: VolumeSlot,
         guard: &StepGuard<'_>,
     ) -> Result<Self, HostError> {
-        let is_root = slot.id.kind == VolumeKind::Container && slot.role == SlotRole::Volume;
-        let Some(container) = users.user_of(&slot.id).filter(|_| is_root) else { return Ok(Self::of(slot)) };
-        if !driver.abilities().is_copy_on_write {
-            return Ok(Self { slot, pause: users.pause(&container).await? });
+        if slot.role != SlotRole::Volume {
+            return Ok(Self::of(slot));
+        }
+        if !driver.abilities().is_copy_on_write || users.user_of(&slot.id).is_none() {
+            return Ok(Self { pause: Some(users.pause_writers(&slot.id).await?), slot });
         }
         driver.remove(&slot.staging(), guard).await?;
         driver.copy(&slot, &slot.staging(), None, guard.context).await?;
@@ -40,10 +41,10 @@ impl Still {
         &self.slot
     }
 
-    /// Removes the clone, or thaws the container.
+    /// Removes the clone, or thaws the writers.
     ///
     /// # Errors
-    /// When the container was thawed meanwhile, so that the files may have changed.
+    /// When a container could change the files meanwhile.
     pub async fn end(self, driver: &Driver, guard: &StepGuard<'_>) -> Result<(), HostError> {
         if self.slot.role == SlotRole::Staging {
             driver.discard(&self.slot, guard).await;

@@ -309,8 +309,8 @@ impl VolumeUsers for ThawedUser {
         Box::pin(async { Ok(Some(Box::new(Self) as _)) })
     }
 
-    fn resume_abandoned<'a>(&'a self, _: &'a str) -> HostFuture<'a, ()> {
-        Box::pin(async { Ok(()) })
+    fn pause_writers<'a>(&'a self, _: &'a VolumeId) -> HostFuture<'a, Box<dyn Paused>> {
+        Box::pin(async { Ok(Box::new(Self) as _) })
     }
 
     fn refuse_lingering_user<'a>(&'a self, _: &'a VolumeId, _: &'a str) -> HostFuture<'a, ()> {

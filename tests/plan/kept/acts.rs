@@ -80,7 +80,7 @@ pub fn restore_backup(site: &mut Site, keeps: bool) {
         (&site.services.hosts[&place.0], StepContext::detached(), format!("written at {revision}"));
     let backup = site.runtime.block_on(async {
         let volumes = Vec::from_iter(data::volume_of(&object, site.world.state()));
-        let captured = host.backups.capture(&volumes, &[], &context).await.expect("a capture");
+        let captured = host.backups.capture(&volumes, &context).await.expect("a capture");
         host.metadata.write(&place.1, &witness_file(), Some(later.as_bytes())).await.expect("it is written");
         let (directory, tags, member, parent) = Default::default();
         let upload = BackupUpload {

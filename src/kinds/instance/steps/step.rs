@@ -19,7 +19,7 @@ pub enum Step {
     Release(DesiredVolume),
     /// Changes the root.
     Root(DesiredVolume, VolumeStep),
-    /// The same while the container is frozen.
+    /// The same while the container is frozen. A program's own `Volumes` cannot freeze it, as those of Linux do.
     StillRoot(DesiredVolume, VolumeStep),
     /// Lets the DHCP servers of the machine keep exactly this for it.
     Reserve(Vec<Reservation>),

@@ -61,6 +61,11 @@ pub async fn refuse(state: &Path, runner: &Arc<dyn Runner>, volume: &VolumeId, d
     found.map(drop).map_err(|access| access.refusal(doing, &names.join("` or `")))
 }
 
+/// Whether a frozen container that has given up the volume with these `files` may still write to it.
+pub async fn may_write(folder: &Folder, files: &Path) -> Result<bool, HostError> {
+    Ok(!search(folder, files).await?.is_ok_and(|held| held.is_empty()))
+}
+
 async fn search(folder: &Folder, files: &Path) -> Result<SearchOutcome, HostError> {
     let Some(running) = folder.running() else { return Ok(Ok(Vec::new())) };
     let mut processes = Cgroups::new(Path::new("/")).processes_in(running.init.pid);

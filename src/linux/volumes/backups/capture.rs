@@ -32,7 +32,6 @@ struct StagedCopy {
 pub async fn capture(
     all: &LinuxVolumes,
     volumes: &[DesiredVolume],
-    containers: &[String],
     context: &StepContext,
 ) -> Result<Capture, HostError> {
     let sites = all.sites_together(&Vec::from_iter(volumes), context).await?;
@@ -45,7 +44,7 @@ pub async fn capture(
         let (is_wanted_back, held) = (all.readers.register(id), all.locks.hold(&format!("backup {id}")).await);
         copies.push(StagedCopy { driver, slot: site.place.staging(), is_wanted_back, held });
     }
-    match copy_still(&sites, containers).await {
+    match copy_still(&sites).await {
         Ok(frozen_for) => Ok(Capture { copies, frozen_for }),
         Err(error) => {
             discard(copies).await;
@@ -55,7 +54,7 @@ pub async fn capture(
 }
 
 /// Returns how long containers were frozen.
-async fn copy_still(sites: &[VolumeContext<'_>], containers: &[String]) -> Result<Duration, HostError> {
+async fn copy_still(sites: &[VolumeContext<'_>]) -> Result<Duration, HostError> {
     let Some(first) = sites.first() else { return Ok(Duration::ZERO) };
     let (context, mut sizes) = (first.guard.context, Vec::new());
     for site in sites {
@@ -74,8 +73,8 @@ async fn copy_still(sites: &[VolumeContext<'_>], containers: &[String]) -> Resul
     let is_atomic = sites.len() == 1 && first.driver.abilities().is_copy_on_write;
     let (begun, mut pauses) = (Instant::now(), Vec::new());
     let copy = async {
-        for name in containers.iter().filter(|_| !is_atomic) {
-            pauses.extend(first.users.pause(name).await?);
+        for site in sites.iter().filter(|_| !is_atomic) {
+            pauses.push(site.users.pause_writers(&site.desired.id).await?);
         }
         for (site, size) in sites.iter().zip(sizes) {
             site.driver.copy(&site.place.main(), &site.place.staging(), size, context).await?;
@@ -86,8 +85,9 @@ async fn copy_still(sites: &[VolumeContext<'_>], containers: &[String]) -> Resul
         copied = copy => copied,
         () = context.cancelled() => Err(HostError::transient("capture the files", ReasonCode::Cancelled, "it was cancelled")),
     };
-    let has_frozen = !pauses.is_empty();
+    let mut has_frozen = false;
     for pause in pauses {
+        has_frozen |= pause.has_frozen();
         copied = copied.and(pause.end().await);
     }
     copied.map(|()| if has_frozen { begun.elapsed() } else { Duration::ZERO })
@@ -100,11 +100,8 @@ async fn discard(copies: Vec<StagedCopy>) {
     }
 }
 
-/// Thaws the containers that a dead daemon has paused, and empties the staging slots.
-pub async fn clean_up(all: &LinuxVolumes, volumes: &[VolumeId], containers: &[String]) -> Result<(), HostError> {
-    for name in containers {
-        all.users.resume_abandoned(name).await?;
-    }
+/// Empties the staging slots.
+pub async fn clean_up(all: &LinuxVolumes, volumes: &[VolumeId]) -> Result<(), HostError> {
     for id in volumes {
         let (volume, context) =
             (DesiredVolume { id: id.clone(), uid: Revision(0), size: None }, StepContext::detached());

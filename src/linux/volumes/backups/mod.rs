@@ -118,10 +118,9 @@ impl Backups for LinuxBackups {
     fn capture<'a>(
         &'a self,
         volumes: &'a [DesiredVolume],
-        containers: &'a [String],
         context: &'a StepContext,
     ) -> HostFuture<'a, Box<dyn CapturedVolumes>> {
-        Box::pin(async move { Ok(Box::new(capture::capture(&self.0, volumes, containers, context).await?) as _) })
+        Box::pin(async move { Ok(Box::new(capture::capture(&self.0, volumes, context).await?) as _) })
     }
 
     fn upload<'a>(
@@ -188,7 +187,7 @@ impl Backups for LinuxBackups {
         })
     }
 
-    fn clean_up<'a>(&'a self, volumes: &'a [VolumeId], containers: &'a [String]) -> HostFuture<'a, ()> {
-        Box::pin(capture::clean_up(&self.0, volumes, containers))
+    fn clean_up<'a>(&'a self, volumes: &'a [VolumeId]) -> HostFuture<'a, ()> {
+        Box::pin(capture::clean_up(&self.0, volumes))
     }
 }

@@ -177,20 +177,9 @@ impl Driver {
         }
     }
 
-    /// Takes a snapshot of a volume that may hold `size`. It appears as a whole.
-    pub async fn snapshot(
-        &self,
-        volume: &VolumeSlot,
-        at: &VolumeSlot,
-        size: Option<u64>,
-        context: &StepContext,
-    ) -> Result<(), HostError> {
-        if self.abilities().is_copy_on_write {
-            return backend!(self.snapshot(volume, at));
-        }
-        self.copy(volume, &at.staging(), size, context).await?;
-        self.sync(&at.staging(), context).await?;
-        self.rename(&at.staging(), at).await
+    /// Takes a snapshot in a pool that copies on write. It appears as a whole.
+    pub async fn snapshot(&self, volume: &VolumeSlot, at: &VolumeSlot) -> Result<(), HostError> {
+        backend!(self.snapshot(volume, at))
     }
 
     /// Moves what is in one slot to a free one, in one go. A volume is open afterwards.

@@ -1,0 +1,109 @@
+#!/usr/bin/env bash
+# A snapshot or copy has the files of one moment, also where they are copied one by one.
+# shellcheck source=tests/backups/lib.sh
+. "$(dirname "$0")/../backups/lib.sh"
+writer=law942-writer second=law942-second reader=law942-reader late=law942-late
+
+disk() { echo "devices: {data: {type: disk, path: /srv, pool: two, source: data, $1}}"; }
+frozen() {
+    local name
+    for name in $writer $second $reader $late; do
+        if [ -e "node1/containers/$name/run" ] && is_frozen node1 "$name" 2>/dev/null; then echo "${name#*-}"; fi
+    done | xargs
+}
+
+# hold FILE COMMAND…: the command waits when its copy opens the file.
+hold() {
+    arm "$1"
+    (trap - ERR && seedbed "${@:2}") >client.out 2>&1 &
+    client=$!
+    reached
+}
+hold_snapshot() { hold $gated storage volume snapshot two data "$1"; }
+hold_copy() { hold $gated storage volume copy two/data "one/$1" --volume-only; }
+succeeds() { open_gate && { wait "$client" || fail "$(cat client.out)"; } && same "$(frozen)" ''; }
+fails() { open_gate && ! wait "$client" && expect 0 "$1" cat client.out && settle "$PATIENCE" 2>/dev/null; }
+
+expect 0 '' cluster node1
+cat >site.yaml <<END
+storage_volumes: [{name: data, pool: two}, {name: fast, pool: one}]
+instances:
+- name: $writer
+  image: box
+  state: running
+  health: {http: {path: /image}, interval: 1s, timeout: 2s, failures: 2, on_failure: restart}
+  devices:
+    root: {type: disk, path: /, pool: two}
+    data: {type: disk, path: /srv, pool: two, source: data}
+    fast: {type: disk, path: /opt, pool: one, source: fast}
+- {name: $second, image: box, state: running, $(disk '')}
+- {name: $reader, image: box, state: running, $(disk 'readonly: true')}
+- {name: $late, image: box, state: stopped, $(disk '')}
+END
+expect 0 '' seedbed apply site.yaml --timeout "${PATIENCE}s"
+inside $writer ': >/srv/gate; echo before >/opt/gate'
+gated=disks/node1/two/custom/default_data/files/gate
+
+section "the writers are frozen, and their health checks do not count"
+hold_snapshot first
+same "$(frozen)" 'writer second'
+succeeds
+hold disks/node1/two/containers/$writer/rootfs/boots snapshot $writer
+sleep 8
+succeeds
+hold_copy copy
+same "$(frozen)" 'writer second'
+sleep 8
+succeeds
+settle "$PATIENCE" 2>/dev/null
+same "$(inside $writer 'busybox wc -l </boots')" 1
+
+section "a clone goes to the other pool, and nothing is frozen"
+arm disks/node1/one/custom/default_fast/files/gate
+expect 0 '' seedbed storage volume copy one/fast two/clone
+[ ! -e reached ]
+open_gate
+same "$(cat disks/node1/two/custom/default_clone/files/gate)" before
+
+section "a writer that comes or goes meanwhile fails the copy, which is repeated"
+hold_copy started
+expect 0 '' seedbed start $late
+fails "$late. has begun to use it"
+expect 0 '' seedbed stop $late --force
+hold_copy visited
+expect 0 '' seedbed start $late
+expect 0 '' seedbed stop $late --force
+fails "$late. has begun to use it"
+hold_copy stopped
+expect 0 '' seedbed stop $second --force
+fails "$second. frozen"
+
+section "a reader may restart"
+hold_copy third
+expect 0 '' seedbed restart $reader --force
+succeeds
+
+section "a former user is frozen only while it can write"
+expect 0 '' seedbed start $second $late
+inside $second '(exec 3>/srv/log; sleep 999) >/dev/null 2>&1 </dev/null &'
+within "$PATIENCE" test -e "${gated%/*}/log"
+for name in $second $late; do expect 0 '' seedbed config device remove "$name" data; done
+hold_snapshot fourth
+same "$(frozen)" 'writer second'
+succeeds
+
+section "an export warns"
+expect 0 'is in use, so its exported files may be inconsistent' seedbed storage volume export two data data.tar.gz
+expect 0 '' seedbed storage volume export two clone clone.tar.gz
+same "$(grep -c inconsistent said || true)" 0
+
+section "the daemon is killed during a snapshot"
+hold_snapshot fifth
+kill_member node1
+open_gate
+same "$(frozen)" 'writer second'
+start_member node1
+settle "$PATIENCE" 2>/dev/null
+same "$(frozen)" ''
+await_clean
+echo "passed in $SECONDS s"
