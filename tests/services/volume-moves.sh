@@ -123,12 +123,23 @@ expect 1 '' inside $app 'test -e /srv/meanwhile'
 
 section "the same for a host path, and for a source that cannot be mounted there"
 echo text | tee a-file >disks/node1/two/custom/default_f/files/mark
-for source in nowhere:'No such file' a-file:'mount a file on ./srv.: it is a directory'; do
-    manifest '' "source: $PWD/${source%%:*}"
+mkdir in-memory && nsenter --mount --target "$(cat node1.pid)" mount -t ramfs none "$PWD/in-memory"
+for source in nowhere:'No such file' a-file:'mount a file on ./srv.. it is a directory' 'in-memory, shift: true:unset .shift.'; do
+    manifest '' "source: $PWD/${source%:*}"
     seedbed apply site.yaml --timeout 1s >/dev/null 2>&1 && fail "the apply has converged"
-    eventually "${source#*:}" seedbed status
+    eventually "${source##*:}" seedbed status
     same "$(inside $app 'busybox cat /srv/mark')" text
 done
+
+section "a disk returns if its successor fails after the check"
+expect 0 '' seedbed storage volume create three locked --target node1
+chattr +i disks/node1/three/custom/default_locked
+manifest '' 'pool: three, source: locked'
+seedbed apply site.yaml --timeout 1s >/dev/null 2>&1 && fail "the apply has converged"
+eventually NotPermitted seedbed status
+eventually '^text$' inside $app 'busybox cat /srv/mark'
+deploy '' 'pool: two, source: f'
+chattr -i disks/node1/three/custom/default_locked
 
 section "the same when the disks swap their names"
 manifest '' 'pool: two, source: f}, other: {type: disk, path: /opt, pool: three, source: e'
