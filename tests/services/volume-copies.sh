@@ -76,7 +76,7 @@ expect 0 '' seedbed stop $late --force
 fails "$late. has begun to use it"
 hold_copy stopped
 expect 0 '' seedbed stop $second --force
-fails "$second. frozen"
+fails "$second. frozen.*its member tries again"
 
 section "a reader may restart"
 hold_copy third
@@ -91,6 +91,24 @@ for name in $second $late; do expect 0 '' seedbed config device remove "$name" d
 hold_snapshot fourth
 same "$(frozen)" 'writer second'
 succeeds
+hold_copy returned
+expect 0 '' seedbed storage volume attach two data $late data /srv
+expect 0 '' seedbed storage volume detach two data $late
+expect 0 '' seedbed restart $late --force
+fails "$late. has begun to use it"
+
+section "a file is pushed after the snapshot"
+hold_snapshot pushed
+seedbed file push site.yaml $writer/srv/own &
+pushes=($!)
+lxc file push -q site.yaml $writer/srv/of-lxc &
+pushes+=($!)
+expect 0 '' seedbed file push site.yaml $reader/free
+sleep 2
+same "$(find "${gated%/*}" -name own -o -name of-lxc)" ''
+succeeds
+for push in "${pushes[@]}"; do wait "$push"; done
+cmp site.yaml "${gated%/*}/of-lxc"
 
 section "an export warns"
 expect 0 'is in use, so its exported files may be inconsistent' seedbed storage volume export two data data.tar.gz

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use super::LinuxContainers;
 use super::inside::{self, Belongings, Found, Inside};
 use super::record::Folder;
+use super::volume_users::copies;
 use crate::Doing;
 use seedbed_host::{ByteStream, FoundContent, FoundFile, HostError, NewContent, NewFile};
 use seedbed_model::ReasonCode;
@@ -34,6 +35,7 @@ impl LinuxContainers {
 
     pub(super) async fn write_now(&self, name: &str, path: &str, file: NewFile) -> Result<(), HostError> {
         let doing = format!("write `{path}` of the container `{name}`");
+        copies::until_copied(&Folder::of(&self.state, name)?).await;
         let inside = self.inside(name, &doing)?;
         let NewFile { uid, gid, mode, content } = file;
         let (at, belongings) = (PathBuf::from(path), Belongings { uid, gid, mode });
@@ -45,6 +47,12 @@ impl LinuxContainers {
                 inside::upload::receive(|| self.inside(name, &doing), to, bytes, &doing).await
             }
         }
+    }
+
+    pub(super) async fn delete_now(&self, name: &str, path: &str) -> Result<(), HostError> {
+        let (doing, at) = (format!("remove `{path}` of the container `{name}`"), PathBuf::from(path));
+        copies::until_copied(&Folder::of(&self.state, name)?).await;
+        self.inside(name, &doing)?.with(doing, move |inside| inside.remove(&at)).await
     }
 
     pub(super) async fn read_now(&self, name: &str, path: &str) -> Result<FoundFile, HostError> {

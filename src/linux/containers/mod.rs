@@ -306,10 +306,7 @@ impl Containers for LinuxContainers {
     }
 
     fn delete_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, ()> {
-        Box::pin(async move {
-            let (doing, at) = (format!("remove `{path}` of the container `{name}`"), PathBuf::from(path));
-            self.inside(name, &doing)?.with(doing, move |inside| inside.remove(&at)).await
-        })
+        Box::pin(self.delete_now(name, path))
     }
 
     fn has_sftp(&self) -> bool {
@@ -318,7 +315,9 @@ impl Containers for LinuxContainers {
 
     fn serve_sftp<'a>(&'a self, name: &'a str, from: ByteStream, to: ByteSink) -> HostFuture<'a, ()> {
         let doing = format!("serve the files of the container `{name}`");
-        Box::pin(async move { inside::sftp::serve(|| self.inside(name, &doing), (from, to), &doing).await })
+        Box::pin(async move {
+            inside::sftp::serve(&Folder::of(&self.state, name)?, || self.inside(name, &doing), (from, to), &doing).await
+        })
     }
 
     fn usage<'a>(&'a self, name: &'a str) -> HostFuture<'a, Option<seedbed_host::ContainerUsage>> {

@@ -126,11 +126,25 @@ fn forget_pause(folder: &Folder, doing: &str) -> Result<(), HostError> {
 
 async fn thaw(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
     let doing = format!("thaw the container `{}`", folder.name);
-    let thawed = match is_frozen(folder) {
-        Some(_) => power::freeze(runner, folder, false, &doing).await,
-        None => Ok(()),
-    };
+    let mut thawed = Ok(());
+    if let Some(running) = folder.running()
+        && let Err(error) = power::freeze(runner, folder, false, &doing).await
+        && !has_ended(running).await
+    {
+        thawed = Err(error);
+    }
     thawed.and(forget_pause(folder, &doing))
+}
+
+/// Whether a container ends within a second. The engine's tools fail for one that is ending.
+async fn has_ended(running: Running) -> bool {
+    for _ in 0..FREEZE_POLLS_MAX {
+        if !running.init.runs() {
+            return true;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    false
 }
 
 fn key_of(folder: &Folder) -> String {
@@ -176,8 +190,11 @@ impl Pause {
         if !running.init.is_before_exec() {
             freeze_ahead(running).await;
         }
-        power::freeze(runner.as_ref(), &folder, true, &doing).await?;
-        Ok(Some(Box::new(pause)))
+        match power::freeze(runner.as_ref(), &folder, true, &doing).await {
+            Ok(()) => Ok(Some(Box::new(pause))),
+            Err(_) if has_ended(running).await => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     async fn finish(mut self) -> Result<(), HostError> {

@@ -9,6 +9,7 @@ use std::pin::pin;
 use super::devices::PreparedDisk;
 use super::guard::leases;
 use super::record::{Folder, Running};
+use super::volume_users::copies;
 use super::{LinuxContainers, power};
 use crate::io_failure;
 use gate::StartGate;
@@ -69,6 +70,7 @@ impl LinuxContainers {
             ended_early = &mut started => return ended_early,
             paused = gate.paused() => paused,
         };
+        let mut announced = Vec::new();
         let mounted = async {
             let init = paused.map_err(failed)?;
             self.guest_sockets.attach(folder, desired.ids, init, &format!("{doing}: mount the guest API")).await?;
@@ -81,6 +83,9 @@ impl LinuxContainers {
             }
             self.plug_settings(folder, desired.ids, init).await?;
             leases::must_hold(folder, doing)?;
+            for volume in copies::writable_volumes(desired) {
+                announced.push(copies::announce_writer(folder, volume));
+            }
             gate.open().await.map_err(failed)
         };
         if let Err(error) = mounted.await {

@@ -1,5 +1,6 @@
 //! What containers do for the volumes that they use.
 
+pub mod copies;
 mod writers;
 
 use std::path::PathBuf;

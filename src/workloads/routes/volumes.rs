@@ -153,7 +153,14 @@ async fn created(
 /// An operation that ends when the member has done what was committed of a volume.
 fn following(server: &Arc<ServerCore>, subject: Subject, key: Key) -> ApiResult {
     let here = Arc::clone(server);
-    let work = async move |handle: OperationHandle| follow_existing(&here, &key, &handle).await.map(|()| Map::new());
+    let work = async move |handle: OperationHandle| match follow_existing(&here, &key, &handle).await {
+        Ok(()) => Ok(Map::new()),
+        Err(error) if matches!(error.status, 404 | 504) => Err(error),
+        Err(error) => {
+            let message = format!("{}; its member tries again, see: seedbed status", error.message);
+            Err(ApiError { message, ..error })
+        }
+    };
     ApiResponse::operation(&server.operations.start(subject, work))
 }
 

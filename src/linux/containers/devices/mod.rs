@@ -15,6 +15,7 @@ mod routed;
 
 use super::LinuxContainers;
 use super::record::{Folder, Running};
+use super::volume_users::copies;
 use crate::network::hairpin;
 use crate::process::Process;
 use seedbed_host::{ContainerSettings, DesiredContainer, Device, DeviceChanges, HostError, IdRange, ProxyMode};
@@ -151,6 +152,7 @@ impl LinuxContainers {
     ) -> Result<(), HostError> {
         let doing = &adding(name, &folder.name);
         self.must_be_its_own(folder, device, doing).await?;
+        let _announced = copies::writable_volume(device).map(|volume| copies::announce_writer(folder, volume));
         folder.begin_device(name, device)?;
         let attached = match device {
             Device::Disk(disk) => self.mount(folder, started, (name, disk), init, doing).await,

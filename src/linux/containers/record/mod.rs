@@ -309,13 +309,9 @@ impl Folder {
 
     /// Who runs; `None` when nobody does any more.
     pub fn running(&self) -> Option<Running> {
-        let running = running(&self.start_record(), &boot_id())?;
+        let text = fs::read_to_string(self.path("run")).ok()?;
+        let running = running(&text, &boot_id())?;
         (running.monitor.runs() || running.init.runs()).then_some(running)
-    }
-
-    /// What the hook has recorded of the last start; empty when there is none.
-    pub fn start_record(&self) -> String {
-        fs::read_to_string(self.path("run")).unwrap_or_default()
     }
 
     /// How it ended; `None` when it did so in an earlier life of the machine.

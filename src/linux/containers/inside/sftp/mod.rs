@@ -12,6 +12,8 @@ use std::io::{self, ErrorKind};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::Inside;
+use crate::containers::record::Folder;
+use crate::containers::volume_users::copies;
 use crate::io_failure;
 use packet::{PACKET_BYTES_MAX, RequestFields, SftpReply};
 use seedbed_host::{ByteSink, ByteStream, HostError};
@@ -19,6 +21,7 @@ use session::OpenFiles;
 
 /// Answers requests one after the other, until the client has gone. `open` gives the files as they are at that moment.
 pub async fn serve(
+    folder: &Folder,
     open: impl Fn() -> Result<Inside, HostError>,
     (mut requests, mut replies): (ByteStream, ByteSink),
     doing: &str,
@@ -26,6 +29,7 @@ pub async fn serve(
     let broken = |cause: io::Error| io_failure(doing, &cause);
     let mut files = OpenFiles::default();
     while let Some(request) = next(&mut requests).await.map_err(broken)? {
+        copies::until_copied(folder).await;
         let (kind, id) = (request[0], RequestFields(&request[1..]).number().unwrap_or_default());
         let inside = || files.opened_in(&request).map_or_else(&open, |inside| inside.map_err(broken));
         let reply = match (kind != packet::INIT).then(inside) {
