@@ -44,16 +44,21 @@ impl Drop for Waiting {
 ///
 /// # Errors
 /// Those of the work, and that it panicked.
-pub async fn in_background<T: Send + 'static>(
+pub fn in_background<T: Send + 'static>(
     context: &StepContext,
     text: &str,
     work: impl FnOnce(&TaskContext) -> Result<T, HostError> + Send + 'static,
-) -> Result<T, HostError> {
+) -> impl Future<Output = Result<T, HostError>> {
+    // Boxed, so that the code of a task is compiled for each result, and not for each closure.
+    run(context, text, Box::new(work))
+}
+
+type BoxedWork<T> = Box<dyn FnOnce(&TaskContext) -> Result<T, HostError> + Send>;
+
+async fn run<T: Send + 'static>(context: &StepContext, text: &str, work: BoxedWork<T>) -> Result<T, HostError> {
     let waiting = Waiting(Arc::default());
     let task = Arc::clone(&waiting.0);
-    // Boxed, so that the code of a task is compiled for each result, and not for each closure.
-    let work: Box<dyn FnOnce() -> Result<T, HostError> + Send> = Box::new(move || work(&task));
-    let mut running = tokio::task::spawn_blocking(work);
+    let mut running = tokio::task::spawn_blocking(move || work(&task));
     loop {
         match tokio::time::timeout(REPORT_INTERVAL, &mut running).await {
             Ok(ended) => return ended.map_err(|cause| HostError::transient(text, ReasonCode::Panicked, cause))?,
