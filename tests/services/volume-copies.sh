@@ -110,10 +110,52 @@ succeeds
 for push in "${pushes[@]}"; do wait "$push"; done
 cmp site.yaml "${gated%/*}/of-lxc"
 
-section "an export warns"
+section "an export warns, or fails if a writer comes"
 expect 0 'is in use, so its exported files may be inconsistent' seedbed storage volume export two data data.tar.gz
 expect 0 '' seedbed storage volume export two clone clone.tar.gz
 same "$(grep -c inconsistent said || true)" 0
+
+hold disks/node1/two/custom/default_clone/files/gate storage volume export two clone torn.tar.gz
+expect 0 '' seedbed storage volume attach two clone $late clone /opt
+open_gate
+wait "$client" && fail "the export has succeeded"
+[ ! -e torn.tar.gz ]
+expect 0 'has begun to use it' cat client.out
+
+section "a push that began earlier waits too"
+mkfifo upload
+curl -fs --unix-socket node1/unix.socket -X POST -T - "lxd/1.0/instances/$writer/files?path=/srv/slow" <upload >/dev/null &
+push=$!
+exec 4>upload
+echo text >&4
+within "$PATIENCE" eval "ls -l /proc/$(cat node1.pid)/fd | grep -q '/srv/#'"
+hold_snapshot slow 4>&-
+exec 4>&-
+sleep 2
+[ ! -e "${gated%/*}/slow" ]
+succeeds
+wait "$push"
+same "$(cat "${gated%/*}/slow")" text
+
+section "a push during a move is refused"
+expect 0 '' lxc init box law942-moved --storage two
+hold disks/node1/two/containers/law942-moved/rootfs/etc/image move law942-moved --storage one
+expect 5 'being replaced' seedbed file push site.yaml law942-moved/lost
+expect 1 'being replaced' lxc file push site.yaml law942-moved/lost
+expect 1 'being replaced' lxc file delete law942-moved/etc/image
+succeeds
+expect 0 '' lxc file push site.yaml law942-moved/kept
+
+section "a push that began before a move fails"
+curl -s --unix-socket node1/unix.socket -X POST -T - 'lxd/1.0/instances/law942-moved/files?path=/slow' <upload >reply &
+push=$!
+exec 4>upload
+echo text >&4
+within "$PATIENCE" eval "ls -l /proc/$(cat node1.pid)/fd | grep -q 'rootfs/#'"
+expect 0 '' seedbed move law942-moved --storage two 4>&-
+exec 4>&-
+wait "$push" || true
+expect 0 'being replaced' cat reply
 
 section "the daemon is killed during a snapshot"
 hold_snapshot fifth

@@ -35,7 +35,8 @@ impl LinuxContainers {
 
     pub(super) async fn write_now(&self, name: &str, path: &str, file: NewFile) -> Result<(), HostError> {
         let doing = format!("write `{path}` of the container `{name}`");
-        copies::until_copied(&Folder::of(&self.state, name)?).await;
+        let folder = Folder::of(&self.state, name)?;
+        copies::until_copied(&folder).await;
         let inside = self.inside(name, &doing)?;
         let NewFile { uid, gid, mode, content } = file;
         let (at, belongings) = (PathBuf::from(path), Belongings { uid, gid, mode });
@@ -44,7 +45,7 @@ impl LinuxContainers {
             NewContent::Symlink(to) => inside.with(doing, move |inside| inside.link(&at, &to, belongings)).await,
             NewContent::File { bytes, append } => {
                 let to = inside::upload::UploadTarget { path: at, append, belongings };
-                inside::upload::receive(|| self.inside(name, &doing), to, bytes, &doing).await
+                inside::upload::receive(&folder, || self.inside(name, &doing), to, bytes, &doing).await
             }
         }
     }

@@ -81,9 +81,13 @@ impl Export {
         for name in &names {
             driver.open(&self.place.snapshot(name)?).await?;
         }
-        let still = match mode == ExportMode::Consistent && names.len() < self.export.sections.len() {
-            true => Still::begin(self.users.as_ref(), driver, self.root, guard).await?,
-            false => Still::of(self.root),
+        let users = self.users.as_ref();
+        let still = match mode {
+            _ if names.len() == self.export.sections.len() => Still::of(self.root),
+            ExportMode::Consistent => Still::begin(users, driver, self.root, guard).await?,
+            // Only the export of a volume in use comes with a warning.
+            ExportMode::Live if users.user_of(&self.id).is_none() => Still::in_place(users, self.root).await?,
+            ExportMode::Live => Still::of(self.root),
         };
         self.root = still.slot().clone();
         let (place, writer) = (self.place.clone(), into.clone());

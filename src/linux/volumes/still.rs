@@ -29,11 +29,16 @@ impl Still {
             return Ok(Self::of(slot));
         }
         if !driver.abilities().is_copy_on_write || users.user_of(&slot.id).is_none() {
-            return Ok(Self { pause: Some(users.pause_writers(&slot.id).await?), slot });
+            return Self::in_place(users, slot).await;
         }
         driver.remove(&slot.staging(), guard).await?;
         driver.copy(&slot, &slot.staging(), None, guard.context).await?;
         Ok(Self::of(slot.staging()))
+    }
+
+    /// Freezes the writers of an open volume, if it has any, and watches for new ones.
+    pub async fn in_place(users: &dyn VolumeUsers, slot: VolumeSlot) -> Result<Self, HostError> {
+        Ok(Self { pause: Some(users.pause_writers(&slot.id).await?), slot })
     }
 
     /// The open slot with the files.

@@ -20,6 +20,7 @@ pub mod rename;
 pub mod replace;
 pub mod runtime;
 mod sockets;
+pub mod staying;
 pub mod update;
 pub mod view;
 pub mod warnings;

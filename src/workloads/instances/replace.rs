@@ -232,8 +232,8 @@ impl Replacement {
     }
 }
 
-/// Refuses to replace an instance that a copy is about to replace, as when a client repeats a move after a crash.
-fn refuse_second(server: &ServerCore, old: &Object) -> Result<(), ApiError> {
+/// Refuses an instance that a copy is about to replace, as when a client repeats a move after a crash.
+pub(super) fn refuse_second(server: &ServerCore, old: &Object) -> Result<(), ApiError> {
     let is_due = |it: ReplacedInstance| it.original == predecessor(old) && it.terms.generation == old.generation;
     let instances = server.replica.store().list(old.key.kind.as_str()).map_err(store_failed)?;
     let mut copies = instances.iter().filter(|it| it.phase != Phase::Deleting);

@@ -1,5 +1,5 @@
 instances:
-- name: web
+- name: renamed
   image: box
   count: 2
   renamed_from: front

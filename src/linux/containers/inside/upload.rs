@@ -14,6 +14,8 @@ use rustix::io::Errno;
 use tokio::io::AsyncWriteExt as _;
 
 use super::{Belongings, Inside, again};
+use crate::containers::record::Folder;
+use crate::containers::volume_users::copies;
 use crate::io_failure;
 use seedbed_host::{ByteStream, HostError};
 use seedbed_model::ReasonCode;
@@ -31,6 +33,7 @@ pub struct UploadTarget {
 
 /// Receives a file. `open` is called before and after the transfer, during which the container may start or stop.
 pub async fn receive(
+    folder: &Folder,
     open: impl Fn() -> Result<Inside, HostError>,
     to: UploadTarget,
     mut bytes: ByteStream,
@@ -45,6 +48,7 @@ pub async fn receive(
     };
     received.await.map_err(|cause| failure(doing, &cause, "nothing was changed"))?;
     let staged = staged.into_std().await;
+    copies::until_copied(folder).await;
     let stored = open()?.with(doing.to_owned(), move |inside| inside.store(staged, &to)).await?;
     stored.map_err(|cause| failure(doing, &cause, "the file may be incomplete: push it again"))
 }

@@ -52,7 +52,8 @@ impl Paused for PausedWriters {
             let mut ended = self.copy.new_writer().map_or(Ok(()), |name| {
                 let doing = format!("copy the volume `{}` as it is at one moment", self.copy.volume);
                 let cause = format!("the container `{name}` has begun to use it meanwhile");
-                Err(HostError::transient(doing, ReasonCode::SourceRuns, cause))
+                Err(HostError::transient(doing, ReasonCode::SourceRuns, cause)
+                    .hinting("stop it if it keeps restarting"))
             });
             for pause in self.pauses {
                 ended = pause.end().await.and(ended);

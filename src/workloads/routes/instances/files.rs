@@ -8,6 +8,7 @@ use axum::response::{IntoResponse as _, Response};
 use tokio::io::AsyncReadExt as _;
 
 use super::{Here, InstanceRequest, on_its_member};
+use crate::instances::staying::write_while_staying;
 use seedbed_api::ApiError;
 use seedbed_host::{ByteStream, FileAttributes, FoundContent, FoundFile, HostError, NewContent, NewFile};
 use seedbed_http::server::query::RequestQuery;
@@ -76,7 +77,9 @@ async fn write_here(here: Here, request: Request) -> Result<Response, ApiError> 
     // As in LXD, a directory that a client makes without a mode is closed to others.
     let usual = matches!(content, NewContent::Directory).then_some(0o750);
     let file = NewFile { uid, gid, mode: mode.map(|mode| mode & 0o7777).or(usual), content };
-    containers.write_file(&name, &path, file).await.map_err(refused)?;
+    write_while_staying(&here.server, &here.instance, containers.write_file(&name, &path, file))
+        .await?
+        .map_err(refused)?;
     Ok(ApiResponse::done()?.into_response())
 }
 
@@ -102,7 +105,8 @@ pub async fn remove(parts: InstanceRequest, request: Request) -> Result<Response
 
 async fn remove_here(here: Here, _: Request) -> Result<Response, ApiError> {
     let (name, path) = (machine_name(&here.instance.key), path_of(&here.query)?);
-    here.server.host.containers.delete_file(&name, &path).await.map_err(refused)?;
+    let delete = here.server.host.containers.delete_file(&name, &path);
+    write_while_staying(&here.server, &here.instance, delete).await?.map_err(refused)?;
     Ok(ApiResponse::done()?.into_response())
 }
 

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::files::raw;
 use super::{Here, InstanceRequest, on_its_member};
+use crate::instances::staying::write_while_staying;
 use crate::instances::view::View;
 use seedbed_api::ApiError;
 use seedbed_host::archive::parse_metadata;
@@ -92,7 +93,9 @@ async fn names(here: &Here) -> Result<Vec<String>, ApiError> {
 }
 
 async fn write(here: &Here, file: &MetadataFile, bytes: Option<&[u8]>) -> Result<Response, ApiError> {
-    here.server.host.metadata.write(&root(here)?, file, bytes).await.map_err(failed)?;
+    let root = root(here)?;
+    let write = here.server.host.metadata.write(&root, file, bytes);
+    write_while_staying(&here.server, &here.instance, write).await?.map_err(failed)?;
     Ok(ApiResponse::done()?.into_response())
 }
 
