@@ -89,7 +89,8 @@ async fn a_pushed_file_keeps_the_extended_attributes_of_the_old_one() {
     std::fs::write(&file, "the old content").expect("written");
     rustix::fs::setxattr(&file, "user.note", b"kept", rustix::fs::XattrFlags::empty()).expect("set");
     let to = upload::UploadTarget { path: "/etc/a".into(), append: false, belongings: Belongings::default() };
-    upload::receive(|| Ok(lab.inside(None)), to, Box::pin(&b"new"[..]), "push").await.expect("pushed");
+    let folder = crate::containers::record::Folder::of(lab.dir.path(), "c1").expect("a name");
+    upload::receive(&folder, || Ok(lab.inside(None)), to, Box::pin(&b"new"[..]), "push").await.expect("pushed");
     assert_eq!(std::fs::read_to_string(&file).expect("there"), "new");
     let mut note = [0; 4];
     rustix::fs::getxattr(&file, "user.note", &mut note).expect("it is still there");
