@@ -49,8 +49,11 @@ async fn refuse_blocked_move(server: &ServerCore, request: &IncrementRequest) ->
 /// Answers a request. It runs in a task of its own, so that a receiver that goes away leaves no container frozen.
 pub async fn answer(service: &Arc<ReplicationService>, mut request: IncrementRequest) -> Result<ByteStream, ApiError> {
     let (server, host) = (&service.server, service.server.host.clone());
-    if request.container.is_none() {
+    // This member refuses writes to the files only once it has the entry of the move or switchover.
+    if request.container.is_none() || request.is_switchover {
         server.replica.store().read_index().await.map_err(store_failed)?;
+    }
+    if request.container.is_none() {
         refuse_blocked_move(server, &request).await?;
     }
     let moving = with_two_receivers(&server.replica, &request)?;

@@ -43,7 +43,7 @@ pub struct Replication {
     /// Whether an operator has made a claim that the active member must not withdraw.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_forced: bool,
-    /// While a switchover keeps the instance stopped: the state that it is to have again.
+    /// During the last steps of a switchover: the state that the instance had. Clients cannot write to its files meanwhile.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resumes_as: Option<PowerState>,
     /// The member of the instance before its last move.

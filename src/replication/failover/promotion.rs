@@ -3,6 +3,7 @@
 use crate::before_move;
 use crate::standby::files::SnapshotSet;
 use seedbed_api::ApiError;
+use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::replication::{ReplicatedPart, Replication, Takeover};
 use seedbed_kinds::standby::InstanceFiles;
 use seedbed_model::{Change, ClusterState, Expect, Object, Put, Stage, Timestamp};
@@ -77,7 +78,8 @@ pub fn entry(
     for it in all.iter_mut().filter(|_| is_planned) {
         it.takeover.earlier_failover = Some(Takeover::last_failover(it.object).unwrap_or_default());
     }
-    let (mut expect, mut changes) = failover::entry(&all, (&record.active, replica_at), record.resumes_as);
+    let power = record.resumes_as.filter(|power| *power != PowerState::Stopped);
+    let (mut expect, mut changes) = failover::entry(&all, (&record.active, replica_at), power);
     for volume in files.blank {
         let there = volume.key.unlocated().located(&record.standby);
         expect.extend([Expect::unchanged(volume), Expect::absent(there.clone())]);

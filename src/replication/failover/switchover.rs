@@ -1,7 +1,7 @@
 //! Switchovers: copy, stop, last increment, switch. They run on the standby, for an operator, an evacuation or a halt.
 //!
 //! The entry that stops the instance also stores its earlier state in the record. So after a crash, the standby or the leader
-//! starts it again where it is.
+//! starts it again where it is. While the record has that state, clients cannot write to the instance's files.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -25,6 +25,7 @@ use seedbed_model::{Change, ClusterState, Expect, Key, Object, Revision, Timesta
 use seedbed_service::commit::{self, Changes, commit_changes};
 use seedbed_service::machine::failed;
 use seedbed_service::objects::records::revised;
+use seedbed_service::objects::retirements::retires;
 use seedbed_service::{ServerCore, offline_after_ms, store_failed};
 use serde_json::json;
 use std::time::Duration;
@@ -172,7 +173,10 @@ async fn finish(service: &ReplicationService, record: &Replication, by: &str) ->
     if (stored.it.uid, &stored.it.standby) != (record.uid, &me) {
         return Err(ApiError::conflict("its standby was changed meanwhile"));
     }
-    stored.it.resumes_as = record.resumes_as;
+    // Below that level, a member may have dropped the field.
+    if !retires(&server.replica) {
+        stored.it.resumes_as = record.resumes_as;
+    }
     promote(service, &stored, &state, (by, true)).await
 }
 
@@ -212,15 +216,19 @@ async fn until_settled(
     }
 }
 
-/// The changes that stop and hold an instance.
+/// The changes that stop and hold an instance. A stopped one is only noted in its record.
 fn stop(server: &ServerCore, record: &mut Replication, force: bool) -> Result<Changes, ApiError> {
     let key = &record.instance;
     let state = records::read(&server.replica, &ALL_KINDS)?;
     let (stored, instance) = (StoredReplication::named(key, &state)?, stored_object(server, key)?);
-    let resumes_as = Some(power::wanted(&instance)).filter(|power| *power != PowerState::Stopped).or(record.resumes_as);
-    record.resumes_as = resumes_as;
-    if resumes_as.is_none() {
-        return Ok(Changes::default());
+    let earlier = match power::wanted(&instance) {
+        PowerState::Stopped => record.resumes_as.unwrap_or(PowerState::Stopped),
+        up => up,
+    };
+    record.resumes_as = Some(earlier);
+    let (expect, note) = stored.change_to(&Replication { resumes_as: Some(earlier), ..stored.it.clone() });
+    if earlier == PowerState::Stopped {
+        return Ok((vec![expect], vec![note]));
     }
     let (hold, now) = (Hold::key(&hold::name_of(key)), server.replica.now());
     let is_held = hold::held(&server.replica.store().get(&hold).map_err(store_failed)?, now).contains_key(key);
@@ -232,7 +240,6 @@ fn stop(server: &ServerCore, record: &mut Replication, force: bool) -> Result<Ch
         PowerState::Stopped,
         Some(StopRequest { restart: true, force: force || timeout_s == Some(0), timeout_s }),
     );
-    let (expect, note) = stored.change_to(&Replication { resumes_as, ..stored.it.clone() });
     let changes = (!is_held).then(|| records::put(hold, &spec)).into_iter().chain([stop, note]);
     Ok((vec![Expect::unchanged(&instance), expect], changes.collect()))
 }
@@ -263,11 +270,17 @@ pub async fn promote(
         true => &[],
         false => &[Phase::Ready],
     };
-    let decide = |now: &StoredReplication| Ok(([&expect[..], &[now.unchanged()]].concat(), changes.clone()));
+    let decide = |now: &StoredReplication| {
+        // Clients may have written to its files since.
+        if is_planned && now.it.resumes_as.is_none() && retires(&server.replica) {
+            return Err(ApiError::conflict("the leader has cancelled it, because the standby did not answer"));
+        }
+        Ok(([&expect[..], &[now.unchanged()]].concat(), changes.clone()))
+    };
     records::commit_on_record(server, by, (stored, phases), &decide).await
 }
 
-/// Starts an instance again that a switchover has stopped.
+/// Ends a switchover, and starts the instance again if that has stopped it.
 pub async fn abandon(server: &ServerCore, known: &Replication, by: &str) -> Result<(), ApiError> {
     let (key, Some(power)) = (&known.instance, known.resumes_as) else { return Ok(()) };
     let decide = || {
@@ -280,8 +293,9 @@ pub async fn abandon(server: &ServerCore, known: &Replication, by: &str) -> Resu
             .as_ref()
             .and_then(StoredReplication::of)
             .map(|stored| stored.change_to(&Replication { resumes_as: None, ..stored.it.clone() }));
-        let (expect, mut changes): Changes =
-            [(Expect::unchanged(&instance), with_state(&instance, power, None))].into_iter().chain(note).unzip();
+        let start =
+            (power != PowerState::Stopped).then(|| (Expect::unchanged(&instance), with_state(&instance, power, None)));
+        let (expect, mut changes): Changes = start.into_iter().chain(note).unzip();
         changes.extend(end_of_hold(server, key)?);
         Ok((expect, changes))
     };

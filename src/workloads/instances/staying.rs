@@ -1,11 +1,12 @@
-//! Clients write to the files of an instance only while it stays where it is. A move deletes the original, with whatever
-//! was written after its copy.
+//! Clients write to the files of an instance only while it stays where it is. A move or a switchover deletes the
+//! original, with whatever was written after its copy.
 
 use super::place::member_of;
 use super::replace::refuse_second;
 use seedbed_api::ApiError;
 use seedbed_host::{HostError, HostFuture};
 use seedbed_kinds::instance::power::is_up;
+use seedbed_kinds::replication::Replication;
 use seedbed_model::Object;
 use seedbed_service::error::store_failed;
 use seedbed_service::server::ServerCore;
@@ -41,8 +42,15 @@ pub async fn write_while_staying(
 /// # Errors
 /// 409 with what happens to it.
 pub fn refuse_leaving(server: &ServerCore, instance: &Object) -> Result<(), ApiError> {
-    let key = &instance.key;
-    match server.replica.store().get(key).map_err(store_failed)? {
+    let (key, store) = (&instance.key, server.replica.store());
+    // The record comes first: the entry that ends a switchover removes it, and replaces the instance.
+    let record = store.get(&Replication::key(key)).map_err(store_failed)?.as_ref().and_then(Replication::of);
+    if let Some(Replication { standby, .. }) = record.filter(|it| it.uid == instance.uid && it.resumes_as.is_some()) {
+        return Err(ApiError::conflict(format!(
+            "{key} is being switched over to {standby}: try again when it has arrived; see: seedbed failover list"
+        )));
+    }
+    match store.get(key).map_err(store_failed)? {
         Some(now) if now.uid == instance.uid && member_of(&now) == member_of(instance) => {
             if now.is_moving() && !now.has_arrived() {
                 return Err(ApiError::conflict(format!(

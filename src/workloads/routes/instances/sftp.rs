@@ -16,7 +16,7 @@ use seedbed_service::machine::failed;
 
 const PROTOCOL: &str = "sftp";
 
-/// Opens a session. It ends when its client is no longer trusted, or the instance is moved.
+/// Opens a session. It ends when its client is no longer trusted, or the instance is moved or switched over.
 pub async fn open(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, open_here).await
 }
