@@ -68,7 +68,7 @@ await_replica $db node3 node2 Armed
 section "a member that answers and cannot store its lease is left"
 in_mounts_of node3 mount --bind /bin/false /usr/sbin/nft
 await_reports $db node2
-in_mounts_of node3 umount /usr/sbin/nft
+in_mounts_of node3 umount --lazy /usr/sbin/nft
 await_replica $db node2 node3 Armed
 expect 0 '' seedbed failover $db --yes
 await_replica $db node3 node2 Armed
