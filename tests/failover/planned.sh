@@ -15,21 +15,27 @@ halt_machines() {
     done
 }
 runs_on() { await_reports $db "$1" && has_lost_nothing $db; }
-# switch_while_pushing MEMBER: the instance arrives there with every file whose push has succeeded.
+# switch_while_pushing MEMBER STATE: the instance arrives there in this state, with every file whose push has succeeded.
 switch_while_pushing() {
-    local pusher name
+    local pusher name path
     eventually "^$1 (Ready|Armed)" replica $db standby state
     rm -f pushed arrived
     until [ -e arrived ]; do
         name=$(date +%s%N)
-        if seedbed file push lan.yaml "$db/pushed-$name" 2>>refusals; then echo "pushed-$name" >>pushed; fi
+        for path in "/pushed-$name" "/srv/pushed-$name"; do
+            if seedbed file push lan.yaml "$db$path" 2>>refusals; then echo "$path" >>pushed; fi
+        done
     done &
     pusher=$!
     within "$PATIENCE" test -s pushed
     expect 0 'no data was lost' seedbed failover $db --yes
     touch arrived
     wait $pusher
-    same "$(find "disks/$1/one/containers/$db/rootfs" -maxdepth 1 -printf '%f\n' | grep -vxFf - pushed || true)" ""
+    expect 0 "$2" seedbed list $db
+    [ "$2" = RUNNING ] || expect 0 '' seedbed start $db
+    runs_on "$1"
+    inside $db 'ls /pushed-* /srv/pushed-*' >found
+    same "$(grep -vxFf found pushed || true)" ""
 }
 
 site node1 node2 node3
@@ -69,13 +75,10 @@ wait $writer
 await_replica $db node2 node3 Armed
 
 section "a pushed file is switched over or refused, also that of a stopped instance"
-switch_while_pushing node3
-runs_on node3
+switch_while_pushing node3 RUNNING
 expect 0 '' seedbed stop $db
-switch_while_pushing node2
+switch_while_pushing node2 STOPPED
 expect 0 'is being switched over to node2' cat refusals
-expect 0 '' seedbed start $db
-runs_on node2
 await_replica $db node2 node3 Armed
 
 section "a halt switches over, and ends with a round for an instance that stays"

@@ -137,6 +137,29 @@ succeeds
 wait "$push"
 same "$(cat "${gated%/*}/slow")" text
 
+section "a push is refused where a disk would hide it"
+expect 0 '' lxc launch box law942-bare
+inside law942-bare 'busybox mkdir /var; ln -s /srv /link; ln -s ../srv/new /etc/dangling'
+expect 0 '' lxc config device add law942-bare data disk path=/srv source=/usr/share
+expect 0 '' lxc config device add law942-bare optional disk path=/var source=/law942-missing required=false
+inside law942-bare 'busybox umount /srv'
+expect 5 'disk that is not mounted' seedbed file push site.yaml law942-bare/srv/new
+expect 0 '' lxc config device add law942-bare outer disk path=/mnt pool=two source=data
+expect 0 '' lxc config device add law942-bare inner disk path=/mnt/inner pool=two source=absent required=false
+expect 0 '' seedbed file push site.yaml law942-bare/mnt/new
+expect 1 'disk that is not mounted' lxc file push --create-dirs site.yaml law942-bare/mnt/inner/new
+expect 1 'create it' lxc config device add law942-bare failed disk path=/opt source=/law942-missing
+expect 1 'disk that is not mounted' lxc file push --create-dirs site.yaml law942-bare/opt/new
+expect 0 '' lxc config device remove law942-bare failed
+expect 0 '' lxc stop --force law942-bare
+for path in srv/new srv/only/there/new link/new etc/dangling etc/../srv/new; do
+    expect 5 'disk that is not mounted' seedbed file push site.yaml law942-bare/$path
+done
+expect 1 'disk that is not mounted' lxc file push --create-dirs site.yaml law942-bare/srv/made/new
+for path in srv-other var/new; do expect 0 '' seedbed file push site.yaml law942-bare/$path; done
+expect 0 '' lxc config device remove law942-bare data
+expect 0 '' seedbed file push site.yaml law942-bare/srv/new
+
 section "a push during a move is refused"
 expect 0 '' lxc init box law942-moved --storage two
 hold disks/node1/two/containers/law942-moved/rootfs/etc/image move law942-moved --storage one

@@ -89,6 +89,11 @@ pub trait Containers: Send + Sync {
     /// resolved inside the container. One in the last component is followed for a file, and replaced by a new link.
     fn write_file<'a>(&'a self, name: &'a str, path: &'a str, file: NewFile) -> HostFuture<'a, ()>;
 
+    /// The same for a client. A host that mounts disks refuses the path of one that is not mounted now.
+    fn push_file<'a>(&'a self, name: &'a str, path: &'a str, file: NewFile) -> HostFuture<'a, ()> {
+        self.write_file(name, path, file)
+    }
+
     /// Removes a file, a link or an empty directory of the container, running or not.
     fn delete_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, ()>;
 

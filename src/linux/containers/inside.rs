@@ -2,12 +2,13 @@
 //! every path within the container's root: no link leads out.
 
 pub mod sftp;
+mod unmounted_disks;
 pub mod upload;
 
 use std::ffi::OsStr;
 use std::fs::File;
 use std::os::fd::{AsRawFd, OwnedFd};
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 
 use rustix::fs::{
     AtFlags, CWD, FileType, Gid, Mode, OFlags, ResolveFlags, Stat, Uid, chownat, fchmod, fchown, fstat, fstatfs,
@@ -23,6 +24,7 @@ use crate::process_ids::ContainerIds;
 use crate::scoped_open;
 use seedbed_host::{Account, FileAttributes, HostError, IdRange};
 use seedbed_model::ReasonCode;
+use unmounted_disks::{UNMOUNTED, UNMOUNTED_CAUSE};
 
 /// The root of a container, and whose its files are.
 pub struct Inside {
@@ -31,6 +33,8 @@ pub struct Inside {
     ids: Option<ContainerIds>,
     /// Whether files of the machine and of the kernel are mounted below the root.
     has_mounts: bool,
+    /// The paths of the disks below which nothing may be written unless they are mounted.
+    disks: Vec<PathBuf>,
 }
 
 /// What is at a path.
@@ -69,6 +73,7 @@ impl Inside {
             root: openat(CWD, root, flags, Mode::empty())?,
             ids: ids.map(ContainerIds::of_range),
             has_mounts: false,
+            disks: Vec::new(),
         })
     }
 
@@ -77,7 +82,7 @@ impl Inside {
         let opened = Self::new(root, Some(ids))?;
         // The root is that of a process, whose map also has `raw.idmap`.
         let whole = root.parent().and_then(|process| ContainerIds::of_process(process).ok());
-        Ok(Self { has_mounts: true, ids: whole.or(opened.ids), root: opened.root })
+        Ok(Self { has_mounts: true, ids: whole.or(opened.ids), ..opened })
     }
 
     /// Does something with the files, as the container's root would, on a thread of its own: nobody else is to have that right.
@@ -128,6 +133,7 @@ impl Inside {
 
     /// Makes a directory; one that is there stays.
     pub fn make_directory(&self, path: &Path, belongings: Belongings) -> rustix::io::Result<()> {
+        self.refuse_hidden_directory(path)?;
         let (parent, name) = self.parent(path)?;
         let made = mkdirat(&parent, name, Mode::RWXU);
         let is_new = !matches!(made, Err(Errno::EXIST));
@@ -140,6 +146,7 @@ impl Inside {
 
     /// Makes a link; one that is there, or a file, is replaced.
     pub fn link(&self, path: &Path, to: &str, belongings: Belongings) -> rustix::io::Result<()> {
+        self.refuse_hidden_link(path)?;
         let (parent, name) = self.parent(path)?;
         match unlinkat(&parent, name, AtFlags::empty()) {
             Ok(()) | Err(Errno::NOENT) => {}
@@ -318,6 +325,7 @@ fn failure(doing: String, cause: Errno) -> HostError {
         Errno::ACCESS | Errno::PERM => {
             lasting(ReasonCode::NotPermitted, "permission denied for the container's root user")
         }
+        UNMOUNTED => HostError::transient(doing, ReasonCode::NotRunning, UNMOUNTED_CAUSE),
         Errno::ISDIR => lasting(ReasonCode::NotAFile, "it is a directory"),
         Errno::NOTDIR => lasting(ReasonCode::NotADirectory, "a part of the path is not a directory"),
         Errno::NOTEMPTY => lasting(ReasonCode::DirectoryNotEmpty, "the directory is not empty"),

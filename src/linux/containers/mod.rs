@@ -302,7 +302,11 @@ impl Containers for LinuxContainers {
     }
 
     fn write_file<'a>(&'a self, name: &'a str, path: &'a str, file: NewFile) -> HostFuture<'a, ()> {
-        Box::pin(self.write_now(name, path, file))
+        Box::pin(self.write_now(Self::inside, (name, path), file))
+    }
+
+    fn push_file<'a>(&'a self, name: &'a str, path: &'a str, file: NewFile) -> HostFuture<'a, ()> {
+        Box::pin(self.write_now(Self::inside_for_client, (name, path), file))
     }
 
     fn delete_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, ()> {
@@ -316,7 +320,8 @@ impl Containers for LinuxContainers {
     fn serve_sftp<'a>(&'a self, name: &'a str, from: ByteStream, to: ByteSink) -> HostFuture<'a, ()> {
         let doing = format!("serve the files of the container `{name}`");
         Box::pin(async move {
-            inside::sftp::serve(&Folder::of(&self.state, name)?, || self.inside(name, &doing), (from, to), &doing).await
+            let open = || self.inside_for_client(name, &doing);
+            inside::sftp::serve(&Folder::of(&self.state, name)?, open, (from, to), &doing).await
         })
     }
 

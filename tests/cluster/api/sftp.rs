@@ -54,6 +54,7 @@ fn a_tenant_uses_the_files_of_its_container_through_another_member_and_no_others
         let outside = lab.write("outside", "of the machine");
         lab.nodes[0].shell(&format!("cd {dir}; head -c 3000000 /dev/urandom > data; touch -d @1600000000 data"));
         admin(lab, &format!("config device add web host disk source={outside} path=/mnt/host --project shop"));
+        admin(lab, "config device add web tree disk source=/usr/share path=/mnt/tree readonly=true --project shop");
         let inside = |script: &str| shop.ok(&format!("exec web -- sh -c '{script}'"));
         inside(&format!("ln -s {outside} /out; ln -s ../../../../../../../.. /up; busybox mkfifo /pipe"));
         inside("cd /var; for n in $(busybox seq 300); do echo > file$n; done");
@@ -80,6 +81,21 @@ fn a_tenant_uses_the_files_of_its_container_through_another_member_and_no_others
                 for refused in ["put data /mnt/host", "chmod 777 /mnt/host", "chown 0 /mnt/host", "get /proc/version"] {
                     assert!(mount.sftp(refused).ends_with("exit 1\n"), "{refused}");
                 }
+            } else {
+                for hidden in [
+                    "put data /mnt/host",
+                    "put data /mnt/tree/a",
+                    "mkdir /mnt/tree/a",
+                    "chmod 777 /mnt/tree",
+                    "ln -s /root /mnt/tree/a",
+                    "ln /var/file1 /mnt/tree/a",
+                    "rename /var/file1 /mnt/tree/a",
+                    "rename /mnt /old; rename /old /mnt",
+                    "mkdir /mnt; ln -s /root /mnt/host",
+                ] {
+                    assert!(mount.sftp(hidden).ends_with("exit 1\n"), "{hidden}");
+                }
+                assert!(mount.sftp("cd /old/tree; cd /mnt").ends_with("exit 0\n"));
             }
             shop.ok(if state == "running" { "stop web --force" } else { "start web" });
             if state == "stopped" {

@@ -66,6 +66,7 @@ fn failure(doing: &str, cause: &io::Error, left: &str) -> HostError {
 impl Inside {
     /// A file without a name: in the directory of `path` if possible, otherwise in the root directory.
     fn stage(&self, path: &Path) -> rustix::io::Result<File> {
+        self.refuse_hidden(path)?;
         if let Ok(found) = self.open(path, OFlags::PATH, Mode::empty()) {
             match FileType::from_raw_mode(fstat(&found)?.st_mode) {
                 FileType::RegularFile => {}
@@ -82,6 +83,7 @@ impl Inside {
     /// Puts a complete upload in its place. The outer error leaves the destination's content as it was; the inner one
     /// may not.
     fn store(&self, mut staged: File, to: &UploadTarget) -> rustix::io::Result<io::Result<()>> {
+        self.refuse_hidden(&to.path)?;
         if !to.append
             && let Ok(parent) = self.replace(&staged, to)
         {

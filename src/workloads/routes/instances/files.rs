@@ -77,7 +77,7 @@ async fn write_here(here: Here, request: Request) -> Result<Response, ApiError> 
     // As in LXD, a directory that a client makes without a mode is closed to others.
     let usual = matches!(content, NewContent::Directory).then_some(0o750);
     let file = NewFile { uid, gid, mode: mode.map(|mode| mode & 0o7777).or(usual), content };
-    write_while_staying(&here.server, &here.instance, containers.write_file(&name, &path, file))
+    write_while_staying(&here.server, &here.instance, containers.push_file(&name, &path, file))
         .await?
         .map_err(refused)?;
     Ok(ApiResponse::done()?.into_response())
@@ -143,6 +143,7 @@ fn refused(error: HostError) -> ApiError {
             | ReasonCode::InvalidPath,
         ) => 400,
         Some(ReasonCode::NotPermitted) => 403,
+        Some(ReasonCode::NotRunning) => 409,
         _ => 500,
     };
     ApiError::new(status, error.to_string())

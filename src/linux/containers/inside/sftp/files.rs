@@ -21,7 +21,7 @@ const UMASK: u32 = 0o022;
 impl Inside {
     /// The same files, for another thread.
     pub(super) fn duplicate(&self) -> std::io::Result<Self> {
-        Ok(Self { root: self.root.try_clone()?, ids: self.ids.clone(), ..*self })
+        Ok(Self { root: self.root.try_clone()?, ids: self.ids.clone(), disks: self.disks.clone(), ..*self })
     }
 
     /// What is at a path, without opening it.
@@ -41,6 +41,9 @@ impl Inside {
 
     /// Opens a regular file or a directory. Nothing else is opened: a device or a pipe might never answer.
     pub(super) fn open_file(&self, path: &Path, flags: OFlags, mode: Option<u32>) -> Result<OwnedFd> {
+        if flags != OFlags::RDONLY {
+            self.refuse_hidden(path)?;
+        }
         let creating = OFlags::CREATE | OFlags::EXCL;
         match self.locate(path, if flags.contains(creating) { OFlags::NOFOLLOW } else { OFlags::empty() }) {
             Ok(_) if flags.contains(creating) => Err(Errno::EXIST),
@@ -78,11 +81,13 @@ impl Inside {
     }
 
     pub(super) fn new_symlink(&self, target: &Path, path: &Path) -> Result<()> {
+        self.refuse_hidden_link(path)?;
         let (parent, name) = self.parent(path)?;
         symlinkat(target, parent, name)
     }
 
     pub(super) fn new_hard_link(&self, old: &Path, new: &Path) -> Result<()> {
+        self.refuse_hidden_link(new)?;
         let (file, (parent, name)) = (self.locate(old, OFlags::NOFOLLOW)?, self.parent(new)?);
         self.take_rights_over_all(&[&file, &parent])?;
         linkat(CWD, own_path(&file), parent, name, AtFlags::SYMLINK_FOLLOW)
@@ -90,6 +95,7 @@ impl Inside {
 
     /// As in LXD, what has the new name is replaced.
     pub(super) fn rename(&self, old: &Path, new: &Path) -> Result<()> {
+        self.refuse_hidden_rename(old, new)?;
         let ((from, old), (to, new)) = (self.parent(old)?, self.parent(new)?);
         self.take_rights_over_all(&[&from, &to])?;
         renameat(from, old, to, new)

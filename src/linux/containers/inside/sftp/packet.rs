@@ -7,6 +7,7 @@ use std::path::Path;
 use rustix::fs::{FileType, Stat};
 use rustix::io::{Errno, Result};
 
+use crate::containers::inside::unmounted_disks::{UNMOUNTED, UNMOUNTED_CAUSE};
 use seedbed_host::FileAttributes;
 
 /// The most data in one packet, and the largest packet.
@@ -130,6 +131,7 @@ impl SftpReply {
     pub fn error(id: u32, cause: Errno) -> Self {
         let code = match cause {
             Errno::NXIO => return Self::failure(id, "it is a device, a pipe, a socket or a file of the kernel"),
+            UNMOUNTED => return Self::failure(id, UNMOUNTED_CAUSE),
             Errno::NOENT | Errno::NOTDIR => 2,
             Errno::ACCESS | Errno::PERM => 3,
             Errno::BADMSG => 5,

@@ -134,7 +134,11 @@ fn by_path(inside: &Inside, (kind, id): (u8, u32), mut fields: RequestFields<'_>
             let target = readlinkat(inside.locate(fields.path()?, OFlags::NOFOLLOW)?, "", Vec::new())?;
             return Ok(SftpReply::name(id, target.as_bytes()));
         }
-        packet::SETSTAT => inside.change(&inside.locate(fields.path()?, OFlags::empty())?, fields.changes()?)?,
+        packet::SETSTAT => {
+            let path = fields.path()?;
+            inside.refuse_hidden(path)?;
+            inside.change(&inside.locate(path, OFlags::empty())?, fields.changes()?)?;
+        }
         packet::REMOVE => inside.remove(fields.path()?)?,
         packet::MKDIR => inside.new_directory(fields.path()?, fields.changes()?.mode)?,
         packet::RMDIR => inside.remove_directory(fields.path()?)?,
