@@ -40,6 +40,15 @@ pub fn on_trial(trial: &Trial, set: &str, status: SourceStatus, now: Timestamp) 
     trial.verdict.is_none().then(|| status.state(SourceState::Reconciling, Reason::Progressing, &message, now))
 }
 
+/// The trial as a round reports it. A rollback since `before` may have reverted what the round has applied or found in force,
+/// so that trial counts as open. Its verdict starts the next round.
+pub fn without_late_rollback(mut trial: Trial, before: Option<&Trial>) -> Trial {
+    if before != Some(&trial) {
+        trial.verdict.take_if(|it| matches!(it, TrialVerdict::RolledBack { .. }));
+    }
+    trial
+}
+
 /// The status for a set that was rolled back.
 pub fn rolled_back(
     trial: &Trial,
@@ -107,6 +116,23 @@ mod tests {
         assert_eq!((early.state, late.state), (SourceState::Reconciling, SourceState::Stalled));
         assert_eq!(failed(&late, 111), late, "a retry writes no new status");
         assert_eq!(after(&late, SourceState::Ready, Reason::Applied, 112).state, SourceState::Ready);
+    }
+
+    #[test]
+    fn a_set_stays_on_trial_if_the_rollback_comes_during_its_round() {
+        let open = Trial { until: Timestamp(2), ..Trial::default() };
+        let ended = |verdict| Trial { verdict: Some(verdict), ..open.clone() };
+        let failed = ended(TrialVerdict::RolledBack { cause: "unhealthy".to_owned(), left: Vec::new() });
+        let earlier = Trial { until: Timestamp(1), ..failed.clone() };
+        let is_on_trial = |trial: &Trial, before| {
+            let trial = without_late_rollback(trial.clone(), before);
+            on_trial(&trial, "set", SourceStatus::default(), Timestamp(0)).is_some()
+        };
+        for before in [None, Some(&open), Some(&earlier)] {
+            assert!(is_on_trial(&failed, before));
+            assert!(!is_on_trial(&ended(TrialVerdict::Passed), before));
+        }
+        assert!(!is_on_trial(&failed, Some(&failed)), "the round has planned after this rollback");
     }
 
     #[test]

@@ -211,7 +211,10 @@ impl Reader {
         match verdict {
             // A round is repeated while objects are on hold or cannot be pruned yet.
             _ if !has_changed => tracing::debug!(source = %self.name, why, "as before"),
-            Verdict::Good => tracing::info!(source = %self.name, digest = status.digest.get(..12), commit, "in force"),
+            Verdict::Good => {
+                let state = if status.reason == Reason::Progressing { "on trial" } else { "in force" };
+                tracing::info!(source = %self.name, digest = status.digest.get(..12), commit, "{state}");
+            }
             Verdict::Bad | Verdict::Later => tracing::warn!(source = %self.name, why, "not applied"),
         }
         if verdict != Verdict::Later && status.reason != Reason::Unsettled {

@@ -92,12 +92,14 @@ impl Round<'_> {
             };
         let (name, is_repair) =
             (set_name(&digest, commit), settled.is_some_and(|it| it.is([&digest, &manifests], commit)));
-        if let Some(trial) = self.trial().filter(|it| it.reason == name || it.reason == set_name(&manifests, commit))
+        let trial_before = self.trial();
+        if let Some(trial) = trial_before.as_ref()
+            && (trial.reason == name || trial.reason == set_name(&manifests, commit))
             && self.spec.rollback().is_some()
-            && !TriedSet::new(&trial, &secret_digest).differs_from(tried.as_ref())
-            && let Some((status, left)) = outcome::rolled_back(&trial, &name, status.clone(), self.server.replica.now())
+            && !TriedSet::new(trial, &secret_digest).differs_from(tried.as_ref())
+            && let Some((status, left)) = outcome::rolled_back(trial, &name, status.clone(), self.server.replica.now())
         {
-            *tried = Some(TriedSet::new(&trial, &secret_digest));
+            *tried = Some(TriedSet::new(trial, &secret_digest));
             // After a retry it needs a new trial, which a repair would not get.
             rounds.superseded();
             return (Verdict::Bad, with_findings(status, left), false);
@@ -127,7 +129,7 @@ impl Round<'_> {
                 return (verdict, status, false);
             }
         };
-        let trial = self.trial();
+        let trial = self.trial().map(|it| outcome::without_late_rollback(it, trial_before.as_ref()));
         if let Some(own) = trial.as_ref().filter(|it| it.reason == name && accepted.revision.is_some() && !is_repair) {
             *tried = Some(TriedSet::new(own, &secret_digest));
         }
