@@ -90,8 +90,9 @@ async fn reconcile(
     running: &mut BTreeMap<String, Running>,
 ) -> Result<Vec<String>, StoreError> {
     let Readers { server, loader, homes } = readers;
-    let sources = node.store.list(SourceKind::KIND)?;
+    // In this order, a sync that is requested after an edit of the source cannot reach the reader from before the edit.
     let statuses = node.store.list(SourceStatus::KIND)?;
+    let sources = node.store.list(SourceKind::KIND)?;
     let names: Vec<String> = sources.iter().map(|source| source.key.name.clone()).collect();
     let is_alone = node.store.list(Key::MEMBER)?.len() == 1;
     let me = server.replica.node().name.clone();
