@@ -67,6 +67,33 @@ class Containers(GuestTest):
         self.guest.run("seedbed stop debian --timeout 120")
         self.assertIn("Reached target", self.guest.run("tail /var/lib/seedbed/containers/debian/console.log"))
 
+    def test_a_push_reaches_the_disks_of_debian_also_behind_its_links(self) -> None:
+        run = self.guest.run
+        self.addCleanup(self.guest.attempt, "rm -r /srv/pushed")
+        push = "echo text >/srv/pushed/a; seedbed file push /srv/pushed/a pushed{}/a"
+
+        def add_disk(path: str) -> None:
+            source = f"/srv/pushed{path}"
+            run(f"mkdir -p {source}")
+            name = path.replace("/", "")
+            run(f"seedbed config device add pushed {name} disk source={source} path={path} shift=true")
+
+        self.launch("plain", "pushed")
+        run("seedbed stop --force pushed")
+        for path in ["/srv/data", "/lib/app", "/tmp", "/var/run/early"]:
+            add_disk(path)
+            self.assertIn("disk that is not mounted", self.guest.refusal(push.format(path)))
+        run("seedbed start pushed")
+        until("systemd", lambda: self.guest.succeeds("seedbed exec pushed -- test -S /run/systemd/private"))
+        self.guest.attempt("seedbed exec pushed -- systemctl is-system-running --wait")
+        add_disk("/var/run/late")
+        for path in ["/srv/data", "/lib/app", "/tmp", "/var/run/late"]:
+            run(push.format(path))
+            self.assertEqual(run(f"cat /srv/pushed{path}/a"), "text", path)
+        # The tmpfs that systemd mounts on /run covers this disk.
+        run("seedbed exec pushed -- sh -ec 'grep -q /run/early /proc/mounts; test ! -e /run/early; mkdir /run/early'")
+        self.assertIn("disk that is not mounted", self.guest.refusal(push.format("/var/run/early")))
+
     def test_limits_show_inside_through_lxcfs(self) -> None:
         self.guest.run("echo 1 >/sys/devices/system/cpu/cpu1/online")
         self.addCleanup(self.guest.run, "echo 0 >/sys/devices/system/cpu/cpu1/online")

@@ -117,6 +117,16 @@ class Volumes:
         self.guest.run(f"{volume.format('attach')} copy c1 /mnt; lxc start c1")
         self.assertEqual([self.read("c1", "/srv/file"), self.read("c1", "/mnt/file")], ["early", "late"])
 
+    def test_a_push_reaches_a_mounted_volume_and_is_refused_without_it(self):
+        push = "echo {0} >/tmp/pushed; seedbed file push /tmp/pushed c1/srv/{0}"
+        self.start("c1")
+        volume = f"seedbed storage volume {{}} {self.pool}"
+        self.guest.run(f"{volume.format('create')} home; {volume.format('attach')} home c1 /srv")
+        self.guest.run(f"{push.format('attached')}; lxc stop --force c1")
+        self.assertIn("disk that is not mounted", self.guest.refusal(push.format("stopped")))
+        self.guest.run(f"lxc start c1; {push.format('started')}")
+        self.assertEqual(self.guest.run("lxc exec c1 -- sh -c 'cat /srv/*'").split(), ["attached", "started"])
+
     def test_copies_of_a_volume_in_use_have_the_files_of_one_moment(self):
         volume = "seedbed storage volume"
         self.start("c1")
