@@ -14,8 +14,8 @@ use seedbed_host::{DesiredContainer, Device, DiskSource};
 /// The refusal. No call on a container's files returns it otherwise.
 pub const UNMOUNTED: Errno = Errno::NOMEDIUM;
 /// Its cause, for the client.
-pub const UNMOUNTED_CAUSE: &str = "the path is on a disk that is not mounted now, so the change would be hidden later: \
-    start the instance, or check the disk's source and restart it";
+pub const UNMOUNTED_CAUSE: &str = "the path is on a disk that is not mounted now, so the change would not reach the disk: \
+    start the instance; if it runs, check that the disk's source exists and that no mount, such as systemd's /run, covers it";
 
 /// As many as the kernel follows.
 const LINKS_MAX: usize = 40;
