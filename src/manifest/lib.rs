@@ -8,6 +8,8 @@
 //! - `lint`: rules beyond the schema, and comments that suppress findings
 //! - `outline`: which files a later load may omit
 //! - `report`: the findings in the formats of people and programs
+//!
+//! [`sites`] reads `.seedbed.yaml`, which says what the sets of a repository are.
 
 mod dialect;
 mod files;
@@ -21,6 +23,7 @@ mod regular;
 pub mod report;
 mod schema;
 mod set;
+pub mod sites;
 mod sops_file;
 mod source;
 mod token;

@@ -236,6 +236,9 @@ const NOT_IN_FILES: &[(&str, &str)] = &[
     ("SB205", "src/plan"),
     ("SB220", "src/lite"),
     ("SB222", "src/remote"),
+    // The file of sites is no manifest, and a skipped file is not read.
+    ("SB250", "src/manifest/sites"),
+    ("SB251", "src/manifest"),
 ];
 
 #[test]

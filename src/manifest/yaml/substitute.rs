@@ -124,7 +124,8 @@ fn kept_as_written(text: &str) -> Option<Finding> {
     )))
 }
 
-fn is_name(name: &str) -> bool {
+/// Whether a text can name a variable.
+pub fn is_name(name: &str) -> bool {
     !name.is_empty()
         && !name.starts_with(|c: char| c.is_ascii_digit())
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')

@@ -168,6 +168,8 @@ text_enum! {
         UnlikeSource = "SB233",
         AssumedState = "SB240",
         UndecidedChange = "SB241",
+        InvalidSite = "SB250",
+        SkippedFile = "SB251",
     }
 }
 

@@ -56,4 +56,14 @@ pub(super) const OF_COMMANDS: &[Rule] = &[
         "a changed declaration whose effect only a cluster knows",
         "The declaration differs from the base, but the files do not decide what happens: an instance gets a member on which it may be already, for example. Run seedbed plan without --base to see the effect.",
     ).mandatory(),
+    rule(
+        Code::InvalidSite,
+        "a site that cannot be used",
+        "A site in .seedbed.yaml needs a name of its own and layers below that file, and its server must be the product that it names. Credentials, grants, signers, gates and addresses never come from that file, because whoever can commit could change them: give them as options.",
+    ).mandatory(),
+    rule(
+        Code::SkippedFile,
+        "a file that looks like a manifest and is not read",
+        "In a directory, only files that end with .yaml or .yml in lower case are read. Rename the file if it is a manifest; JSON is valid YAML. Otherwise list it in .seedbedignore.",
+    ).mandatory(),
 ];
