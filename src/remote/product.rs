@@ -7,13 +7,13 @@
 pub mod changes;
 pub mod keys;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use crate::extensions::absent;
 use crate::info::Info;
 use crate::mapping::SOURCE;
 use seedbed_kinds::tables::dialect::Product;
-use seedbed_manifest::Dialect;
+use seedbed_manifest::{Dialect, Source};
 use seedbed_model::{Code, Finding, Place, Severity};
 use seedbed_terminal::input::Input;
 
@@ -126,6 +126,49 @@ pub fn apply_api_rules(input: &mut Input, info: &Info, product: Product) {
     keys::leave_to_plan(&mut input.loaded.findings, info);
 }
 
+/// The same without a server, for an input that was loaded with the default dialect. What only a server decides is missing:
+/// its extensions, and whether it has stored a key that the key table lacks. Such a key stays an error.
+pub fn apply_product_rules(input: &mut Input, product: Product) {
+    let mut findings = input.read_as(Dialect::Of(product));
+    let older_releases = take_version_dependent(&mut findings, product);
+    replace_rules(input, findings, &unqueried_server(product), product);
+    let loaded = &mut input.loaded;
+    loaded.findings.extend(older_releases);
+    loaded.findings.retain(|finding| !is_about_preseed_files(finding));
+    loaded.counts.valid = valid(loaded.counts.objects, &loaded.findings);
+    sort_by_place(&mut loaded.findings, &input.sources);
+}
+
+/// A server of which only the product is known. Like one that does not trust the client, it hides its extensions.
+fn unqueried_server(product: Product) -> Info {
+    let name = if product == Product::Incus { "incus" } else { "lxd" };
+    Info { product: name.to_owned(), ..Info::default() }
+}
+
+/// Removes the errors about keys that releases in use still accept, and returns them as warnings.
+fn take_version_dependent(findings: &mut Vec<Finding>, product: Product) -> Vec<Finding> {
+    let depends_on_version =
+        |finding: &mut Finding| finding.code == Code::RemovedFromProduct && support_of(finding, product).is_some();
+    let mut warnings = Vec::new();
+    for finding in findings.extract_if(.., depends_on_version) {
+        let warning = Finding { severity: Severity::Warning, ..finding };
+        warnings.push(warning.helping("older releases accept it: a plan with --remote asks the server"));
+    }
+    warnings
+}
+
+/// Orders findings by file and line. Those about files that were not loaded come first.
+fn sort_by_place(findings: &mut [Finding], sources: &[Source]) {
+    let mut ranks = HashMap::new();
+    for (rank, source) in sources.iter().enumerate() {
+        ranks.insert(source.path.as_str(), rank);
+    }
+    findings.sort_by_key(|finding| {
+        let place = finding.place.as_ref()?;
+        Some((*ranks.get(place.file.as_str())?, place.start))
+    });
+}
+
 fn is_about_preseed_files(finding: &Finding) -> bool {
     let is_field = |pointer: &str| pointer.matches('/').count() <= 3 && !pointer.starts_with("/config/");
     Code::is_any(
@@ -177,10 +220,15 @@ fn last_step(finding: &Finding) -> &str {
     finding.place.as_ref().and_then(|place| place.pointer.rsplit('/').next()).unwrap_or_default()
 }
 
-fn is_still_supported(finding: &Finding, info: &Info, product: Product) -> bool {
+/// Until when the product supports the removed key of a finding; `None` if no release in use does.
+fn support_of(finding: &Finding, product: Product) -> Option<&'static Until> {
     let name = last_step(finding);
     let row = REMOVED.iter().find(|(of, start, _)| *of == product && name.starts_with(start));
-    row.is_some_and(|(_, _, until)| match until {
+    row.map(|(_, _, until)| until)
+}
+
+fn is_still_supported(finding: &Finding, info: &Info, product: Product) -> bool {
+    support_of(finding, product).is_some_and(|until| match until {
         Until::Version(major, minor) => info.release().is_none_or(|version| version < (*major, *minor)),
         Until::Named(extension) => !info.extensions.contains(*extension),
         Until::NotNamed(extension) => info.extensions.contains(*extension),
