@@ -1,17 +1,15 @@
-//! Reads manifests from paths and directories. Apart from `included`, no other module of the layer reads files.
+//! Reads manifests from paths and directories. `walk` chooses the files of a directory.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
-use std::sync::Arc;
 
-use ignore::WalkBuilder;
-use parking_lot::Mutex;
-
-use super::linked_dir::{unread_directory, unread_link};
+use super::left_out_files::{near_misses, unlike_loops};
+use super::linked_dir::unread_directory;
 use super::loaded::InputLimits;
 use super::regular::{open_regular, open_regular_below, stray};
 use super::source::Source;
+use super::walk::{FaultSubject, FileChoice, IGNORE_FILE, IgnoreFile, WalkFault, WalkRequest, walk};
 use super::yaml::encoding::decode;
 use seedbed_model::{Code, Finding, Place};
 
@@ -28,11 +26,6 @@ pub struct Sources {
     bytes: usize,
 }
 
-/// The ignore file: it excludes files from a directory, with the syntax of `.gitignore`.
-pub const IGNORE_FILE: &str = ".seedbedignore";
-/// The maximum size of an ignore file, in bytes.
-const IGNORE_FILE_BYTES_MAX: u64 = 1 << 20;
-
 /// Reads paths: files, directories (recursively, every `.yaml` and `.yml`) and `-` for `stdin`.
 ///
 /// Directories are read depth first, with names in byte order. Hidden files are skipped, because editors and checkouts
@@ -42,6 +35,11 @@ const IGNORE_FILE_BYTES_MAX: u64 = 1 << 20;
 /// A link that leads out of its directory gives a finding, and so does a path inside a git checkout that leads out of
 /// the checkout. A committer could otherwise print any file of this machine.
 pub fn read_paths(paths: &[String], stdin: Option<&[u8]>) -> Sources {
+    read_paths_from(Path::new("."), paths, stdin)
+}
+
+/// The same, with the ignore file of `working_dir` in place of that of the working directory.
+pub fn read_paths_from(working_dir: &Path, paths: &[String], stdin: Option<&[u8]>) -> Sources {
     let mut read = Sources::default();
     for path in paths {
         if read.is_too_large() {
@@ -50,7 +48,7 @@ pub fn read_paths(paths: &[String], stdin: Option<&[u8]>) -> Sources {
         if path == Source::STDIN {
             read.take(Source::STDIN, stdin.unwrap_or_default().to_vec());
         } else if Path::new(path).is_dir() {
-            read_directory(path, &mut read);
+            read_directory(path, working_dir, &mut read);
         } else {
             read_file(Path::new(path), &mut read);
         }
@@ -58,7 +56,7 @@ pub fn read_paths(paths: &[String], stdin: Option<&[u8]>) -> Sources {
     read
 }
 
-fn read_directory(path: &str, into: &mut Sources) {
+fn read_directory(path: &str, working_dir: &Path, into: &mut Sources) {
     if let Some(finding) = leaves_checkout(Path::new(path)) {
         into.unreadable(path, finding);
         return;
@@ -70,79 +68,59 @@ fn read_directory(path: &str, into: &mut Sources) {
             return;
         }
     };
-    if let Some(finding) = ignore_file_fault(Path::new(path), &root) {
-        into.findings.push(finding);
-        return;
+    let dir = Path::new(path);
+    let outer = Vec::from_iter(outer_ignore_file(working_dir, into));
+    let has_outer = !outer.is_empty();
+    let written = std::path::absolute(dir).unwrap_or_else(|_| root.clone());
+    let found =
+        walk(WalkRequest { real: &root, written: &written, bound: &root, outer, choice: FileChoice::OfPathArgument });
+
+    for (below, why) in &found.unread {
+        into.findings.push(unread_directory(&dir.join(below).to_string_lossy(), why));
     }
-    let (mut walk, refused) = (walk(path), Arc::default());
-    walk.add_custom_ignore_filename(IGNORE_FILE);
-    refuse_ignore_files(&mut walk, &root, &refused);
-    if Path::new(IGNORE_FILE).is_file() {
-        // The ignore file of the working directory.
-        let fault = fs::canonicalize(".").ok().and_then(|here| ignore_file_fault(Path::new("."), &here));
-        match fault {
-            Some(finding) => into.findings.push(finding),
-            None => into.findings.extend(walk.add_ignore(IGNORE_FILE).map(|cause| unusable(&cause))),
-        }
-    }
-    let mut files = Vec::new();
-    for entry in walk.build() {
-        match entry {
-            Ok(entry) => {
-                into.findings.extend(entry.error().map(unusable));
-                let is_link = entry.path_is_symlink() && entry.depth() > 0;
-                if let Some(why) = is_link.then(|| unread_link(entry.path(), &root)).flatten() {
-                    let link = entry.path().to_string_lossy();
-                    into.findings.push(unread_directory(&link, &why));
-                }
-                files.extend(Some(entry.into_path()).filter(|path| is_manifest(path)));
-            }
-            Err(cause) => into.unreadable(path, Code::UnreadableFile.error(format!("cannot list `{path}`: {cause}"))),
-        }
-    }
-    let refused = std::mem::take(&mut *refused.lock());
-    if files.is_empty() && refused.is_empty() {
+    if found.files.is_empty() && found.faults.is_empty() {
         let finding = Code::NoManifest.error(format!("the directory `{path}` contains no manifest"));
-        let help = match walk_all(path).any(|path| is_manifest(&path)) {
-            true => "a .seedbedignore names all of its .yaml files",
-            false => "a manifest is a file whose name ends in .yaml or .yml",
+        let help = if found.has_excluded {
+            "a .seedbedignore names all of its .yaml files"
+        } else {
+            "a manifest is a file whose name ends in .yaml or .yml"
         };
         into.findings.push(finding.at(Place::of_file(path)).helping(help));
     }
-    into.findings.extend(refused);
-    for file in files {
+    for fault in &found.faults {
+        into.report(dir, fault);
+    }
+    into.findings.extend(near_misses(dir, &found.near_misses));
+    if found.may_be_unusual || has_outer {
+        into.findings.extend(unlike_loops(dir, &root, &found));
+    }
+    for (below, real) in &found.files {
         if into.is_too_large() {
             break;
         }
-        let opened = fs::canonicalize(&file).and_then(|real| match stray(&root, &real).filter(|_| file.is_symlink()) {
-            Some(why) => Err(io::Error::other(why)),
-            None => open_regular_below(&root, &real),
-        });
-        read_opened(&file, opened, into);
+        read_opened(&dir.join(below), open_regular_below(&root, real), into);
     }
 }
 
-// The directory walk reads ignore files itself, without checking their type.
-fn refuse_ignore_files(walk: &mut WalkBuilder, root: &Path, refused: &Arc<Mutex<Vec<Finding>>>) {
-    let (root, refused) = (root.to_owned(), Arc::clone(refused));
-    walk.filter_entry(move |entry| {
-        let is_dir = entry.file_type().is_some_and(|kind| kind.is_dir());
-        let fault = if is_dir { ignore_file_fault(entry.path(), &root) } else { None };
-        let is_good = fault.is_none();
-        refused.lock().extend(fault);
-        is_good
-    });
-}
-
-fn ignore_file_fault(dir: &Path, root: &Path) -> Option<Finding> {
-    let file = dir.join(IGNORE_FILE);
-    fs::symlink_metadata(&file).ok()?;
-    let why = match fs::canonicalize(&file).and_then(|real| open_regular_below(root, &real)?.metadata()) {
-        Ok(met) if met.len() <= IGNORE_FILE_BYTES_MAX => return None,
-        Ok(_) => format!("it is larger than {} MiB", IGNORE_FILE_BYTES_MAX >> 20),
-        Err(cause) => cause.to_string(),
-    };
-    Some(Code::InvalidIgnoreFile.error(format!("the ignore file `{}` cannot be used: {why}", file.display())))
+/// The ignore file of the working directory, which holds for every directory that a command names.
+fn outer_ignore_file(working_dir: &Path, into: &mut Sources) -> Option<IgnoreFile> {
+    let path = working_dir.join(IGNORE_FILE);
+    if !path.is_file() {
+        return None;
+    }
+    let real = fs::canonicalize(working_dir).ok()?;
+    let written = std::path::absolute(working_dir).ok()?;
+    match IgnoreFile::read(&real, &written, &real) {
+        Ok(file) => {
+            let fault = file.as_ref().and_then(IgnoreFile::pattern_error);
+            into.findings.extend(fault.map(|cause| unusable(&path, &cause)));
+            file
+        }
+        Err(cause) => {
+            into.findings.push(unusable(&path, &cause));
+            None
+        }
+    }
 }
 
 /// Resolves each `..` that follows a real directory: it is the user's own way out of a checkout, and no link.
@@ -164,13 +142,33 @@ pub fn leaves_checkout(path: &Path) -> Option<Finding> {
     let absolute = without_parent_steps(&std::path::absolute(path).ok()?);
     let checkout = absolute.ancestors().skip(1).find(|dir| dir.join(".git").exists())?;
     let (root, real) = (fs::canonicalize(checkout).ok()?, fs::canonicalize(&absolute).ok()?);
+    if is_in_linked_worktree(&root, &real) {
+        return None;
+    }
     let why =
         stray(&root, &real).filter(|_| absolute.strip_prefix(checkout).is_ok_and(|below| root.join(below) != real))?;
     let finding = Code::UnreadableFile.error(format!("cannot read `{}`: {why}", path.display()));
     Some(finding.helping("give the path of the file"))
 }
 
+/// Whether `real` is a visible path of a worktree below `root`, as git-sync publishes it. No commit can contain its `.git` file.
+fn is_in_linked_worktree(root: &Path, real: &Path) -> bool {
+    let mut below_root = real.ancestors().take_while(|dir| dir.starts_with(root) && *dir != root);
+    below_root.any(|dir| dir.join(".git").is_file() && stray(dir, real).is_none())
+}
+
 impl Sources {
+    fn report(&mut self, dir: &Path, fault: &WalkFault) {
+        let path = dir.join(&fault.below);
+        let shown = path.to_string_lossy();
+        let verb = match fault.subject {
+            FaultSubject::IgnoreFile => return self.findings.push(unusable(&path, &fault.cause)),
+            FaultSubject::Directory => "list",
+            FaultSubject::Link => "read",
+        };
+        self.unreadable(&shown, Code::UnreadableFile.error(format!("cannot {verb} `{shown}`: {}", fault.cause)));
+    }
+
     fn take(&mut self, path: &str, bytes: Vec<u8>) {
         match decode(path, bytes) {
             Ok(text) => self.push(Source::new(path, text)),
@@ -200,24 +198,10 @@ impl Sources {
     }
 }
 
-// Links to directories are not followed, because they can form a cycle.
-fn walk(path: &str) -> WalkBuilder {
-    let mut walk = WalkBuilder::new(path);
-    walk.standard_filters(false).hidden(true).follow_links(false).sort_by_file_name(Ord::cmp);
-    walk
-}
-
-fn walk_all(path: &str) -> impl Iterator<Item = PathBuf> {
-    walk(path).build().filter_map(|entry| entry.ok().map(ignore::DirEntry::into_path))
-}
-
-fn is_manifest(path: &Path) -> bool {
-    path.extension().is_some_and(|end| end == "yaml" || end == "yml") && path.is_file()
-}
-
-// An ignored parse error would include files that should be excluded.
-fn unusable(cause: &ignore::Error) -> Finding {
-    let finding = Code::InvalidIgnoreFile.error(format!("an ignore file cannot be used: {cause}"));
+// Without its patterns, files would be read that should be excluded.
+fn unusable(file: &Path, cause: &io::Error) -> Finding {
+    let finding =
+        Code::InvalidIgnoreFile.error(format!("the ignore file `{}` cannot be used: {cause}", file.display()));
     finding.helping("its lines are patterns as in .gitignore")
 }
 
@@ -384,6 +368,43 @@ mod tests {
         symlink("../../shadow", top.join("repo/site/.seedbedignore")).expect("a link");
         let read = read_paths(&[path("repo/site")], None);
         assert_eq!((read.sources.len(), read.findings[0].code.as_str()), (0, "SB013"), "{:?}", read.findings);
+    }
+
+    #[test]
+    fn a_file_that_loops_treat_otherwise_or_that_is_skipped_for_its_ending_gets_a_note() {
+        let room = tempfile::tempdir().expect("a directory");
+        let top = room.path().canonicalize().expect("a real path");
+        let manifest = r#"{"profiles": [{"name": "db"}]}"#;
+        let files = ["web.yaml", "drafts/idea.yaml", "old.tmp/a.yaml", "db.json", "b.YAML"];
+        for name in files {
+            let path = top.join("site").join(name);
+            fs::create_dir_all(path.parent().expect("a parent")).expect("directories");
+            fs::write(path, manifest).expect("a file");
+        }
+        fs::write(top.join("site/package.json"), r#"{"name": "other"}"#).expect("a file");
+        fs::write(top.join(IGNORE_FILE), "\u{feff}site/drafts/\r\n").expect("a file");
+        let read = read_paths_from(&top, &[top.join("site").to_string_lossy().into_owned()], None);
+        let below = |path: &str| path.rsplit_once("/site/").expect("below the site").1.to_owned();
+        let chosen: Vec<String> = read.sources.iter().map(|source| below(&source.path)).collect();
+        assert_eq!(chosen, ["old.tmp/a.yaml", "web.yaml"]);
+        let named: Vec<String> =
+            read.findings.iter().map(|note| below(&note.place.as_ref().expect("a place").file)).collect();
+        assert_eq!(named, ["b.YAML", "db.json", "drafts/idea.yaml", "old.tmp/a.yaml"]);
+        assert!(read.findings.iter().all(|note| note.severity == seedbed_model::Severity::Note));
+    }
+
+    #[test]
+    fn the_link_to_a_worktree_of_a_checkout_is_followed() {
+        let top = tempfile::tempdir().expect("a directory");
+        for dir in [".git", ".worktrees/1a2b", ".hidden"] {
+            fs::create_dir_all(top.path().join(dir)).expect("directories");
+        }
+        fs::write(top.path().join(".worktrees/1a2b/.git"), "gitdir: ../../.git/worktrees/1a2b").expect("a file");
+        std::os::unix::fs::symlink(".worktrees/1a2b", top.path().join("current")).expect("a link");
+        std::os::unix::fs::symlink(".hidden", top.path().join("other")).expect("a link");
+        assert_eq!(leaves_checkout(&top.path().join("current")), None);
+        assert!(leaves_checkout(&top.path().join("current/.git")).is_some());
+        assert!(leaves_checkout(&top.path().join("other")).is_some());
     }
 
     #[test]

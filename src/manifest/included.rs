@@ -117,6 +117,11 @@ impl FileStamps {
         self.0.entry(path).or_insert(stamp);
     }
 
+    /// Adds the files of `other`, as they were when they were added to it.
+    pub fn absorb(&mut self, other: Self) {
+        self.0.extend(other.0);
+    }
+
     /// The files that were added.
     pub fn into_paths(self) -> Vec<PathBuf> {
         self.0.into_keys().collect()

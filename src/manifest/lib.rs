@@ -2,6 +2,7 @@
 //!
 //! [`load`] takes all sources at once and never fails. Every problem becomes a [`Finding`](seedbed_model::Finding) with
 //! a place, and one broken file does not hide the findings in the others. The modules, in the order of processing:
+//! - `walk`: the manifests of a directory
 //! - `yaml`: from text to a tree with positions
 //! - `schema`: validation against the JSON Schema, which is derived from the Rust types
 //! - `set`: the objects of all documents, with layers and the `cluster:` section
@@ -12,8 +13,10 @@
 //! [`sites`] reads `.seedbed.yaml`, which says what the sets of a repository are.
 
 mod dialect;
+pub mod env_file;
 mod files;
 pub mod included;
+pub mod left_out_files;
 pub mod linked_dir;
 mod lint;
 mod load;
@@ -27,10 +30,11 @@ pub mod sites;
 mod sops_file;
 mod source;
 mod token;
+pub mod walk;
 mod yaml;
 
 pub use dialect::Dialect;
-pub use files::{IGNORE_FILE, Sources, leaves_checkout, read_bounded, read_paths};
+pub use files::{Sources, leaves_checkout, read_bounded, read_paths, read_paths_from};
 pub use lint::codes;
 pub use lint::suppress::SuppressedFinding;
 pub use load::{load, load_layers, load_layers_with_progress, load_outlined};
@@ -45,6 +49,7 @@ pub use set::cluster::{DeclaredCluster, MemberConfig, MemberSection};
 pub use set::left_out::SECRET_LEFT_OUT;
 pub use set::member_remotes::MEMBER_REMOTE;
 pub use source::{Layers, Source};
+pub use walk::IGNORE_FILE;
 pub use yaml::emit::{EmitOptions, emit};
 pub use yaml::encoding::decode;
 pub use yaml::substitute::Variables;

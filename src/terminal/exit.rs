@@ -29,6 +29,19 @@ pub enum Exit {
 }
 
 impl Exit {
+    /// The exit code for several results: the first failure, or else whether any has changes.
+    pub fn worst(exits: impl IntoIterator<Item = Self>) -> Self {
+        let mut worst = Self::Done;
+        for exit in exits {
+            match exit {
+                Self::Done => {}
+                Self::Changes => worst = Self::Changes,
+                failure => return failure,
+            }
+        }
+        worst
+    }
+
     /// All codes with their meaning, as `seedbed --help` and the manual page show them.
     pub const TABLE: [(Self, &'static str); 10] = [
         (Self::Done, "done, or nothing to do"),

@@ -1,6 +1,6 @@
 //! Manifests as the user names them: files, directories, `-`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::exit::Exit;
 use super::failure::Failure;
@@ -68,11 +68,25 @@ impl Input {
     /// # Errors
     /// When standard input cannot be read.
     pub fn gather(paths: &[String], layers: &LayerArgs, options: &Options) -> Result<Self, Failure> {
+        Self::gather_from(Path::new("."), paths, layers, options)
+    }
+
+    /// The same, with the ignore file of `working_dir` in place of that of the working directory.
+    ///
+    /// # Errors
+    /// When standard input cannot be read.
+    pub fn gather_from(
+        working_dir: &Path,
+        paths: &[String],
+        layers: &LayerArgs,
+        options: &Options,
+    ) -> Result<Self, Failure> {
         let stdin = if paths.iter().any(|path| path == Source::STDIN) { Some(read_stdin()?) } else { None };
-        let Sources { sources, mut findings, mut has_unreadable, .. } = manifest::read_paths(paths, stdin.as_deref());
+        let Sources { sources, mut findings, mut has_unreadable, .. } =
+            manifest::read_paths_from(working_dir, paths, stdin.as_deref());
         let mut all = vec![sources];
         for overlay in &layers.overlays {
-            let read = manifest::read_paths(std::slice::from_ref(overlay), None);
+            let read = manifest::read_paths_from(working_dir, std::slice::from_ref(overlay), None);
             findings.extend(read.findings);
             has_unreadable |= read.has_unreadable;
             all.push(read.sources);
@@ -122,6 +136,12 @@ impl Input {
     /// Turns the errors about what only Seedbed cannot host into warnings: the files may be for LXD or Incus.
     #[must_use]
     pub fn for_any_product(mut self) -> Self {
+        self.allow_any_product();
+        self
+    }
+
+    /// The same in place.
+    pub fn allow_any_product(&mut self) {
         self.loaded.findings.retain(|finding| finding.code != Code::RemoteOfMember);
         let is_ours = |finding: &&mut Finding| finding.is_error() && Dialect::is_about_seedbed(&finding.code);
         for finding in self.loaded.findings.iter_mut().filter(is_ours) {
@@ -130,7 +150,6 @@ impl Input {
                 .help
                 .push("`plan` and `apply` refuse it for a Seedbed cluster, and so does --dialect seedbed".to_owned());
         }
-        self
     }
 
     /// Turns the advisories into notes: the warnings that release a5b9871b did not have, and so passed `--strict` with.

@@ -7,9 +7,8 @@ use clap::Args;
 use super::exit::Exit;
 use super::failure::Failure;
 use super::vars_file;
-use seedbed_manifest::{self as manifest, Variables};
-use seedbed_model::Finding;
-use seedbed_model::{ciphertext, dotenv};
+use seedbed_manifest::{self as manifest, Variables, env_file};
+use seedbed_model::{Finding, dotenv};
 
 /// The limit for a file of variables.
 const VARS_BYTES_MAX: u64 = 16 << 20;
@@ -43,6 +42,11 @@ pub fn variable(text: &str) -> Result<(String, String), String> {
 }
 
 impl LayerArgs {
+    /// Whether none of the options is given.
+    pub fn is_empty(&self) -> bool {
+        self.overlays.is_empty() && self.variables.is_empty() && self.vars.is_empty() && self.env_file.is_empty()
+    }
+
     /// The variables, and the warnings about their files. `None` when there are none, so that `${` is text.
     ///
     /// # Errors
@@ -58,9 +62,9 @@ impl LayerArgs {
         }
         for file in &self.env_file {
             let lines = dotenv::read(&text_of(file)?).map_err(|it| invalid(file, it))?;
-            let (read, found) = vars_file::last_values(&file.to_string_lossy(), lines);
-            all.extend(read);
-            warnings.extend(found);
+            let read = env_file::last_values(&file.to_string_lossy(), lines);
+            all.extend(read.variables);
+            warnings.extend(read.warnings);
         }
         all.extend(self.variables.iter().cloned());
         let has_none = self.variables.is_empty() && self.vars.is_empty() && self.env_file.is_empty();
@@ -75,7 +79,7 @@ fn text_of(file: &Path) -> Result<String, Failure> {
         read.map_err(|cause| Failure::because(format!("read the variables in {name}"), &cause).exiting(Exit::NoInput))?;
     let bytes = bytes.ok_or_else(|| Failure::usage(format!("{name} is larger than {} MiB", VARS_BYTES_MAX >> 20)))?;
     let text = manifest::decode(&name, bytes).map_err(|it| Failure::usage(format!("{name}: {}", it.message)))?;
-    if text.lines().any(|line| ciphertext::is_in(line) && !line.starts_with('#')) {
+    if env_file::is_encrypted(&text) {
         return Err(Failure::usage(format!("{name} is encrypted with SOPS, and files of variables are not decrypted"))
             .hint("in the manifest, refer to each secret: {sops: FILE, key: NAME}")
             .hint(format!("or decrypt it for this command: --env-file <(sops --decrypt {name})")));

@@ -42,6 +42,12 @@ pub fn declare(arguments: &[String]) {
     OPTIONS.get_or_init(|| arguments.iter().map(|argument| format!(" {}", shell_word(argument))).collect());
 }
 
+/// The text with `--remote` in each of its commands, for a process that talks to several servers.
+pub fn for_remote(text: &str, remote: &str) -> String {
+    let options = format!(" --remote {}", shell_word(remote));
+    text.split_inclusive('\n').map(|line| in_line(line, &options)).collect()
+}
+
 /// The text with the declared arguments in each of its commands. It must be advice: values and quoted files have to stay as they are.
 pub fn with_remote(text: &str) -> Cow<'_, str> {
     match OPTIONS.get() {

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use seedbed_manifest::Variables;
+use seedbed_manifest::env_file::{FileVariables, last_values};
 use seedbed_model::dotenv::{self, VariableLine};
 use seedbed_model::{Code, CollectMap as _, Finding};
 
@@ -15,7 +16,7 @@ use seedbed_model::{Code, CollectMap as _, Finding};
 pub fn read(file: &str, text: &str) -> Result<(Variables, Vec<Finding>), (usize, &'static str)> {
     match (dotenv::read(text), literal(text)) {
         (Ok(lines), literal) => {
-            let (variables, mut warnings) = last_values(file, lines);
+            let FileVariables { variables, mut warnings } = last_values(file, lines);
             let last: BTreeMap<_, _> =
                 literal.iter().flatten().map(|(line, (name, value))| (name, (*line, value))).collect_map();
             warnings.extend(last.into_iter().filter_map(|(name, (line, value))| {
@@ -27,30 +28,11 @@ pub fn read(file: &str, text: &str) -> Result<(Variables, Vec<Finding>), (usize,
             let warning = Code::AmbiguousInput
                 .warning(format!("{file}, line {line}: {why}, so all values of the file are read literally, with their quotes and `#`"))
                 .helping("to read it as a dotenv file, correct that line, and pass the file with --env-file");
-            let (variables, repeated) = last_values(file, literal);
+            let FileVariables { variables, warnings: repeated } = last_values(file, literal);
             Ok((variables, [warning].into_iter().chain(repeated).collect()))
         }
         (Err(error), None) => Err(error),
     }
-}
-
-/// The last value of each name, and a warning for each name that has another value in an earlier line.
-pub fn last_values(file: &str, lines: Vec<VariableLine>) -> (Variables, Vec<Finding>) {
-    let (mut last, mut overridden) = (BTreeMap::new(), BTreeMap::new());
-    for (line, (name, value)) in lines {
-        if let Some((earlier, _)) = last.get(&name).filter(|(_, known)| *known != value) {
-            overridden.insert(name.clone(), *earlier);
-        }
-        last.insert(name, (line, value));
-    }
-    let warning = |(name, earlier): (String, usize)| {
-        let line = last[&name].0;
-        Code::AmbiguousInput
-            .warning(format!("{file}, line {line}: {name} is set again, so its value in line {earlier} is not used"))
-            .helping("remove one of the lines")
-    };
-    let warnings = overridden.into_iter().map(warning).collect();
-    (last.into_iter().map(|(name, (_, value))| (name, value)).collect_map(), warnings)
 }
 
 /// The name and the text behind `=` of each line; `None` when a line has no name.

@@ -34,6 +34,14 @@ pub const STRICT_SYNC: &str = "sync.strict";
 /// The key with the time in which an apply must become healthy. Otherwise it is rolled back.
 pub const ROLLBACK: &str = "sync.rollback";
 
+/// The only layer of a source that follows the site of its name. An earlier release reads that file as a manifest, and so stalls.
+pub const SITES_FILE: &str = ".seedbed.yaml";
+
+/// The key that is [`CLIENT_READER`] for a site that no member reads, but `seedbed watch --site` or `seedbed apply --site`.
+pub const READER: &str = "sync.reader";
+/// See [`READER`].
+pub const CLIENT_READER: &str = "client";
+
 /// The field of a status record that identifies the set of the last trial.
 pub const TRIED_SET: &str = "tried";
 
@@ -70,7 +78,7 @@ pub struct SourceSpec {
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub verify: String,
     /// Directories below `path` or in the repository, from the base to the last overlay. A later one changes objects of
-    /// the earlier ones.
+    /// the earlier ones. `[.seedbed.yaml]` follows the site of that file which has the name of the source.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
     pub layers: Vec<String>,
     /// The values of `${NAME}` in manifests. Without this map `${` is plain text.
@@ -135,6 +143,18 @@ impl SourceSpec {
     #[doc(hidden)]
     pub fn reads_same(&self, other: &Self) -> bool {
         trust::redirected(self, other).is_empty()
+    }
+
+    /// Whether [`SITES_FILE`] has its layers, its variables and the way they are applied.
+    #[doc(hidden)]
+    pub fn follows_site(&self) -> bool {
+        self.layers == [SITES_FILE]
+    }
+
+    /// Whether it is a site that no member reads.
+    #[doc(hidden)]
+    pub fn is_read_by_client(&self) -> bool {
+        self.follows_site() && self.config.value(READER) == Some(CLIENT_READER)
     }
 
     /// Whether [`STRICT_SYNC`] is on.
@@ -242,6 +262,7 @@ impl Resource for SourceKind {
             )),
         }
         problems.extend(layer_problems(&spec.layers));
+        problems.extend(site_problems(spec));
         problems.extend(secret_problems(spec));
         problems.extend(access::problems(spec));
         if spec.config.value(STRICT_SYNC).is_some_and(|text| value::read_bool(text).is_none()) {
@@ -292,6 +313,24 @@ fn layer_problems(layers: &[String]) -> Vec<Problem> {
         Problem::in_value(Code::InvalidServerValue, &["layers", &index.to_string()], text)
     };
     bad.map(problem).collect()
+}
+
+/// A site is declared once: a second value in its source would differ from what CI has checked.
+fn site_problems(spec: &SourceSpec) -> Vec<Problem> {
+    if !spec.follows_site() {
+        return Vec::new();
+    }
+    let fields = [
+        ("variables", spec.variables.is_some()),
+        ("prune", spec.prune),
+        ("max_deletes", spec.max_deletes.is_some()),
+        ("merge", spec.merge),
+    ];
+    let problem = |(field, _): (&str, bool)| {
+        Problem::in_key(Code::IdleRestriction, &[field], format!("this source follows a site, which decides `{field}`"))
+            .helping(format!("set it for the site in {SITES_FILE}"))
+    };
+    fields.into_iter().filter(|(_, is_set)| *is_set).map(problem).collect()
 }
 
 fn variable_problems<'a>(variables: impl Iterator<Item = (&'a String, &'a String)>) -> Vec<Problem> {

@@ -85,7 +85,7 @@ pub enum Reason {
     Suspended,
     /// The set waits for a maintenance window.
     OutsideWindow,
-    /// The reading member has left the cluster or is offline.
+    /// The reading member has left the cluster or is offline, or no controller answers.
     ReaderLost,
 }
 
@@ -142,6 +142,11 @@ impl SourceStatus {
     /// longer counts.
     #[must_use]
     pub fn seen(self, spec: &SourceSpec, members: &[MemberName], heard: &BTreeMap<MemberName, LastSeen>) -> Self {
+        if spec.is_read_by_client() && self.reader.is_empty() {
+            let message =
+                "no controller follows it: its objects are as `seedbed apply --site` has left them".to_owned();
+            return Self { state: SourceState::Ready, reason: Reason::ReaderLost, message, ..self };
+        }
         // A repository is read by the leader. If it fails, another member soon takes over.
         if !spec.git.is_empty() || spec.member.is_empty() {
             return self;

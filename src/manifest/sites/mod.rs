@@ -19,7 +19,7 @@ use crate::yaml::substitute::Variables;
 use seedbed_model::{Code, Finding, Place};
 
 /// The name of the file that declares the sites of a repository.
-pub const SITES_FILE: &str = ".seedbed.yaml";
+pub const SITES_FILE: &str = seedbed_kinds::source::SITES_FILE;
 
 /// The maximum size of the file, in bytes.
 pub const SITES_FILE_BYTES_MAX: usize = 1 << 20;

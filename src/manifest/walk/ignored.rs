@@ -1,0 +1,84 @@
+//! `.seedbedignore`: the patterns that leave files of a directory out of its set.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use ignore::Match;
+use ignore::gitignore::{Gitignore, GitignoreBuilder};
+
+use super::resolve::resolve;
+use crate::regular::{open_regular_below, read_at_most, stray};
+
+/// The ignore file: it excludes files from a directory, with the syntax of `.gitignore`.
+pub const IGNORE_FILE: &str = ".seedbedignore";
+/// Size limit of one file, far above real ones.
+const BYTES_MAX: u64 = 1 << 20;
+
+/// One ignore file that was read.
+#[derive(Clone)]
+pub struct IgnoreFile {
+    patterns: Gitignore,
+    /// Its real path.
+    pub real: PathBuf,
+    /// Why it is a link that loops do not follow, if it is one.
+    pub stray: Option<String>,
+    /// The first line that is not a pattern. The other lines hold.
+    pub invalid_line: Option<usize>,
+}
+
+impl IgnoreFile {
+    /// Reads the ignore file of the real directory `dir`, if it has one. The file must lie below `bound`. Its patterns are
+    /// relative to `written`, the path of that directory as the walk names it.
+    ///
+    /// # Errors
+    /// When the file cannot be read: without its patterns, files would be applied that are meant to be ignored.
+    pub fn read(dir: &Path, written: &Path, bound: &Path) -> io::Result<Option<Self>> {
+        let file = dir.join(IGNORE_FILE);
+        if fs::symlink_metadata(&file).is_err_and(|cause| cause.kind() == io::ErrorKind::NotFound) {
+            return Ok(None);
+        }
+        let real = resolve(&file).map_err(|lost| lost.cause)?.real;
+        let bytes = read_at_most(open_regular_below(bound, &real)?, BYTES_MAX)?;
+        let bytes = bytes.ok_or_else(|| io::Error::other(format!("it is larger than {} MiB", BYTES_MAX >> 20)))?;
+        let text = String::from_utf8(bytes).map_err(|_| io::Error::other("it is not UTF-8 text"))?;
+
+        let mut builder = GitignoreBuilder::new(written);
+        let mut invalid_line = None;
+        for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
+            if builder.add_line(None, line).is_err() {
+                invalid_line.get_or_insert(number);
+            }
+        }
+        let patterns = builder.build().map_err(|_| io::Error::other("its patterns cannot be used"))?;
+        let has_own_name = real.file_name().is_some_and(|name| name == IGNORE_FILE);
+        let stray = if has_own_name { None } else { stray(bound, &real) };
+        Ok(Some(Self { patterns, real, stray, invalid_line }))
+    }
+
+    /// The error for [`Self::invalid_line`]. It does not quote the line: the file may be something else, and private.
+    pub fn pattern_error(&self) -> Option<io::Error> {
+        self.invalid_line.map(|number| io::Error::other(format!("line {number} is not a pattern")))
+    }
+}
+
+/// What the nearest matching pattern says of a path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PatternMatch {
+    Excluded,
+    /// A pattern with `!`.
+    Included,
+    None,
+}
+
+/// Matches a path against the ignore files that hold for it, the outermost first.
+pub fn matched(files: &[IgnoreFile], written: &Path, is_dir: bool) -> PatternMatch {
+    for file in files.iter().rev() {
+        match file.patterns.matched(written, is_dir) {
+            Match::Ignore(_) => return PatternMatch::Excluded,
+            Match::Whitelist(_) => return PatternMatch::Included,
+            Match::None => {}
+        }
+    }
+    PatternMatch::None
+}
