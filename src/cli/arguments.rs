@@ -7,8 +7,8 @@ use seedbed_terminal::usage;
 
 use super::command::{
     audit, backup, cluster, completions, config, console, copy, daemon, exec, failover, file, get, image, info, init,
-    kept, launch, list, logs, man, monitor, noun, operation, power, publish, rebuild, snapshot, source, template, ui,
-    undelete, volume, waitready, warning, webhook,
+    kept, launch, list, logs, man, monitor, noun, operation, power, publish, rebuild, snapshot, template, ui, undelete,
+    volume, waitready, warning, webhook,
 };
 use super::{help, sandbox};
 use seedbed_kinds::storage_pool::StoragePool;
@@ -39,8 +39,6 @@ pub struct Cli {
 pub enum Verb {
     #[command(flatten)]
     Manifests(ManifestVerb),
-    /// Manage the directories and repositories that the cluster applies by itself
-    Source(source::SourceArgs),
     /// Cancel the deletion of objects while it is in progress
     Undelete(undelete::UndeleteArgs),
     /// Watch objects, members and instances in a full-screen view

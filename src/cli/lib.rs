@@ -17,7 +17,7 @@ use std::process::ExitCode;
 pub use seedbed_terminal::exit::Exit;
 
 use arguments::{CommandLine, Verb};
-use seedbed_lite::{apply, duration, follow, session, status_view, time_left};
+use seedbed_lite::{apply, duration, session, status_view, time_left};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::process;
 use session::Session;
@@ -66,7 +66,6 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
         CommandLine::Volume(verb) => command::volume::run(&verb, session).await,
         CommandLine::Verb(verb) => match verb {
             Verb::Manifests(verb) => verb.run(session).await,
-            Verb::Source(args) => command::source::run(&args, session).await,
             Verb::Undelete(args) => command::undelete::run(&args, session).await,
             Verb::Explain(args) => seedbed_lite::explain::run(&args, screen),
             Verb::Top => command::top::run(session).await,

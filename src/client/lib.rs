@@ -10,6 +10,7 @@ mod external;
 mod missing;
 mod no_proxy;
 mod proxy;
+pub mod signature;
 mod tls;
 
 use std::path::{Path, PathBuf};

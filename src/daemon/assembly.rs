@@ -22,7 +22,7 @@ use seedbed_replication::{MemberReplication, ReplicationService};
 use seedbed_service::peers::prerequisites::MemberInstances;
 use seedbed_service::peers::volumes::MemberVolumes;
 use seedbed_service::{Events, Operations, Peers, Replica, ServerCore, Trust};
-use seedbed_sources::{Loader, UserError};
+use seedbed_sources::{ControllerLeases, Loader, UserError};
 use seedbed_workloads::{ImageQueue, OtherMembers, Workloads};
 
 /// The states of a member's features.
@@ -38,6 +38,7 @@ pub struct Assembly {
 /// Opens the state directory and the store. No port is open yet, and no loop runs.
 pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> {
     let dir = StateDir::open(&options.state_dir)?;
+    let leases = Arc::new(ControllerLeases::default());
     let (loader, host) = (Arc::new(loader(options)?), host(options, &dir));
     let (credentials, trust) = (Arc::new(startup::credentials(&dir)?), Arc::new(Trust::default()));
     let peers = Arc::new(Peers::new(Arc::clone(&credentials), Arc::clone(&trust), dir.is_for_inspection()));
@@ -86,12 +87,18 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
     let (recordings, backup_locks) = Default::default();
     let workloads = Arc::new(Workloads { server: Arc::clone(&server), recordings, backup_locks, image_queue });
     let backups = Arc::new(BackupService::new(Arc::clone(&server)));
-    let start_loops =
-        loops::of_features(Arc::clone(&workloads), Arc::clone(&backups), Arc::clone(&replication), Arc::clone(&loader));
+    let start_loops = loops::of_features(
+        Arc::clone(&workloads),
+        Arc::clone(&backups),
+        Arc::clone(&replication),
+        Arc::clone(&loader),
+        Arc::clone(&leases),
+    );
     let membership = Arc::new(Membership::new(server, dir, stores, start_loops));
     let router = seedbed_http::router(
         &frontend,
-        routes(&membership, &workloads, backups, loader).merge(seedbed_replication::routes(Arc::clone(&replication))),
+        routes(&membership, &workloads, backups, loader, leases)
+            .merge(seedbed_replication::routes(Arc::clone(&replication))),
     );
     ports.serve(&frontend, router.clone());
     Ok(Assembly { membership, workloads, frontend, replication, router })
@@ -134,8 +141,9 @@ fn routes(
     workloads: &Arc<Workloads>,
     backups: Arc<BackupService>,
     loader: Arc<Loader>,
+    leases: Arc<ControllerLeases>,
 ) -> Router {
-    seedbed_sources::routes(loader)
+    seedbed_sources::routes(loader, leases)
         .merge(seedbed_webhooks::routes())
         .with_state(Arc::clone(&membership.server))
         .merge(seedbed_membership::routes(membership))

@@ -11,7 +11,7 @@ use seedbed_replication::ReplicationService;
 use seedbed_service::SystemRng;
 use seedbed_service::events::changes::ChangeEvents;
 use seedbed_service::events::members::MemberEvents;
-use seedbed_sources::{Loader, SourceLoop};
+use seedbed_sources::{ControllerLeases, Loader, SourceLoop};
 use seedbed_webhooks::WebhookLoop;
 use seedbed_workloads::Workloads;
 
@@ -21,6 +21,7 @@ pub fn of_features(
     backups: Arc<BackupService>,
     replication: Arc<ReplicationService>,
     loader: Arc<Loader>,
+    leases: Arc<ControllerLeases>,
 ) -> StartLoops {
     Box::new(move |membership, context, me| {
         let (server, store) = (&context.server, || context.node.store.clone());
@@ -32,7 +33,12 @@ pub fn of_features(
         seedbed_membership::start_loops(membership, context, &mut driver);
         driver.start(ChangeEvents::new(context.clone()));
         driver.start(MemberEvents::new(context.clone()));
-        driver.start(SourceLoop::new(context.clone(), Arc::clone(&loader), membership.dir.sources()));
+        driver.start(SourceLoop::new(
+            context.clone(),
+            Arc::clone(&loader),
+            Arc::clone(&leases),
+            membership.dir.sources(),
+        ));
 
         driver.start(WebhookLoop::new(context.clone()));
         driver.start(BackupLoop::new(Arc::clone(&backups)));

@@ -16,6 +16,7 @@ mod parallel;
 pub mod remote;
 pub mod schema;
 pub mod session;
+mod site;
 pub mod status_view;
 pub mod time_left;
 mod total;

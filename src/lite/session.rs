@@ -247,7 +247,7 @@ impl Session {
 }
 
 /// This process, for those who wait for its lock and for the history.
-fn holder() -> String {
+pub(crate) fn holder() -> String {
     let (user, host) = (
         std::env::var_os("USER")
             .and_then(|user| user.into_string().ok())

@@ -9,6 +9,7 @@ use super::checkout;
 use crate::output::{Outputs, Rendered, ReportOption, append};
 use crate::overwrite;
 use crate::parallel;
+use crate::site::{self, LocalSites};
 use crate::total::{LeftOut, Total, trimmed};
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::report::{Run, markdown};
@@ -21,13 +22,19 @@ use seedbed_terminal::layers::LayerArgs;
 use seedbed_terminal::screen::Screen;
 
 /// The arguments of `seedbed validate`.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 #[command(after_help = "A file .seedbedignore, with the syntax of .gitignore, lists files that are not manifests.\n\
     A comment `# seedbed: allow CODE REASON`, at the end of a line or above it, allows that finding there.")]
 pub struct ValidateArgs {
     /// Files, directories (every .yaml and .yml below), or `-` for standard input; together they are one desired state
-    #[arg(required = true, value_name = "PATH")]
+    #[arg(value_name = "PATH")]
     paths: Vec<String>,
+    /// Validate this site of .seedbed.yaml; PATH is then the directory of that file. Without any PATH, every site is validated
+    #[arg(long, value_name = "NAME", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = ["each", "dialect"])]
+    site: Option<String>,
+    /// Validate this path if there is neither a PATH nor a .seedbed.yaml, for hooks that serve both kinds of repository
+    #[arg(long, value_name = "PATH")]
+    or_path: Option<String>,
     /// Validate each path as a set of its own: names and subnets are not compared between paths
     #[arg(long)]
     each: bool,
@@ -70,12 +77,33 @@ pub(crate) enum DialectName {
     Lxd,
     /// The current Incus.
     Incus,
+    /// An LXD 5.0 that --remote manages: its keys, with Seedbed's sections and fields.
+    #[value(name = "remote-lxd-5.0")]
+    RemoteLxd50,
+    /// The same for the current LXD.
+    RemoteLxd,
+    /// The same for the current Incus.
+    RemoteIncus,
+}
+
+impl DialectName {
+    /// The product of a server that `--remote` manages. Its rules are applied after the manifests were loaded.
+    pub(crate) fn remote_product(self) -> Option<Product> {
+        match self {
+            Self::RemoteLxd50 => Some(Product::Lxd50),
+            Self::RemoteLxd => Some(Product::Lxd),
+            Self::RemoteIncus => Some(Product::Incus),
+            Self::Auto | Self::Seedbed | Self::Lxd50 | Self::Lxd | Self::Incus => None,
+        }
+    }
 }
 
 impl From<DialectName> for Dialect {
     fn from(name: DialectName) -> Self {
         match name {
-            DialectName::Auto => Self::Auto,
+            DialectName::Auto | DialectName::RemoteLxd50 | DialectName::RemoteLxd | DialectName::RemoteIncus => {
+                Self::Auto
+            }
             DialectName::Seedbed => Self::Seedbed,
             DialectName::Lxd50 => Self::Of(Product::Lxd50),
             DialectName::Lxd => Self::Of(Product::Lxd),
@@ -100,6 +128,21 @@ enum FailOn {
 }
 
 impl ValidateArgs {
+    /// The same arguments with `--or-path` as their PATH, where that option applies.
+    pub fn with_fallback(&self) -> Self {
+        match &self.or_path {
+            Some(path) if self.paths.is_empty() && self.site.is_none() && site::find_dir().is_none() => {
+                Self { paths: vec![path.clone()], ..self.clone() }
+            }
+            _ => self.clone(),
+        }
+    }
+
+    /// Whether they name sites, and no manifests.
+    pub fn has_sites(&self) -> bool {
+        self.site.is_some() || self.paths.is_empty()
+    }
+
     fn sets(&self) -> Vec<&[String]> {
         if self.each { self.paths.chunks(1).collect() } else { vec![&self.paths] }
     }
@@ -113,6 +156,9 @@ impl ValidateArgs {
     fn gather(&self, set: &[String], options: &Options) -> Result<Input, Failure> {
         let mut input = Input::gather(set, &self.layers, options)?;
         self.outputs().try_for_each(|(option, file)| overwrite::check_loaded(option, file, &input))?;
+        if let Some(product) = self.dialect.remote_product() {
+            seedbed_remote::product::apply_product_rules(&mut input, product);
+        }
         if self.fail_on() == FailOn::Warning {
             input.demote_advisories();
         }
@@ -159,6 +205,75 @@ pub async fn run_against(
         validation.take((validation.output.renderer().render(&input), trimmed(input, args.each)))?;
     }
     validation.finish()
+}
+
+/// Validates the site of `--site`, or else all sites. `compare` adds what a server says, in place of the site's product.
+///
+/// # Errors
+/// When there is no file of sites, a report cannot be written, or `compare` fails.
+pub async fn run_sites(
+    args: &ValidateArgs,
+    screen: Screen,
+    compare: Option<impl AsyncFn(&mut Input) -> Result<(), Failure>>,
+) -> Result<Exit, Failure> {
+    if args.site.is_none() && site::find_dir().is_none() {
+        return Err(site::no_input());
+    }
+    if args.site.is_none()
+        && (!args.layers.is_empty() || args.each || args.dialect != DialectName::Auto || compare.is_some())
+    {
+        return Err(Failure::usage("without a PATH, the sites decide their layers, variables and products")
+            .hint("name a PATH for these options, or one site for a server: --site NAME"));
+    }
+    let start = Instant::now();
+    let mut input = match LocalSites::read(site::dir_of(&args.paths)?).await {
+        Ok(sites) => input_of_sites(args, &sites, compare).await?,
+        Err(failure) => site::input_of(failure),
+    };
+    let read: Vec<String> = input.sources.iter().map(|source| source.path.clone()).collect();
+    args.outputs().try_for_each(|(option, file)| overwrite::check(option, file, &read, &LayerArgs::default()))?;
+    if args.fail_on() == FailOn::Warning {
+        input.demote_advisories();
+    }
+    // With a site, a PATH is a whole repository, in which a report may lie.
+    let args = &ValidateArgs { paths: Vec::new(), ..args.clone() };
+    let mut validation = Validation { start, ..Validation::begin(args, screen)? };
+    validation.take((validation.output.renderer().render(&input), trimmed(input, false)))?;
+    validation.finish()
+}
+
+async fn input_of_sites(
+    args: &ValidateArgs,
+    sites: &LocalSites,
+    compare: Option<impl AsyncFn(&mut Input) -> Result<(), Failure>>,
+) -> Result<Input, Failure> {
+    let chosen = match args.site.as_ref().map(|name| sites.file.site(name)) {
+        Some(Ok(site)) => std::slice::from_ref(site),
+        Some(Err(failure)) => return Ok(site::input_of(failure)),
+        None => sites.file.sites.as_slice(),
+    };
+    let mut inputs = Vec::new();
+    for site in chosen {
+        let adapt = |input: &mut Input| {
+            if compare.is_none() {
+                site::adapt_offline(site, input);
+            }
+        };
+        let mut input = sites.input(site, &adapt).await;
+        let (paths, layers) = sites.inputs(site);
+        for (option, file) in args.outputs() {
+            overwrite::check(option, file, &paths, &layers)?;
+            overwrite::check_loaded(option, file, &input)?;
+        }
+        if let Some(compare) = &compare {
+            compare(&mut input).await?;
+        }
+        if args.site.is_some() {
+            return Ok(input);
+        }
+        inputs.push((site.name.as_str(), trimmed(input, false)));
+    }
+    Ok(site::merged(inputs))
 }
 
 /// A run over one set or several.

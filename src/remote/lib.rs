@@ -40,6 +40,7 @@ pub use events::{ServerChange, ServerEvents};
 pub use formation::MemberRemotes;
 pub use formation::pins::ClusterPins;
 pub use paths::{below_object, of_collection};
+pub use records::controller::{ControllerRecords, ControllerRequests, StoredController};
 pub use records::lease::ServerLock;
 pub use target::LxdTarget;
 

@@ -11,6 +11,7 @@ use crate::events::ServerEvents;
 use crate::formation::{self, MemberRemotes, WholePlan};
 use crate::info::Info;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
+use crate::records::controller::ControllerRecords;
 use crate::records::inventory::Inventory;
 use crate::records::lease::{LockName, ServerLock, remove_records};
 use crate::snapshot::ServerSnapshot;
@@ -116,6 +117,14 @@ impl LxdTarget {
             &self.link.holder,
         )
         .await
+    }
+
+    /// The statuses of the server's controllers, and the requests to them.
+    ///
+    /// # Errors
+    /// When the server does not answer.
+    pub async fn controllers(&self) -> Result<ControllerRecords, TargetError> {
+        ControllerRecords::of(&self.link).await
     }
 
     /// Listens to the changes on the server. While that stream is open, a plan may read only the profiles that its events name.

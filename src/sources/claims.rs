@@ -16,7 +16,8 @@ use seedbed_plan::namesakes;
 use seedbed_service::peers::connections::Channel;
 use seedbed_service::peers::forward::until_offline;
 use seedbed_service::{ServerCore, keys_of_source, store_failed, typed};
-use seedbed_sync::{GitLock, ScanFailure, SetLoader};
+use seedbed_sync::site::{DefinitionFailure, SetDefinition, SetFiles};
+use seedbed_sync::{GitLock, ScanFailure};
 
 /// The time limit for another member to read and parse a directory.
 const ANSWER_MAX: Duration = Duration::from_secs(120);
@@ -47,13 +48,13 @@ impl ClaimsQuery {
         loader: &Loader,
         (spec, top): (&SourceSpec, &Path),
     ) -> Result<ClaimsAnswer, ApiError> {
-        let sets = SetLoader::of_source(spec, top);
-        let tree = match sets.read(GitLock::Respected).await {
-            Ok(tree) => tree,
-            Err(ScanFailure::Absent(_)) => return Ok(ClaimsAnswer::Missing),
-            Err(_) => return Ok(ClaimsAnswer::Unread),
-        };
-        let is_partial = sets.check_whole::<()>(&tree).is_err();
+        let SetFiles { loader: sets, tree, .. } =
+            match SetDefinition::of_source(&self.source, spec, top).read(GitLock::Respected, loader).await {
+                Ok(files) => files,
+                Err(DefinitionFailure::Files(ScanFailure::Absent(_))) => return Ok(ClaimsAnswer::Missing),
+                Err(_) => return Ok(ClaimsAnswer::Unread),
+            };
+        let is_partial = sets.check_whole(&tree).is_err();
         match loader.load(tree, sets.recipe).await {
             Ok(set) if set.errors == 0 && is_partial => Ok(ClaimsAnswer::Missing),
             Ok(set) if set.errors == 0 => Ok(ClaimsAnswer::Known {

@@ -26,6 +26,8 @@ pub struct PruningSource<'a> {
     pub top: &'a Path,
     /// Its own directory on this member.
     pub home: &'a Path,
+    /// Whether its set merges.
+    pub merge: bool,
 }
 
 impl PruningSource<'_> {
@@ -51,7 +53,7 @@ impl PruningSource<'_> {
         }
         // A round that does not prune would miss the refusals of pruning, such as that of a rename.
         let request =
-            PlanRequest { desired: desired.clone(), merge: self.spec.merge, sync_policy, ..PlanRequest::default() };
+            PlanRequest { desired: desired.clone(), merge: self.merge, sync_policy, ..PlanRequest::default() };
         let plan = StoreTarget { server: self.server, by: "" }.plan(request, SecretsInPlan::Masked).await?;
         // A source that this set deletes needs no data, unless that may be a rename.
         let is_deleted = |key: &Key| {

@@ -3,15 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::source_set::SourceSet;
 use seedbed_kinds::records;
 use seedbed_model::{CollectMap as _, Key, Object, Revision};
 use seedbed_plan::Action;
 use seedbed_service::{ServerCore, SinceSource, keys_of_source, since_source, since_source_among};
-use seedbed_sync::round::interrupts;
-
-/// Precedes the list of unhealed objects in the message of a status.
-const UNHEALED: &str = "; not healed, as something would stop: ";
+use seedbed_sync::round::{interrupts, names_unhealed};
 
 /// The result of the last check.
 #[derive(Default)]
@@ -22,13 +18,6 @@ pub struct Healing {
     has_drift: bool,
     /// The objects whose repair needs a decision by a person, each with what it would stop.
     pub unhealed: BTreeMap<Key, String>,
-}
-
-/// The message of a status with these unhealed objects, each with what its repair would stop.
-pub fn with_unhealed<'a>(message: &str, unhealed: impl IntoIterator<Item = (&'a Key, &'a String)>) -> String {
-    let message = message.split_once(UNHEALED).map_or(message, |(start, _)| start);
-    let unhealed: Vec<String> = unhealed.into_iter().map(|(key, what)| format!("{key} ({what})")).collect();
-    if unhealed.is_empty() { message.to_owned() } else { format!("{message}{UNHEALED}{}", unhealed.join(", ")) }
 }
 
 impl Healing {
@@ -57,18 +46,12 @@ impl Healing {
 
     /// Notes which objects the source has after an apply, so that the next check misses none that is deleted before it.
     /// That check looks at what has changed since the apply began, at the revision `begun`, or at all objects if the `message`
-    /// of its status names drift that is left. `set` is the one that was loaded for it, if any.
-    pub fn remember(
-        &mut self,
-        server: &ServerCore,
-        name: &str,
-        (begun, message): (Revision, &str),
-        set: Option<&SourceSet>,
-    ) {
-        if self.owned.is_empty() || !set.is_some_and(|set| set.is_edit) {
+    /// of its status names drift that is left. With `is_edit`, the set has the same objects as the one before.
+    pub fn remember(&mut self, server: &ServerCore, name: &str, (begun, message): (Revision, &str), is_edit: bool) {
+        if self.owned.is_empty() || !is_edit {
             self.owned = keys_of_source(server, name).unwrap_or_default();
         }
-        self.has_drift |= message.contains(UNHEALED);
+        self.has_drift |= names_unhealed(message);
         self.revision = if self.has_drift { Revision::default() } else { begun };
     }
 
@@ -129,10 +112,8 @@ mod tests {
         assert!(healing.evaluate(since(vec![changed(Impact::Live)], false)));
         assert!(healing.evaluate(since(vec![changed(Impact::Restart)], true)), "another object is repaired");
         assert!(!healing.evaluate(since(vec![changed(Impact::Restart)], false)));
-        let message = with_unhealed("set 1 is in force", &healing.unhealed);
-        assert_eq!(message, "set 1 is in force; not healed, as something would stop: network/br0 (its DHCP server)");
-        assert_eq!(with_unhealed(&message, &healing.unhealed), message);
+        assert_eq!(healing.unhealed.values().collect::<Vec<_>>(), ["its DHCP server"]);
         healing.evaluate(since(Vec::new(), false));
-        assert_eq!(with_unhealed(&message, &healing.unhealed), "set 1 is in force");
+        assert!(healing.unhealed.is_empty());
     }
 }

@@ -8,8 +8,8 @@
 //!
 //! The alternative is a child that reads the directory itself. That is weaker: the child could not read directories
 //! that belong to root alone, such as those with passwords, and a child that can open files can be made to open others.
-//! To pass the bytes works wherever root can read. The daemon itself handles only names, lengths, the digest, and the
-//! patterns of `.seedbedignore`. Secrets also stay in the daemon: the child gets only references to them, and returns
+//! To pass the bytes works wherever root can read. The daemon itself handles only names, lengths, the digest, the
+//! patterns of `.seedbedignore`, and the lines of a site's `env_file`. Secrets also stay in the daemon: the child gets only references to them, and returns
 //! these.
 
 use std::io;
@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use rustix::process::geteuid;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader, BufWriter};
 use tokio::process::{ChildStdin, Command};
@@ -26,9 +27,11 @@ use tokio::time::timeout;
 
 use super::unread::{Unread, Why};
 use seedbed_linux::{Bounds, User};
-use seedbed_sync::child_protocol::{Header, LoadedSet, OutlineLine, OutlinedSet, ReplyLine};
+use seedbed_manifest::sites::DeclaredSites;
+use seedbed_sync::child_protocol::{Header, LoadedSet, OutlineLine, OutlinedSet, ReplyLine, SitesLine};
 use seedbed_sync::git::{is_open_to_all, needs_no_files};
-use seedbed_sync::{FileOutlines, OmittedObjects, RawSource, Recipe, RunAs, Tree};
+use seedbed_sync::site::{LocalSitesParser, SitesParser};
+use seedbed_sync::{FileOutlines, OmittedObjects, ParserFailure, RawSource, Recipe, RunAs, Tree};
 
 /// The running program, even if its file was replaced, and readable for every user.
 const THIS_PROGRAM: &str = "/proc/self/exe";
@@ -140,6 +143,25 @@ impl Loader {
     }
 }
 
+impl SitesParser for Loader {
+    fn parse_sites(&self, file: RawSource) -> BoxFuture<'_, Result<DeclaredSites, ParserFailure>> {
+        match self {
+            Self::Here => LocalSitesParser.parse_sites(file),
+            Self::ChildProcess { process, .. } => Box::pin(async move { Ok(process.load_sites(file).await?) }),
+        }
+    }
+}
+
+/// The answer of a child.
+enum ChildAnswer {
+    Set(OutlinedSet),
+    Sites(DeclaredSites),
+}
+
+fn unexpected_answer() -> Unread {
+    Unread::at_all(Why::Garbled("it answers another request".to_owned()))
+}
+
 fn find_user(named: Option<&str>) -> Result<Option<User>, UserError> {
     if !geteuid().is_root() {
         tracing::info!("sources are read by processes of the daemon's own user: only root can choose another");
@@ -187,9 +209,23 @@ impl ChildProcess {
         recipe: &Recipe,
         omitted: Option<OmittedObjects>,
     ) -> Result<OutlinedSet, Unread> {
+        match self.request(Header::of(&roots, recipe).omitting(omitted), roots).await? {
+            ChildAnswer::Set(set) => Ok(set),
+            ChildAnswer::Sites(_) => Err(unexpected_answer()),
+        }
+    }
+
+    async fn load_sites(&self, file: RawSource) -> Result<DeclaredSites, Unread> {
+        let roots = vec![vec![file]];
+        match self.request(Header::of(&roots, &Recipe::default()).of_sites(), roots).await? {
+            ChildAnswer::Sites(sites) => Ok(sites),
+            ChildAnswer::Set(_) => Err(unexpected_answer()),
+        }
+    }
+
+    async fn request(&self, header: Header, roots: Vec<Vec<RawSource>>) -> Result<ChildAnswer, Unread> {
         // The semaphore is never closed. Without a permit, only the limit would be exceeded.
         let _permit = self.places.acquire().await;
-        let header = Header::of(&roots, recipe).omitting(omitted);
         let paths = header.paths();
         let header = header.bytes().map_err(|cause| Unread::at_all(Why::Start(cause)))?;
         let (command, bounds, limit) = (self.command(), self.bounds, self.limit);
@@ -231,7 +267,7 @@ async fn converse(
     header: Vec<u8>,
     roots: Vec<Vec<RawSource>>,
     bounds: Bounds,
-) -> Result<OutlinedSet, Failed> {
+) -> Result<ChildAnswer, Failed> {
     let mut child = command.spawn().map_err(|cause| (Why::Start(cause), None))?;
     let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
     let (_, heard, complaint, status) =
@@ -259,7 +295,7 @@ async fn hand_over(to: Option<ChildStdin>, header: Vec<u8>, roots: Vec<Vec<RawSo
 }
 
 /// Reads the answer. Returns it when there is one, and the number of the last file that was parsed.
-async fn listen(from: Option<impl AsyncRead + Unpin>) -> (Option<usize>, Result<Option<OutlinedSet>, Why>) {
+async fn listen(from: Option<impl AsyncRead + Unpin>) -> (Option<usize>, Result<Option<ChildAnswer>, Why>) {
     let (mut at, mut outlines) = (None, FileOutlines::new());
     let Some(from) = from else { return (at, Ok(None)) };
     let mut from = BufReader::new(from.take(ANSWER_BYTES_MAX));
@@ -273,10 +309,14 @@ async fn listen(from: Option<impl AsyncRead + Unpin>) -> (Option<usize>, Result<
         }
         match serde_json::from_slice(&line) {
             Ok(ReplyLine::Reading(number)) => at = number,
-            Ok(ReplyLine::Read(set)) => return (at, Ok(Some(OutlinedSet { set, outlines }))),
+            Ok(ReplyLine::Read(set)) => return (at, Ok(Some(ChildAnswer::Set(OutlinedSet { set, outlines })))),
             Err(cause) => match serde_json::from_slice::<OutlineLine>(&line) {
                 Ok(line) => outlines = line.outlines,
-                Err(_) => return (at, Err(Why::Garbled(cause.to_string()))),
+                Err(_) => {
+                    let sites = serde_json::from_slice::<SitesLine>(&line);
+                    let answer = sites.map(|line| Some(ChildAnswer::Sites(line.declared)));
+                    return (at, answer.map_err(|_| Why::Garbled(cause.to_string())));
+                }
             },
         }
     }

@@ -1,64 +1,81 @@
-//! Reads one source, as long as it is unchanged and assigned to this member.
+//! A member as the host of a source's loop: it parses in a confined process, and keeps the status in the log.
 
-mod repository;
+mod applying;
+mod member_keys;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::sync::watch;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
+use tokio::time::{Instant, sleep};
 
-use super::changes::{OutsideChanges, RoundCause};
-use super::healing::{Healing, with_unhealed};
+use super::access::environment;
+use super::edits::{self, AppliedFiles};
+use super::healing::Healing;
 use super::loader::Loader;
-use super::outcome::{is_about_set, limited};
-use super::round::Round;
-use super::source_set::SourceSet;
-use super::tried::TriedSet;
+use super::manifests::fetch;
 use crate::requests::{RoundFacts, set_status_and_commit, source_status};
 use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_kinds::records::trial::{Trial, TrialVerdict};
+use seedbed_kinds::secrets::{FILES, marked};
+use seedbed_kinds::source::access::AGE_KEY;
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::manual_apply::ManualApply;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{Finding, Generation, Heal, Object, Revision};
-use seedbed_service::ServerCore;
-use seedbed_sync::round::{RoundState, is_open};
-use seedbed_sync::{Digest, Follower, FollowerEvent, GitLock, SetLoader, Tree, Verdict, WatchTiming};
+use seedbed_manifest::sites::SiteProduct;
+use seedbed_model::{Declared, Desired, Finding, Generation, Key, Object, Revision, Timestamp};
+use seedbed_service::plans::trial;
+use seedbed_service::{ServerCore, last_of_source, store_failed};
+use seedbed_sync::round::{
+    ApplyOutcome, FetchedCommit, HostObjection, HostSignal, KnownFiles, LoopEvent, LoopHost, LoopPosition,
+    LoopSettings, ParsedSet, RepairOrder, RepairReport, RoundLoop, RoundState, SourceSet, StoredRounds, TriedSet,
+};
+use seedbed_sync::site::{SetDefinition, SetFiles, SitesParser};
+use seedbed_sync::{
+    Exec, FileStamps, ParserFailure, Recipe, Resolver, SecretFiles, SecretNames, SetRules, SopsKeys, TargetError, Tree,
+    Verdict, git,
+};
 
 /// The pause before a status is written again.
 const RETRY: Duration = Duration::from_secs(1);
-/// How often drift is checked at least. This costs nothing while the state is unchanged.
-const HEAL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Reads one source.
+/// Reads one source, as long as it is unchanged and assigned to this member.
 pub struct Reader {
     server: Arc<ServerCore>,
     loader: Arc<Loader>,
     name: String,
     generation: Generation,
     spec: SourceSpec,
+    /// Its own directory on this member.
     home: PathBuf,
+    /// The directory or the checkout of the last set.
+    top: PathBuf,
     requests: watch::Receiver<u64>,
-    /// The status of the source, as this reader last wrote it.
-    status: SourceStatus,
-    /// The status after the last set that was evaluated. It is restored when that set is back.
-    evaluated: SourceStatus,
     /// The drift of this source's objects.
     healing: Healing,
-    /// The set in force, and the backoff of its repairs.
-    rounds: RoundState<SourceSet>,
-    outside: OutsideChanges,
-    /// The warning of the last fetch about a `ref` that is both a branch and a tag.
-    ambiguity: Option<Finding>,
-    /// The commit that was read last.
-    last_commit: Option<CommitSummary>,
-    /// Why the last repair from the set in force has failed. The same error is logged once.
-    repair_error: Option<String>,
-    /// Whether the log says that this reader lacks the set in force.
-    has_logged_missing_set: bool,
+    /// The revision at which the running round or repair has begun.
+    begun: Revision,
+    /// The commit that was fetched last.
+    last_commit: Arc<Mutex<Option<CommitSummary>>>,
     /// See [`RoundFacts::manual_before`].
     manual_before: Option<ManualApply>,
+    /// The last message about a missing set, and the last error of a repair. Each is logged once.
+    logged_status: String,
+    logged_repair_error: Option<String>,
+    has_logged_missing_set: bool,
+}
+
+/// What a reader keeps with a set, so that the next edit loads only what it reaches.
+#[derive(Default)]
+pub struct SetOutline {
+    /// The files as they were loaded, until the apply has ended.
+    loaded: Option<KnownFiles>,
+    /// `None` if the next round needs the whole set.
+    applied: Option<AppliedFiles>,
 }
 
 impl Reader {
@@ -71,302 +88,276 @@ impl Reader {
         home: PathBuf,
         requests: watch::Receiver<u64>,
     ) -> Self {
-        let (name, generation) = (object.key.name.clone(), object.generation);
-        let status = SourceStatus::default();
-        let (healing, rounds) = (Healing::default(), RoundState::new(Duration::from_millis(spec.interval_ms())));
         Self {
             server,
             loader,
-            name,
-            generation,
+            name: object.key.name.clone(),
+            generation: object.generation,
+            top: PathBuf::from(&spec.path),
             spec,
             home,
             requests,
-            evaluated: status.clone(),
-            status,
-            healing,
-            rounds,
-            outside: OutsideChanges::default(),
-            ambiguity: None,
-            last_commit: None,
-            repair_error: None,
-            has_logged_missing_set: false,
+            healing: Healing::default(),
+            begun: Revision::default(),
+            last_commit: Arc::default(),
             manual_before: None,
+            logged_status: String::new(),
+            logged_repair_error: None,
+            has_logged_missing_set: false,
         }
     }
 
     /// Reads until it is aborted.
-    pub async fn run(mut self) {
-        self.status = source_status(&self.server.replica.store(), &self.name).unwrap_or_default();
-        let record = self.server.replica.store().get(&SourceStatus::key(&self.name)).ok().flatten();
-        self.outside.tried = record.and_then(|it| TriedSet::stored(&it.spec));
-        self.suspended().await;
-        // A set that an earlier reader has applied needs no second round; an unfinished one does.
-        let is_known = self.status.observed == self.generation && self.status.state == SourceState::Ready;
-        if is_known {
-            self.evaluated = self.status.clone();
-            self.outside.take_over(&self.server, &self.name, &self.spec);
-            self.rounds.applied(SourceSet::named_by(&self.status), &[], Ok(&self.status.findings), Instant::now());
+    pub async fn run(self) {
+        if !self.spec.git.is_empty() && self.loader.git_user(&self.spec.git).is_none() {
+            tracing::warn!(source = %self.name, "git runs as the daemon's user, without a sandbox; for an https URL it runs as the parser's user, if that is a dedicated one");
         }
-        match self.spec.git.is_empty() {
-            true => self.follow_path(is_known).await,
-            false => self.follow_git(is_known).await,
-        }
+        let settings = LoopSettings {
+            name: self.name.clone(),
+            generation: self.generation,
+            spec: self.spec.clone(),
+            interval: Duration::from_millis(self.spec.interval_ms()),
+            position: LoopPosition::Member,
+        };
+        RoundLoop::new(self, settings).run().await;
     }
 
     /// Reports that it is unknown which member has the directory, instead of reading it.
     pub async fn lost(mut self) {
-        self.status = source_status(&self.server.replica.store(), &self.name).unwrap_or_default();
         let members = self.server.replica.members().unwrap_or_default();
         let names: Vec<String> = members.iter().map(|member| member.key.name.clone()).collect();
         let why =
             format!("no member is named that has `{}`: set `member` to one of {}", self.spec.path, names.join(", "));
-        self.set_state(self.status.clone(), SourceState::Stalled, Reason::SourceMissing, &why).await;
-    }
-
-    async fn suspended(&mut self) {
-        let Some(until) = self.spec.suspended_until else { return };
-        let left = u64::try_from(until.0 - self.server.replica.now().0).unwrap_or(0);
-        if left > 0 {
-            let mut status = self.status.clone();
-            status.observed = self.generation;
-            let message = format!("nobody reads it; to resume it: seedbed source resume {}", self.name);
-            let status = status.state(SourceState::Suspended, Reason::Suspended, &message, self.server.replica.now());
-            self.write(status).await;
-            sleep(Duration::from_millis(left)).await;
-        }
-    }
-
-    async fn follow_path(&mut self, is_known: bool) {
-        let poll = Duration::from_millis(self.spec.interval_ms());
-        let mut known = Digest::read(&self.status.digest).filter(|_| is_known);
-        let top = PathBuf::from(&self.spec.path);
-        let sets = SetLoader::of_source(&self.spec, &top);
-        // The follower knows only the digest of the manifests.
-        if is_known
-            && self.spec.variables.is_some()
-            && let Ok(tree) = sets.read(GitLock::Ignored).await
-            && known == Some(sets.digest_of(&tree))
-        {
-            known = Some(tree.digest);
-        }
-        let timing = WatchTiming { poll, ..WatchTiming::default() };
-        let mut follower = Follower::new(sets.roots, timing, known).reading_only_edits(!sets.prunes);
-        let mut tick = interval(poll.min(HEAL_INTERVAL));
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        loop {
-            if *self.requests.borrow_and_update() > self.status.handled {
-                follower.request_round();
-            }
-            let event = tokio::select! {
-                event = follower.next() => event,
-                _ = tick.tick() => {
-                    if self.needs_round().await {
-                        follower.request_round();
-                    }
-                    continue;
-                }
-                changed = self.requests.changed() => match changed {
-                    Ok(()) => continue,
-                    Err(_) => return,
-                },
-            };
-            let status = self.status.clone();
-            match event {
-                FollowerEvent::Load(tree) => follower.took(self.evaluate(tree, "", &top).await),
-                FollowerEvent::Nothing(why) => {
-                    let reason = if follower.is_unsettled() { Reason::Unsettled } else { Reason::SourceMissing };
-                    self.set_state(status, SourceState::Stalled, reason, &why).await
-                }
-                FollowerEvent::Moving(why) => {
-                    self.set_state(status, SourceState::Reconciling, Reason::Unsettled, &why).await
-                }
-                FollowerEvent::Unchanged(_) => self.restore().await,
-            }
-        }
-    }
-
-    async fn evaluate(&mut self, tree: Tree, commit: &str, top: &Path) -> Verdict {
-        let requests = *self.requests.borrow();
-        self.manual_before = self.manual_apply();
-        let begun = *self.server.replica.store().applied().borrow();
-        self.check_outside();
-        let requested = if requests > self.status.handled { RoundCause::Requested } else { RoundCause::Routine };
-        let (before, cause) =
-            (self.status.clone(), self.outside.due.take().map_or(requested, |due| due.max(requested)));
-        let mut outside = std::mem::take(&mut self.outside);
-        let (round, rounds) = self.round(top);
-        let (verdict, status, is_healed) = round.take((tree, commit), before, cause, (rounds, &mut outside)).await;
-        self.outside = outside;
-        let mut status = limited(&self.status, status, self.server.replica.now());
-        status.findings.extend(self.ambiguity.clone());
-        if is_healed && self.spec.heal() == Heal::On {
-            self.healing.remember(&self.server, &self.name, (begun, &status.message), self.rounds.in_force());
-        } else {
-            // The drift that this round was to repair is still there.
-            self.healing.check_again();
-        }
-        let why = &status.message;
-        let has_changed = *why != self.status.message || status.last_success != self.status.last_success;
-        match verdict {
-            // A round is repeated while objects are on hold or cannot be pruned yet.
-            _ if !has_changed => tracing::debug!(source = %self.name, why, "as before"),
-            Verdict::Good => {
-                let state = if status.reason == Reason::Progressing { "on trial" } else { "in force" };
-                tracing::info!(source = %self.name, digest = status.digest.get(..12), commit, "{state}");
-            }
-            Verdict::Bad | Verdict::Later => tracing::warn!(source = %self.name, why, "not applied"),
-        }
-        if verdict != Verdict::Later && status.reason != Reason::Unsettled {
-            self.evaluated = status.clone();
-        }
-        if status.last_success != self.status.last_success && self.is_overtaken(begun, status.applied) {
-            self.outside.due = Some(RoundCause::Requested);
-        }
-        self.write(SourceStatus { handled: requests, ..status }).await;
-        verdict
+        let stored = source_status(&self.server.replica.store(), &self.name).unwrap_or_default();
+        let status =
+            SourceStatus { observed: self.generation, handled: self.requested(), findings: Vec::new(), ..stored };
+        let status = status.state(SourceState::Stalled, Reason::SourceMissing, &why, self.now());
+        self.store(&status, None).await;
     }
 
     fn manual_apply(&self) -> Option<ManualApply> {
         ManualApply::stored(&self.server.replica.store().get(&SourceStatus::key(&self.name)).ok()??.spec)
     }
 
-    /// Whether a manual apply came during a round, and not after its commit. The round may have replaced it or not, so another
-    /// one has to follow.
-    fn is_overtaken(&self, begun: Revision, applied: Revision) -> bool {
-        let Some(manual) = self.manual_apply().filter(|it| Some(it) != self.manual_before.as_ref()) else {
+    fn author(&self) -> String {
+        format!("source:{}", self.name)
+    }
+
+    fn log_round(&self, verdict: Verdict, before: &SourceStatus, status: &SourceStatus) {
+        let why = &status.message;
+        match verdict {
+            // A round is repeated while objects are on hold or cannot be pruned yet.
+            _ if *why == before.message && status.last_success == before.last_success => {
+                tracing::debug!(source = %self.name, why, "as before");
+            }
+            Verdict::Good => {
+                let state = if status.reason == Reason::Progressing { "on trial" } else { "in force" };
+                tracing::info!(source = %self.name, digest = status.digest.get(..12), commit = status.commit, "{state}");
+            }
+            Verdict::Bad | Verdict::Later => tracing::warn!(source = %self.name, why, "not applied"),
+        }
+    }
+
+    fn log_repair(&mut self, error: Option<&TargetError>) {
+        let message = error.map(|error| error.findings.first().map_or(&error.message, |first| &first.message).clone());
+        if let Some(error) = message.as_ref().filter(|_| message != self.logged_repair_error) {
+            tracing::warn!(source = %self.name, %error, "cannot repair from the last good set");
+        }
+        self.logged_repair_error = message;
+    }
+}
+
+impl LoopHost for Reader {
+    type Details = SetOutline;
+
+    fn now(&self) -> Timestamp {
+        self.server.replica.now()
+    }
+
+    fn observe(&mut self, event: LoopEvent<'_>) {
+        match event {
+            LoopEvent::RoundBegun => {
+                self.manual_before = self.manual_apply();
+                self.begun = *self.server.replica.store().applied().borrow();
+                self.logged_status.clear();
+            }
+            LoopEvent::RepairBegun => self.begun = *self.server.replica.store().applied().borrow(),
+            LoopEvent::Healed { message, is_edit } => {
+                self.healing.remember(&self.server, &self.name, (self.begun, message), is_edit);
+            }
+            LoopEvent::DriftRemains => self.healing.check_again(),
+            LoopEvent::RoundEnded { verdict, before, status, .. } => self.log_round(verdict, before, status),
+            LoopEvent::RepairEnded(error) => self.log_repair(error),
+            LoopEvent::NoSet { status, .. } => {
+                if self.logged_status != status.message {
+                    tracing::info!(source = %self.name, state = ?status.state, message = status.message, "source status");
+                    self.logged_status.clone_from(&status.message);
+                }
+            }
+            LoopEvent::Restored(_) => self.logged_status.clear(),
+            LoopEvent::LacksSet => {
+                if !std::mem::replace(&mut self.has_logged_missing_set, true) {
+                    tracing::warn!(source = %self.name, "cannot recreate deleted objects until it has read a valid set again");
+                }
+            }
+            LoopEvent::SlowFetch => tracing::info!(source = %self.name, "waiting for the git server"),
+            LoopEvent::Loaded(_) | LoopEvent::Rejected { .. } => {}
+        }
+    }
+
+    async fn signal(&mut self, _: Option<Instant>) -> HostSignal {
+        if self.requests.changed().await.is_ok() { HostSignal::Request } else { HostSignal::End }
+    }
+
+    fn definition(&self, checkout: Option<&Path>) -> SetDefinition {
+        SetDefinition::of_source(&self.name, &self.spec, checkout.unwrap_or(Path::new(&self.spec.path)))
+    }
+
+    fn fetch(&self) -> BoxFuture<'static, FetchedCommit> {
+        let server = Arc::clone(&self.server);
+        let loader = Arc::clone(&self.loader);
+        let last_commit = Arc::clone(&self.last_commit);
+        let name = self.name.clone();
+        let spec = self.spec.clone();
+        let home = self.home.clone();
+        Box::pin(async move {
+            let (checkout, ambiguity) = fetch(&server, &loader, &spec, &home).await?;
+            let is_new = last_commit.lock().as_ref().is_none_or(|last| last.hash != checkout.commit);
+            if is_new {
+                let summary = git::summary(&checkout.commit, &home, loader.git_user(&spec.git)).await;
+                *last_commit.lock() = summary;
+                ambiguity.iter().for_each(|warning| tracing::warn!(source = %name, "{}", warning.message));
+            }
+            Ok((checkout, ambiguity))
+        })
+    }
+
+    fn sites_parser(&self) -> &dyn SitesParser {
+        &*self.loader
+    }
+
+    async fn admit(&mut self, files: &mut SetFiles, _: &str, _: &mut FileStamps) -> Result<(), HostObjection> {
+        self.top = files.loader.roots.top.clone().unwrap_or_default();
+        match files.site.as_ref().and_then(|site| site.product) {
+            None | Some(SiteProduct::Seedbed) => Ok(()),
+            Some(other) => Err(HostObjection {
+                verdict: Verdict::Bad,
+                message: format!(
+                    "the site {} has `product: {}`, and this is a Seedbed cluster",
+                    self.name,
+                    other.word()
+                ),
+            }),
+        }
+    }
+
+    /// Overlays change the objects of other files, and a merge keeps keys that have left them: both need the whole set.
+    async fn parse(
+        &self,
+        tree: Tree,
+        recipe: Recipe,
+        rules: SetRules,
+        last: Option<&SetOutline>,
+    ) -> Result<ParsedSet<SetOutline>, ParserFailure> {
+        // The variables of a site can change while its manifests do not.
+        if recipe.overlays > 0 || rules.merge || self.spec.follows_site() {
+            let set = self.loader.load(tree, recipe).await?;
+            return Ok(ParsedSet { set, is_part: false, details: SetOutline::default() });
+        }
+        let store = self.server.replica.store();
+        let files = tree.roots.into_iter().flatten().collect();
+        let last = last.and_then(|outline| outline.applied.as_ref());
+        let (set, extent) = edits::load((&self.loader, recipe), files, last, (&self.name, &store)).await?;
+        Ok(ParsedSet { set, is_part: extent.is_part, details: SetOutline { loaded: extent.files, applied: None } })
+    }
+
+    fn resolver(&self, top: &Path) -> Resolver<'_> {
+        let exec = if self.spec.exec { Exec::Allowed } else { Exec::Refused };
+        let dirs = Some(&self.spec.secrets_dir).filter(|dir| !dir.is_empty()).map(PathBuf::from);
+        let files = SecretFiles::Below(dirs.into_iter().chain([top.to_owned()]).collect());
+        Resolver { env: &environment, names: SecretNames::Only(&self.spec.env), files, exec }
+    }
+
+    fn sops_keys(&self) -> SopsKeys<'_> {
+        SopsKeys::Granted(self.spec.config.value(AGE_KEY))
+    }
+
+    fn place(&self, desired: &mut Desired) -> Result<(), Vec<Finding>> {
+        self.place_member_keys(desired)
+    }
+
+    async fn apply(&mut self, desired: Desired, set: &mut SourceSet<SetOutline>) -> ApplyOutcome {
+        ApplyOutcome { changes: Vec::new(), result: self.hand_over(desired, set).await }
+    }
+
+    async fn repair(
+        &mut self,
+        order: RepairOrder<'_>,
+        rounds: &mut RoundState<SourceSet<SetOutline>>,
+    ) -> Result<RepairReport, TargetError> {
+        self.repair_in_store(order, rounds).await
+    }
+
+    fn has_drift(&mut self) -> bool {
+        self.healing.check(&self.server, &self.name)
+    }
+
+    fn unhealed(&self) -> BTreeMap<Key, String> {
+        self.healing.unhealed.clone()
+    }
+
+    fn last_declarations(&self) -> Option<Result<Desired, TargetError>> {
+        Some(last_of_source(&self.server, &self.name).map_err(|error| store_failed(error).into()))
+    }
+
+    fn trial(&self) -> Option<Trial> {
+        Some(trial::last(&self.server.replica, &self.name).ok()??.1)
+    }
+
+    fn passed_revision(&self) -> Revision {
+        let passed = self.trial().filter(|trial| trial.verdict == Some(TrialVerdict::Passed));
+        let apply = passed.and_then(|mut trial| trial.applies.pop());
+        let record = apply.and_then(|name| self.server.replica.store().get(&ApplyRecord::key(&name)).ok()?);
+        record.map(|record| record.uid).unwrap_or_default()
+    }
+
+    /// A manual apply that came during the round, and not after its commit, may have been replaced by it or not.
+    fn is_overtaken(&self, applied: Revision) -> bool {
+        let Some(manual) = self.manual_apply().filter(|manual| Some(manual) != self.manual_before.as_ref()) else {
             return false;
         };
         let history = self.server.replica.store().list(ApplyRecord::KIND).unwrap_or_default();
-        let own = history.iter().find(|record| record.uid == applied && applied > begun);
+        let own = history.iter().find(|record| record.uid == applied && applied > self.begun);
         own.and_then(|record| record.spec.read::<ApplyRecord>().ok()).is_none_or(|own| manual.at < own.at)
     }
 
-    fn round<'a>(&'a mut self, top: &'a Path) -> (Round<'a>, &'a mut RoundState<SourceSet>) {
-        let Self { server, loader, name, generation, spec, home, rounds, .. } = self;
-        (Round { server, loader, name, generation: *generation, spec, top, home }, rounds)
-    }
-
-    /// Repairs drift from the set in force while the newest one cannot be read or applied.
-    async fn repair(&mut self) {
-        let may_heal = self.spec.heal() == Heal::On && self.spec.closed_until(self.server.replica.now()).is_none();
-        let lacks_set = may_heal && self.status.last_success.is_some() && self.rounds.in_force().is_none();
-        if lacks_set && !std::mem::replace(&mut self.has_logged_missing_set, true) {
-            tracing::warn!(source = %self.name, "cannot recreate deleted objects until it has read a valid set again");
-        }
-        if self.outside.is_on_trial
-            || !may_heal
-            || self.rounds.is_paused(Instant::now())
-            || !self.healing.check(&self.server, &self.name)
-        {
-            return;
-        }
-        let (begun, status, home) =
-            (*self.server.replica.store().applied().borrow(), self.status.clone(), self.home.clone());
-        let (round, rounds) = self.round(&home);
-        let was_settled = rounds.settled().is_some();
-        let repaired = round.repair_stalled(&status, rounds).await;
-        if was_settled {
-            rounds.restored();
-        }
-        match repaired {
-            Ok(true) => self.healing.remember(&self.server, &self.name, (begun, ""), None),
-            Ok(false) => self.healing.check_again(),
-            Err(error) => {
-                if error.verdict() == Verdict::Later {
-                    self.healing.check_again();
-                }
-                if self.repair_error.as_ref() != Some(&error.message) {
-                    tracing::warn!(source = %self.name, error = %error.message, "cannot repair from the last good set");
-                }
-                self.repair_error = Some(error.message);
-                return;
-            }
-        }
-        self.repair_error = None;
-    }
-
-    /// Whether the current set has to be applied again: objects may be free to be changed or pruned now, or others have
-    /// changed objects that are healed.
-    async fn needs_round(&mut self) -> bool {
-        if let Some(left) = self.until_window() {
-            return left.is_zero();
-        }
-        self.check_outside();
-        // A round that is due may never get its files.
-        let is_unread = matches!(self.status.reason, Reason::FetchFailed | Reason::Unsettled | Reason::Unread);
-        if is_unread || self.status.state == SourceState::Stalled {
-            self.repair().await;
-        }
-        if self.outside.due.is_some() || self.outside.is_on_trial {
-            return self.outside.due.is_some();
-        }
-        if is_open(&self.status.findings) {
-            return true;
-        }
-        if self.status.state != SourceState::Ready || self.spec.heal() == Heal::Off {
-            return false;
-        }
-        let needs_repair = self.healing.check(&self.server, &self.name);
-        let message = with_unhealed(&self.status.message, &self.healing.unhealed);
-        if message != self.status.message {
-            tracing::info!(source = %self.name, message, "source status");
-            self.write(SourceStatus { message, ..self.status.clone() }).await;
-        }
-        needs_repair
-    }
-
-    /// A set that was rolled back is no longer in force, and must not be repaired from.
-    fn check_outside(&mut self) {
-        if self.outside.check(&self.server, &self.name) {
-            self.rounds = RoundState::new(Duration::from_millis(self.spec.interval_ms()));
+    fn stored(&self) -> StoredRounds {
+        let store = self.server.replica.store();
+        let record = store.get(&SourceStatus::key(&self.name)).ok().flatten();
+        let names_files =
+            |declared: &Declared| declared.spec.0.contains_key(FILES) || marked(&declared.spec).next().is_some();
+        StoredRounds {
+            status: source_status(&store, &self.name).unwrap_or_default(),
+            tried: record.and_then(|record| TriedSet::stored(&record.spec)),
+            names_files: last_of_source(&self.server, &self.name)
+                .is_ok_and(|set| set.objects.values().any(names_files)),
         }
     }
 
-    /// How long the last set still has to wait for a maintenance window; `None` when it waits for none.
-    fn until_window(&self) -> Option<Duration> {
-        let now = self.server.replica.now();
-        let left_ms = self.spec.closed_until(now).map_or(0, |opening| opening.since_ms(now));
-        (self.status.reason == Reason::OutsideWindow).then(|| Duration::from_millis(left_ms))
+    fn requested(&self) -> u64 {
+        *self.requests.borrow()
     }
 
-    /// Restores the status of the set that was evaluated last, because that set is back.
-    async fn restore(&mut self) {
-        if self.status.state == self.evaluated.state && self.status.reason == self.evaluated.reason {
-            return;
-        }
-        let SourceStatus { state, reason, message, findings, .. } = self.evaluated.clone();
-        self.set_state(SourceStatus { findings, ..self.status.clone() }, state, reason, &message).await;
-    }
-
-    /// Writes a new status. Findings of an earlier set are dropped when the reason is not about a set.
-    async fn set_state(&mut self, status: SourceStatus, state: SourceState, reason: Reason, message: &str) {
-        let findings = if is_about_set(reason) { status.findings } else { Vec::new() };
-        let status = SourceStatus { findings, ..status };
-        let (handled, now) = (*self.requests.borrow(), self.server.replica.now());
-        let status = SourceStatus { observed: self.generation, handled, ..status };
-        let status = limited(&self.status, status.state(state, reason, message, now), now);
-        if self.status.message != status.message {
-            tracing::info!(source = %self.name, state = ?status.state, message = status.message, "source status");
-            // Drift that was left to the next round is still there.
-            self.healing.check_again();
-        }
-        self.write(status).await;
-    }
-
-    /// Writes the status, and repeats that until it is stored: no other member reports on this source.
-    async fn write(&mut self, status: SourceStatus) {
-        let status = SourceStatus { reader: self.server.replica.node().name.to_string(), ..status };
-        self.status = status.clone();
-        let by = format!("source:{}", self.name);
+    /// Repeats the write until it is stored: no other member reports on this source.
+    async fn store(&mut self, status: &SourceStatus, tried: Option<&TriedSet>) {
+        let reader = self.server.replica.node().name.to_string();
+        let by = self.author();
         // A client may request a round meanwhile: that field belongs to the clients.
-        let edit = |now: SourceStatus| SourceStatus { requested: now.requested, ..status.clone() };
+        let edit =
+            |now: SourceStatus| SourceStatus { requested: now.requested, reader: reader.clone(), ..status.clone() };
         let manual_before = self.manual_before.take();
-        let round = RoundFacts {
-            read: self.last_commit.as_ref(),
-            tried: self.outside.tried.as_ref(),
-            manual_before: manual_before.as_ref(),
-        };
+        let last_commit = self.last_commit.lock().clone();
+        let round = RoundFacts { read: last_commit.as_ref(), tried, manual_before: manual_before.as_ref() };
         while let Err(error) = set_status_and_commit(&self.server, (&self.name, &by), round, edit).await {
             tracing::debug!(source = %self.name, error = %error.message, "the status is not written yet");
             sleep(RETRY).await;

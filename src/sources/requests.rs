@@ -1,7 +1,5 @@
 //! Sources: their status, and the requests to sync and to suspend them.
 
-use super::push_hook;
-use super::tried::TriedSet;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::trial::TrialVerdict;
 use seedbed_kinds::source::access::HOOK_SECRET;
@@ -18,6 +16,8 @@ use seedbed_service::plans::trial;
 use seedbed_service::replica::Replica;
 use seedbed_service::server::ServerCore;
 use seedbed_store::Store;
+use seedbed_sync::push_hook;
+use seedbed_sync::round::TriedSet;
 
 pub fn find(store: &Store, name: &str) -> Result<Object, ApiError> {
     ObjectPath::new(&SourceKind, ProjectName::default(), name).object(store)

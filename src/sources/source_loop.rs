@@ -1,6 +1,7 @@
 //! The loop of sources: keeps one reader running for each source that this member has to read.
 //!
-//! A directory is read by the member that has it, a repository by the leader. The reader sends the loaded set to the
+//! A directory is read by the member that has it, a repository by the leader. Of a source that a controller reads, the leader
+//! only checks the lease. The reader sends the loaded set to the
 //! leader like any client, so that every write passes the leader's checks and has its term.
 
 use std::collections::BTreeMap;
@@ -11,6 +12,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
+use crate::controllers::ControllerLeases;
 use crate::loader::Loader;
 use crate::reader::Reader;
 use seedbed_api::ApiError;
@@ -32,6 +34,8 @@ struct Readers {
     pub server: Arc<ServerCore>,
     /// The parser of manifests.
     pub loader: Arc<Loader>,
+    /// The leases of the controllers.
+    pub leases: Arc<ControllerLeases>,
     /// The directory with one subdirectory for each source.
     pub homes: PathBuf,
 }
@@ -56,8 +60,13 @@ pub struct SourceLoop {
 
 impl SourceLoop {
     /// A loop without readers. Repositories are kept below `homes`.
-    pub fn new(LoopContext { server, node }: LoopContext, loader: Arc<Loader>, homes: PathBuf) -> Self {
-        Self { readers: Readers { server, loader, homes }, node, running: BTreeMap::new(), is_swept: false }
+    pub fn new(
+        LoopContext { server, node }: LoopContext,
+        loader: Arc<Loader>,
+        leases: Arc<ControllerLeases>,
+        homes: PathBuf,
+    ) -> Self {
+        Self { readers: Readers { server, loader, leases, homes }, node, running: BTreeMap::new(), is_swept: false }
     }
 }
 
@@ -89,7 +98,7 @@ async fn reconcile(
     is_leader: bool,
     running: &mut BTreeMap<String, Running>,
 ) -> Result<Vec<String>, StoreError> {
-    let Readers { server, loader, homes } = readers;
+    let Readers { server, loader, leases, homes } = readers;
     // In this order, a sync that is requested after an edit of the source cannot reach the reader from before the edit.
     let statuses = node.store.list(SourceStatus::KIND)?;
     let sources = node.store.list(SourceKind::KIND)?;
@@ -100,6 +109,7 @@ async fn reconcile(
     for object in &sources {
         let Ok(spec) = typed::<SourceSpec>(object) else { continue };
         let is_mine = match (spec.git.is_empty(), spec.member.as_str()) {
+            _ if spec.is_read_by_client() => is_leader,
             (false, _) => is_leader,
             // It is unknown which member has the directory: the leader reports that.
             (true, "") => is_alone || is_leader,
@@ -124,6 +134,10 @@ async fn reconcile(
         let requested = requested(&statuses, &name);
         let reader = running.entry(name.clone()).or_insert_with(|| {
             let (requests, receiver) = watch::channel(requested);
+            if spec.is_read_by_client() {
+                let task = tokio::spawn(Arc::clone(leases).supervise(Arc::clone(server), name.clone()));
+                return Running { version: version(object, is_lost), task, requests };
+            }
             let home = homes.join(&name);
             let reader = Reader::new(Arc::clone(server), Arc::clone(loader), object, spec, home, receiver);
             let task = tokio::spawn(async move { if is_lost { reader.lost().await } else { reader.run().await } });

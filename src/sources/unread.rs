@@ -9,6 +9,7 @@ use rustix::process::Signal;
 
 use seedbed_linux::Bounds;
 use seedbed_model::{Code, Finding, Place};
+use seedbed_sync::ParserFailure;
 
 /// The exit code of a program that has met a bug.
 const BUG: i32 = 70;
@@ -97,6 +98,12 @@ impl Unread {
             Some(path) => finding.at(Place::of_file(path)),
             None => finding,
         }
+    }
+}
+
+impl From<Unread> for ParserFailure {
+    fn from(unread: Unread) -> Self {
+        Self { message: unread.to_string(), finding: unread.finding(), is_passing: unread.is_passing() }
     }
 }
 

@@ -3,7 +3,7 @@
 //! Request: the length of a header (8 bytes, little endian), the header as JSON, and the bytes of all files in its
 //! order.
 //! Reply: a line of JSON for each file that the child starts to parse, a line with the outlines if the header
-//! requests them, and a last line with the loaded set.
+//! requests them, and a last line with the loaded set. The reply for a file of sites is one line.
 
 use std::collections::HashMap;
 use std::io::{self, BufWriter, Read, Write};
@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::set::{Recipe, load_outlined, load_with_progress};
 use super::tree::RawSource;
+use seedbed_manifest::sites::{self, DeclaredSites};
 use seedbed_manifest::{FileOutlines, Loaded, OmittedObjects};
 use seedbed_model::{Desired, Finding};
 
@@ -30,6 +31,17 @@ pub struct Header {
     /// The objects of the set that are in none of these files. It also requests the outlines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     omitted: Option<OmittedObjects>,
+    /// Whether the only file is one of sites, and no manifest.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_of_sites: bool,
+}
+
+/// The only line of the reply for a file of sites.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SitesLine {
+    /// What the file declares.
+    pub declared: DeclaredSites,
 }
 
 /// The line of a reply with the outlines.
@@ -94,7 +106,14 @@ impl Header {
     pub fn of(roots: &[Vec<RawSource>], recipe: &Recipe) -> Self {
         let entry = |file: &RawSource| (file.path.clone(), file.bytes.len());
         let roots = roots.iter().map(|root| root.iter().map(entry).collect()).collect();
-        Self { recipe: recipe.clone(), roots, omitted: None }
+        Self { recipe: recipe.clone(), roots, omitted: None, is_of_sites: false }
+    }
+
+    /// The same header, whose only file is one of sites.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_sites(self) -> Self {
+        Self { is_of_sites: true, ..self }
     }
 
     /// The same header for a set that also has the `omitted` objects.
@@ -150,7 +169,7 @@ impl From<Loaded> for LoadedSet {
 /// # Errors
 /// When the request is malformed or ends early, or the reply cannot be written.
 pub fn serve(input: &mut impl Read, output: impl Write + Send) -> io::Result<()> {
-    let Header { recipe, roots: names, omitted } = Header::read(input)?;
+    let Header { recipe, roots: names, omitted, is_of_sites } = Header::read(input)?;
     let mut roots = Vec::with_capacity(names.len());
     let (mut numbers, mut number) = (HashMap::new(), 0);
     for root in names {
@@ -163,6 +182,10 @@ pub fn serve(input: &mut impl Read, output: impl Write + Send) -> io::Result<()>
             files.push(RawSource { path, bytes });
         }
         roots.push(files);
+    }
+    if is_of_sites {
+        let file = roots.into_iter().flatten().next().ok_or_else(|| io::Error::other("it has no file of sites"))?;
+        return send(&mut BufWriter::new(output), &SitesLine { declared: sites::read(&file.path, file.bytes) });
     }
     let output = Mutex::new(BufWriter::new(output));
     // An error here means that the daemon is gone; the last line reports it.

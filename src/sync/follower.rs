@@ -1,7 +1,6 @@
 //! Follower of watched directories: carries out the tracker's actions and returns each set that its caller must load.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -9,9 +8,10 @@ use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use super::hints::Hints;
 use super::kept_tree::KeptTree;
-use super::scan::{Failed, Scan, ScanFailure};
+use super::scan::{Failed, IgnoreScope, Roots, Scan, ScanFailure};
 use super::tracker::{Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
-use super::tree::{Digest, GitLock, Scanned, Tree, TreeRead, UNSETTLED_MAX, listed, scan};
+use super::tree::{Digest, GitLock, Scanned, Tree, TreeRead, listed, scan};
+use super::unfinished::{UNSETTLED_MAX, being_written, open_for_writing};
 
 /// How often a tree is read in a row because new directories keep appearing. The next round covers the rest.
 const READS_MAX: usize = 3;
@@ -31,25 +31,15 @@ pub enum FollowerEvent {
     Unchanged(Digest),
 }
 
-/// The paths that are read as one set.
-#[derive(Clone, Debug)]
-pub struct Roots {
-    /// Directories or files.
-    pub paths: Vec<PathBuf>,
-    /// No file outside of this directory is read, not even through links. Without it, the limit is each path that is a
-    /// directory.
-    pub top: Option<PathBuf>,
-}
-
 impl Roots {
     /// Reads the roots, with a time limit.
     pub async fn scan(&self) -> Option<TreeRead> {
-        self.read(GitLock::Respected).await.map(TreeRead::of)
+        self.read(IgnoreScope::Root, GitLock::Respected).await.map(TreeRead::of)
     }
 
-    pub(crate) async fn read(&self, lock: GitLock) -> Option<Scanned> {
-        let Self { paths, top } = self.clone();
-        let read = spawn_blocking(move || scan(&paths, top.as_deref(), lock));
+    pub(crate) async fn read(&self, scope: IgnoreScope, lock: GitLock) -> Option<Scanned> {
+        let roots = self.clone();
+        let read = spawn_blocking(move || scan(&roots, scope, lock));
         timeout(READ_TIMEOUT, read).await.map_or_else(|_| Some(too_slow()), Result::ok)
     }
 }
@@ -59,9 +49,19 @@ fn too_slow() -> Scanned {
     Err((BTreeSet::new(), ScanFailure::Nothing(why)))
 }
 
+/// Reads all files. With `may_have_writers`, it fails while a process has one open for writing. Blocks.
+fn read_whole(roots: &Roots, scope: IgnoreScope, may_have_writers: bool) -> Result<(Scan, Tree), Failed> {
+    let (scan, tree) = listed(roots, scope, GitLock::Respected)?;
+    if may_have_writers && let Some(file) = open_for_writing(&scan.real_files().collect()) {
+        return Err((scan.watch(), ScanFailure::Moving(being_written(&file))));
+    }
+    Ok((scan, tree))
+}
+
 /// Follows one set of roots.
 pub struct Follower {
     roots: Roots,
+    scope: IgnoreScope,
     hints: Hints,
     tracker: Tracker,
     start: Instant,
@@ -71,6 +71,8 @@ pub struct Follower {
     moving_since: Option<Instant>,
     /// Whether the present look has found a directory that was not watched. It outlives a cancelled look.
     has_new_directory: bool,
+    /// Whether files may have been written before their directory was watched. The processes then say which are open.
+    may_have_writers: bool,
     timing: WatchTiming,
     /// The read in progress and its deadline, which outlives a cancelled wait. A read that hangs is never started twice.
     pending_read: Option<(JoinHandle<ReadExtent>, Instant)>,
@@ -90,6 +92,8 @@ impl Follower {
     pub fn new(roots: Roots, timing: WatchTiming, known: Option<Digest>) -> Self {
         Self {
             roots,
+            scope: IgnoreScope::Root,
+            may_have_writers: true,
             pending_read: None,
             reads_only_edits: false,
             kept: None,
@@ -116,6 +120,11 @@ impl Follower {
         Self { reads_only_edits, ..self }
     }
 
+    /// Chooses which ignore files hold.
+    pub(crate) fn with_scope(self, scope: IgnoreScope) -> Self {
+        Self { scope, ..self }
+    }
+
     fn begun(mut self) -> Self {
         self.step(TrackerEvent::Clock);
         self
@@ -126,7 +135,7 @@ impl Follower {
         self.tracker.counters()
     }
 
-    /// Whether the last read has found the files changing, or locked by git.
+    /// Whether the last read has found the files changing, open for writing, or in the hands of git.
     #[doc(hidden)]
     pub fn is_unsettled(&self) -> bool {
         self.moving_since.is_some()
@@ -184,8 +193,10 @@ impl Follower {
                 break;
             }
             self.has_new_directory |= was_armed;
+            self.may_have_writers = true;
             seen = self.read().await?;
         }
+        self.may_have_writers = (self.may_have_writers && seen.is_err()) || !self.hints.is_armed();
         let has_new_directory = std::mem::take(&mut self.has_new_directory);
         match seen {
             // Writes into a new directory raised no notifications, so the quiet time before this read proves nothing.
@@ -243,21 +254,34 @@ impl Follower {
             self.pending_read = None;
             let kept = match done.ok()? {
                 ReadExtent::Whole(Ok((scan, tree))) if self.reads_only_edits => KeptTree::new(scan, tree),
-                ReadExtent::Whole(read) => return Some(read.map(|(scan, tree)| (scan.watch(), tree))),
+                ReadExtent::Whole(Ok((scan, tree))) => {
+                    return Some(self.check_closed(&scan).map(|()| (scan.watch(), tree)));
+                }
+                ReadExtent::Whole(Err(failed)) => return Some(Err(failed)),
                 ReadExtent::Edits(kept) if self.hints.is_quiet() => kept,
                 // Other files have changed meanwhile.
                 ReadExtent::Edits(_) => continue,
             };
-            return Some(self.kept.insert(kept).scanned());
+            return Some(self.check_closed(kept.scan()).and_then(|()| self.kept.insert(kept).scanned()));
+        }
+    }
+
+    /// Fails while the kernel has reported a write to one of the files, and not its close.
+    fn check_closed(&self, scan: &Scan) -> Result<(), Failed> {
+        match self.hints.open_among(scan.real_files()) {
+            Some(file) => Err((scan.watch(), ScanFailure::Moving(being_written(file)))),
+            None => Ok(()),
         }
     }
 
     fn begin_read(&mut self) -> JoinHandle<ReadExtent> {
         let edits = self.kept.take().filter(|kept| kept.age() < self.timing.poll).zip(self.hints.take_reported());
-        let Roots { paths, top } = self.roots.clone();
+        let roots = self.roots.clone();
+        let scope = self.scope;
+        let may_have_writers = self.may_have_writers;
         spawn_blocking(move || match edits.and_then(|(kept, reported)| kept.edited(&reported)) {
             Some(kept) => ReadExtent::Edits(kept),
-            None => ReadExtent::Whole(listed(&paths, top.as_deref(), GitLock::Respected)),
+            None => ReadExtent::Whole(read_whole(&roots, scope, may_have_writers)),
         })
     }
 

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use notify::event::{AccessKind, AccessMode};
+use notify::event::{AccessKind, AccessMode, ModifyKind};
 use notify::{EventKind, RecommendedWatcher, RecursiveMode, Watcher as _};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -26,6 +26,8 @@ pub struct Hints {
     wake: Arc<Notify>,
     /// The paths that have changed since they were last taken; `None` if there may be others.
     reported: Arc<Mutex<Option<BTreeSet<OsString>>>>,
+    /// The files that were written, and not closed since.
+    open: Arc<Mutex<BTreeSet<PathBuf>>>,
 }
 
 impl Hints {
@@ -33,10 +35,13 @@ impl Hints {
     pub fn new() -> Self {
         let wake = Arc::new(Notify::new());
         let reported = Arc::new(Mutex::new(None::<BTreeSet<OsString>>));
+        let open = Arc::new(Mutex::new(BTreeSet::new()));
+        let tracked = Arc::clone(&open);
         let (sender, noted) = (Arc::clone(&wake), Arc::clone(&reported));
         let watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| match event {
             Ok(event) if is_harmless(&event) => {}
             Ok(event) => {
+                track_writes(&mut tracked.lock(), &event);
                 let mut noted = noted.lock();
                 noted.take_if(|paths| event.need_rescan() || event.paths.is_empty() || paths.len() >= REPORTED_MAX);
                 if let Some(paths) = noted.as_mut() {
@@ -47,7 +52,7 @@ impl Hints {
             Err(_) => *noted.lock() = None,
         });
         let watcher = watcher.inspect_err(|error| tracing::warn!(%error, "no notifications: directories are polled"));
-        Self { watcher: watcher.ok(), watched: BTreeMap::new(), wake, reported }
+        Self { watcher: watcher.ok(), watched: BTreeMap::new(), wake, reported, open }
     }
 
     /// Waits for a hint; one from before this call counts.
@@ -63,6 +68,12 @@ impl Hints {
     /// Whether nothing was reported since then.
     pub fn is_quiet(&self) -> bool {
         self.reported.lock().as_ref().is_some_and(BTreeSet::is_empty)
+    }
+
+    /// One of these real paths that a program has written, and has not closed yet.
+    pub fn open_among<'a>(&self, mut files: impl Iterator<Item = &'a Path>) -> Option<&'a Path> {
+        let open = self.open.lock();
+        if open.is_empty() { None } else { files.find(|file| open.contains(*file)) }
     }
 
     /// Whether any directory is watched.
@@ -81,6 +92,7 @@ impl Hints {
             let _gone = watcher.unwatch(dir);
         }
         self.watched.retain(|dir, mark| wanted.get(dir) == Some(mark));
+        self.open.lock().retain(|file| file.parent().is_some_and(|dir| self.watched.contains_key(dir)));
         let mut has_new = false;
         for (dir, mark) in wanted {
             if self.watched.contains_key(&dir) {
@@ -97,6 +109,18 @@ impl Hints {
             }
         }
         has_new
+    }
+}
+
+/// Only inotify reports the close of a file.
+fn track_writes(open: &mut BTreeSet<PathBuf>, event: &notify::Event) {
+    match event.kind {
+        _ if event.need_rescan() => open.clear(),
+        EventKind::Modify(ModifyKind::Data(_)) if cfg!(target_os = "linux") => open.extend(event.paths.iter().cloned()),
+        EventKind::Access(AccessKind::Close(AccessMode::Write))
+        | EventKind::Modify(ModifyKind::Name(_))
+        | EventKind::Remove(_) => open.retain(|file| !event.paths.contains(file)),
+        _ => {}
     }
 }
 

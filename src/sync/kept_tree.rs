@@ -5,7 +5,8 @@ use std::ffi::OsString;
 use std::time::{Duration, Instant};
 
 use super::scan::{FileStamp, Scan};
-use super::tree::{BYTES_MAX, Scanned, Tree, content, digest, git_at_work};
+use super::tree::{BYTES_MAX, Scanned, Tree, content, digest};
+use super::unfinished::git_at_work;
 
 /// A tree with the list of its files.
 pub struct KeptTree {
@@ -18,6 +19,11 @@ impl KeptTree {
     /// Keeps a tree that has just been read whole.
     pub fn new(scan: Scan, tree: Tree) -> Self {
         Self { scan, tree, listed_at: Instant::now() }
+    }
+
+    /// The list of its files.
+    pub fn scan(&self) -> &Scan {
+        &self.scan
     }
 
     /// The time since all files were read.

@@ -1,5 +1,5 @@
 //! Watched directories and git checkouts: when to read them, how to read them whole, and what they then declare.
-//! [`SetLoader`] loads a set, and `round` applies it to a `target`.
+//! `site` says what a set consists of, [`SetLoader`] loads it, and the loop in `round` applies it to a `target`.
 //!
 //! [`Tracker`] makes the decisions and has no effects, `tree` reads a consistent snapshot of a tree, `hints` receives
 //! the kernel's notifications, and [`Follower`] connects the three. A set that is invalid, half written, empty or
@@ -7,31 +7,33 @@
 
 pub mod child_protocol;
 mod client_target;
+pub mod controller;
 mod follower;
 pub mod git;
 mod hints;
-mod ignored;
 mod kept_tree;
 mod loader;
 mod program;
+pub mod push_hook;
 mod references;
 pub mod refusal;
-mod resolve;
 pub mod round;
 mod scan;
 mod secret;
 mod set;
+pub mod site;
 mod sops;
 pub mod target;
 mod target_error;
 mod tracker;
 mod tree;
+mod unfinished;
 
-pub use follower::{Follower, FollowerEvent, Roots};
-pub use loader::{DeclaredSet, SetLoader, Unfit};
+pub use follower::{Follower, FollowerEvent};
+pub use loader::{DeclaredSet, ParserFailure, SetLoader, SetRules, Unfit};
 pub use program::RunAs;
 pub use references::{reference_notes, withhold_references};
-pub use scan::ScanFailure;
+pub use scan::{IgnoreScope, Roots, ScanFailure};
 pub use secret::{Exec, Resolver, SecretFiles, SecretNames, resolve as resolve_secrets};
 pub use secret::{fetch as fetch_secret, has_trailing_space, resolve_with as resolve_secrets_with};
 pub use seedbed_manifest::included::FileStamps;
@@ -41,6 +43,7 @@ pub use sops::SopsKeys;
 pub use target_error::{Outage, RefusalKind, TargetError, TargetErrorKind};
 pub use tracker::{Elapsed, Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
 pub use tree::{Digest, GitLock, RawSource, ReadOutcome, Tree, TreeRead};
+pub use unfinished::{GitOperation, open_git_operation};
 
 #[cfg(test)]
 mod tests;

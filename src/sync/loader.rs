@@ -1,4 +1,4 @@
-//! The loader of sources, of `seedbed watch`, and of `plan` and `apply` with `--source`.
+//! The loader of sources, of `seedbed watch`, and of the commands with `--site` or `--source`.
 //!
 //! It decides which files a set has, what they may name, and what the digest of the set is. Its callers choose only where the
 //! text is parsed.
@@ -6,13 +6,16 @@
 use std::path::{Path, PathBuf};
 
 use super::child_protocol::LoadedSet;
-use super::follower::{READ_TIMEOUT, Roots};
-use super::scan::ScanFailure;
+use super::follower::{Follower, READ_TIMEOUT};
+use super::scan::{IgnoreScope, Roots, Scan, ScanFailure};
 use super::set::Recipe;
+use super::tracker::WatchTiming;
 use super::tree::{Digest, GitLock, Tree};
-use seedbed_kinds::source::SourceSpec;
+use super::unfinished::{being_written, open_for_writing};
+use seedbed_kinds::source::{SourceSpec, SourceState};
 use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_manifest::included::{FileStamps, IncludeScope, IncludedFiles};
+use seedbed_manifest::left_out_files::near_misses;
 use seedbed_model::{Desired, Finding};
 
 /// Loads the sets at one place.
@@ -20,14 +23,54 @@ use seedbed_model::{Desired, Finding};
 pub struct SetLoader {
     /// The manifests.
     pub roots: Roots,
+    /// Which ignore files hold for them.
+    pub ignore_scope: IgnoreScope,
     /// The layers and variables.
     pub recipe: Recipe,
-    /// Whether the objects that a set does not declare are deleted.
-    pub prunes: bool,
+    /// How the set is applied.
+    pub rules: SetRules,
     /// Whether a set needs every directory even without pruning.
     pub is_strict: bool,
     /// Whether the top of the roots is a fetched commit, whose files cannot be caught while they are written.
     pub is_commit: bool,
+}
+
+/// How a set is applied.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SetRules {
+    /// Whether keys stay that an earlier set declared and this one does not.
+    pub merge: bool,
+    /// How many objects that the set does not declare may be deleted; `None` when it does not prune.
+    pub deletes_max: Option<usize>,
+}
+
+impl SetRules {
+    /// The rules in the fields of a source.
+    pub fn of_source(spec: &SourceSpec) -> Self {
+        Self { merge: spec.merge, deletes_max: spec.deletes_max() }
+    }
+
+    /// Whether the objects that a set does not declare are deleted.
+    pub fn prunes(self) -> bool {
+        self.deletes_max.is_some()
+    }
+}
+
+/// Why a parser did not finish.
+pub struct ParserFailure {
+    /// The reason.
+    pub message: String,
+    /// The same, at the file that was being parsed.
+    pub finding: Finding,
+    /// Whether another attempt may succeed. A failure that the text has caused comes again.
+    pub is_passing: bool,
+}
+
+impl ParserFailure {
+    /// The state of a source after it.
+    pub(crate) fn state(&self) -> SourceState {
+        if self.is_passing { SourceState::Reconciling } else { SourceState::Stalled }
+    }
 }
 
 /// A valid set with the files that it names. Its secrets are still references.
@@ -41,18 +84,20 @@ pub struct DeclaredSet {
 }
 
 /// Why a set must not be applied.
-pub enum Unfit<E> {
+pub enum Unfit {
     /// A file seems to be half written, and its objects would be pruned.
     HalfWritten(String),
+    /// A file that the set names is open for writing.
+    BeingWritten(String),
     /// A directory was not read, and the round needs all of them.
     Incomplete(String),
     /// The parser did not finish.
-    Unread(E),
+    Unread(Box<ParserFailure>),
     /// The set has so many errors.
     Invalid(usize, Vec<Finding>),
 }
 
-impl<E> Unfit<E> {
+impl Unfit {
     /// The findings, unless an error is among them.
     pub(crate) fn check(findings: Vec<Finding>) -> Result<Vec<Finding>, Self> {
         match findings.iter().filter(|it| it.is_error()).count() {
@@ -73,7 +118,8 @@ impl SetLoader {
             recipe: Recipe { overlays: paths.len() - 1, variables: spec.variables.clone() },
             // An empty path, and the parent of a bare name, must mean the working directory.
             roots: Roots { paths, top: Some(Path::new(".").join(top)) },
-            prunes: spec.prune,
+            ignore_scope: IgnoreScope::Root,
+            rules: SetRules::of_source(spec),
             is_strict: spec.is_strict(),
             is_commit: !spec.git.is_empty(),
         }
@@ -83,13 +129,24 @@ impl SetLoader {
         self.roots.top.as_deref().filter(|_| self.is_commit)
     }
 
-    /// Reads the manifests once. A [`Follower`](crate::Follower) of the roots reads the same ones whenever they change.
+    /// Reads the manifests once. Its [follower](Self::follower) reads the same ones whenever they change.
     pub async fn read(&self, lock: GitLock) -> Result<Tree, ScanFailure> {
         // The lock of a repository around the checkout does not concern it.
-        let scanned = self.roots.read(if self.is_commit { GitLock::Ignored } else { lock }).await;
+        let scanned = self.roots.read(self.ignore_scope, if self.is_commit { GitLock::Ignored } else { lock }).await;
         let scanned = scanned.ok_or_else(|| ScanFailure::Moving("the read was interrupted".to_owned()))?;
         let (_, tree) = scanned.map_err(|(_, why)| why)?;
         Ok(self.checkout().into_iter().fold(tree, Tree::shown_below))
+    }
+
+    /// Follows the manifests. `known` is the digest of those that are applied already.
+    pub(crate) fn follower(&self, timing: WatchTiming, known: Option<Digest>) -> Follower {
+        Follower::new(self.roots.clone(), timing, known).with_scope(self.ignore_scope)
+    }
+
+    /// The notes on files that look like manifests, and are skipped. Blocks.
+    pub fn skipped_files(&self) -> Vec<Finding> {
+        let Ok(scan) = Scan::of(&self.roots, self.ignore_scope) else { return Vec::new() };
+        self.roots.paths.iter().zip(&scan.roots).flat_map(|(path, root)| near_misses(path, &root.near_misses)).collect()
     }
 
     /// The digest of a set as far as it is known without parsing. That is all of it, unless the set names files.
@@ -102,27 +159,25 @@ impl SetLoader {
     }
 
     /// Fails if a tree lacks files that its round needs.
-    pub fn check_whole<E>(&self, tree: &Tree) -> Result<(), Unfit<E>> {
-        if let Some(why) = tree.incomplete().filter(|_| self.prunes || self.is_strict) {
+    pub fn check_whole(&self, tree: &Tree) -> Result<(), Unfit> {
+        if let Some(why) = tree.incomplete().filter(|_| self.rules.prunes() || self.is_strict) {
             return Err(Unfit::Incomplete(why));
         }
-        if let Some(why) = tree.half_written().filter(|_| self.prunes && !self.is_commit) {
+        if let Some(why) = tree.half_written().filter(|_| self.rules.prunes() && !self.is_commit) {
             return Err(Unfit::HalfWritten(why));
         }
         Ok(())
     }
 
-    /// Parses a tree with `parse`, and reads the files that it names. `stamps` gets these, even if they are missing.
-    pub async fn load<E, F: Future<Output = Result<LoadedSet, E>>>(
+    /// Reads the files that a parsed set names. `digest` is [that of its tree](Self::digest_of). `stamps` gets these files, even
+    /// if they are missing.
+    pub async fn complete(
         &self,
-        tree: Tree,
-        parse: impl FnOnce(Tree, Recipe) -> F,
+        set: LoadedSet,
+        digest: Digest,
         stamps: &mut FileStamps,
-    ) -> Result<DeclaredSet, Unfit<E>> {
-        self.check_whole(&tree)?;
-        let digest = self.digest_of(&tree);
-        let LoadedSet { mut desired, mut findings, errors } =
-            parse(tree, self.recipe.clone()).await.map_err(Unfit::Unread)?;
+    ) -> Result<DeclaredSet, Unfit> {
+        let LoadedSet { mut desired, mut findings, errors } = set;
         if errors > 0 {
             return Err(Unfit::Invalid(errors, findings));
         }
@@ -138,6 +193,22 @@ impl SetLoader {
         *stamps = named;
         findings.extend(found);
         Unfit::check(findings).map(|findings| DeclaredSet { desired, findings, digest: digest.with(digests) })
+    }
+
+    /// Fails while a process has one of the files open for writing that the set has named.
+    pub(crate) async fn check_closed(&self, named: &FileStamps) -> Result<(), Unfit> {
+        let paths = named.clone().into_paths();
+        if self.is_commit || paths.is_empty() {
+            return Ok(());
+        }
+        let search = tokio::task::spawn_blocking(move || {
+            let real: Vec<PathBuf> = paths.iter().filter_map(|path| path.canonicalize().ok()).collect();
+            open_for_writing(&real.iter().map(PathBuf::as_path).collect())
+        });
+        match tokio::time::timeout(READ_TIMEOUT, search).await {
+            Ok(Ok(Some(file))) => Err(Unfit::BeingWritten(being_written(&file))),
+            _ => Ok(()),
+        }
     }
 
     fn scope(&self) -> IncludeScope {

@@ -3,31 +3,39 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io::{self, Read as _};
+use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use super::ignored::Ignored;
-use super::resolve::{Resolved, resolve};
-use seedbed_manifest::linked_dir::unread_link;
-use seedbed_manifest::stray;
+use seedbed_manifest::walk::resolve::{Resolved, resolve};
+use seedbed_manifest::walk::{FaultSubject, FileChoice, IGNORE_FILE, IgnoreFile, WalkRequest, walk};
 
-/// Limit for the manifests of a tree. A larger tree was named by mistake.
-const FILES_MAX: usize = 100_000;
-/// Limit for nested directories. It ends the walk where a directory is mounted into itself.
-const DEPTH_MAX: usize = 64;
+/// The paths that are read as one set.
+#[derive(Clone, Debug)]
+pub struct Roots {
+    /// Directories or files.
+    pub paths: Vec<PathBuf>,
+    /// No file outside of this directory is read, not even through links. Without it, the limit is each path that is a
+    /// directory.
+    pub top: Option<PathBuf>,
+}
 
-/// The file that marks a directory of a checkout as incomplete. It holds the reason.
-pub const UNREAD_MARK: &str = ".seedbed-unread";
-/// The longest reason that is shown.
-const REASON_BYTES_MAX: u64 = 200;
+/// Which ignore files hold for a root.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum IgnoreScope {
+    /// Those in it.
+    #[default]
+    Root,
+    /// Also those from [`Roots::top`] down to it, as for the layers of a site.
+    Top,
+}
 
 /// Why no tree could be read.
 #[derive(Debug)]
 pub enum ScanFailure {
     /// It moves. Why, in words.
     Moving(String),
-    /// The lock of git is older than any wait for it. Why, in words.
+    /// It has been unfinished for longer than any wait: git has stopped in an operation, or has left its lock. Why, in words.
     Locked(String),
     /// A root is missing, or has no manifest. Why, in words.
     Absent(String),
@@ -63,12 +71,12 @@ pub struct Root {
     pub files: BTreeMap<PathBuf, FileStamp>,
     /// The submodules and linked directories by their path below the root, each with why it is not read.
     pub unread: BTreeMap<PathBuf, String>,
+    /// The files that only their ending keeps from being read, by their path below the root.
+    pub near_misses: BTreeSet<PathBuf>,
     /// The `.seedbedignore` files.
-    ignore_files: BTreeMap<PathBuf, FileStamp>,
-    /// The directories below the root, itself included.
+    ignore_files: Vec<FileStamp>,
+    /// The directories below the root, itself included, and those that hold links or the files behind them.
     dirs: BTreeSet<PathBuf>,
-    /// The directories that hold links to files, or the files behind them.
-    link_dirs: BTreeSet<PathBuf>,
 }
 
 /// Identity, size and times of a file. They change with every write.
@@ -84,14 +92,13 @@ pub struct FileStamp {
 }
 
 impl Scan {
-    /// Lists these roots. A file outside of `top` is never listed, not even through links. Without `top`, the limit is
-    /// each root that is a directory.
-    pub fn of(roots: &[PathBuf], top: Option<&Path>) -> Result<Self, Failed> {
-        let mut scan = Self { roots: Vec::with_capacity(roots.len()) };
+    /// Lists these roots.
+    pub fn of(roots: &Roots, scope: IgnoreScope) -> Result<Self, Failed> {
+        let mut scan = Self { roots: Vec::with_capacity(roots.paths.len()) };
         let mut watch = BTreeSet::new();
         let mut failed = None;
-        for path in roots {
-            match Root::of(path, top) {
+        for path in &roots.paths {
+            match Root::of(path, roots.top.as_deref(), scope) {
                 Ok(root) => scan.roots.push(root),
                 Err((dirs, why)) => {
                     watch.extend(dirs);
@@ -106,15 +113,21 @@ impl Scan {
         }
     }
 
+    /// The real paths of the manifests and the ignore files.
+    pub fn real_files(&self) -> impl Iterator<Item = &Path> {
+        let stamps = self.roots.iter().flat_map(|root| root.files.values().chain(&root.ignore_files));
+        stamps.map(|stamp| stamp.real.as_path())
+    }
+
     /// The real directories to watch.
     pub fn watch(&self) -> BTreeSet<PathBuf> {
-        let of = |root: &Root| [root.way.link_dirs.clone(), root.dirs.clone(), root.link_dirs.clone()];
+        let of = |root: &Root| [root.way.link_dirs.clone(), root.dirs.clone()];
         self.roots.iter().flat_map(of).flatten().collect()
     }
 }
 
 impl Root {
-    fn of(path: &Path, top: Option<&Path>) -> Result<Self, Failed> {
+    fn of(path: &Path, top: Option<&Path>, scope: IgnoreScope) -> Result<Self, Failed> {
         let way = follow(path)?;
         let bound = match top {
             Some(top) => bound(top)?,
@@ -127,9 +140,9 @@ impl Root {
             bound,
             files: BTreeMap::new(),
             unread: BTreeMap::new(),
-            ignore_files: BTreeMap::new(),
+            near_misses: BTreeSet::new(),
+            ignore_files: Vec::new(),
             dirs: BTreeSet::new(),
-            link_dirs: BTreeSet::new(),
         };
         if leads_out {
             let why =
@@ -137,8 +150,11 @@ impl Root {
             return Err((Scan { roots: vec![root] }.watch(), ScanFailure::Nothing(why)));
         }
         let real = root.way.real.clone();
-        let nothing = Ignored::default();
-        let listed = if real.is_dir() { root.list(&real, Path::new(""), 0, &nothing) } else { root.only(&real) };
+        let below_top = match (scope, top) {
+            (IgnoreScope::Top, Some(top)) => below(path, top),
+            _ => None,
+        };
+        let listed = if real.is_dir() { root.list(&real, below_top.as_deref()) } else { root.only(&real) };
         match listed {
             Ok(()) => Ok(root),
             Err(ScanError { at, cause }) => {
@@ -160,78 +176,58 @@ impl Root {
         Ok(())
     }
 
-    fn list(&mut self, dir: &Path, below: &Path, depth: usize, above: &Ignored) -> Result<(), ScanError> {
-        self.dirs.insert(dir.to_owned());
-        let (ignored, file) = above.within(dir, &self.bound).map_err(|cause| ScanError::new(dir, cause))?;
-        if let Some(file) = file {
-            let mark = FileStamp::of(&file).map_err(|cause| ScanError::new(&file, cause))?;
-            self.ignore_files.insert(file, mark);
+    /// `below_top` is the path of the directory below the top, if the ignore files above it hold for it.
+    fn list(&mut self, real: &Path, below_top: Option<&Path>) -> Result<(), ScanError> {
+        let written = below_top.map_or_else(|| real.to_owned(), |below| self.bound.join(below));
+        let outer = match below_top {
+            Some(below) => self.outer_ignore_files(below)?,
+            None => Vec::new(),
+        };
+        let found = walk(WalkRequest { real, written: &written, bound: &self.bound, outer, choice: FileChoice::Usual });
+        self.dirs.extend(found.dirs);
+        if let Some(fault) = found.faults.into_iter().next() {
+            let at: PathBuf = real.iter().chain(&fault.below).collect();
+            return Err(match (fault.subject, at.parent()) {
+                (FaultSubject::IgnoreFile, Some(dir)) => ScanError::of_ignore_file(dir, &fault.cause),
+                _ => ScanError { at, cause: fault.cause },
+            });
         }
-        let entries = fs::read_dir(dir).map_err(|cause| ScanError::new(dir, cause))?;
-        for entry in entries {
-            let entry = entry.map_err(|cause| ScanError::new(dir, cause))?;
-            let (name, path) = (entry.file_name(), entry.path());
-            let shown = name.to_string_lossy();
-            if shown == UNREAD_MARK && entry.file_type().is_ok_and(|kind| kind.is_file()) {
-                self.unread.insert(below.to_owned(), reason_in(&path));
-            }
-            if is_temporary(&shown) {
-                continue;
-            }
-            let kind = entry.file_type().map_err(|cause| ScanError::new(&path, cause))?;
-            if ignored.has(&path, kind.is_dir()) {
-                continue;
-            }
-            let is_manifest = shown.ends_with(".yaml") || shown.ends_with(".yml");
-            if kind.is_dir() {
-                if depth >= DEPTH_MAX {
-                    return Err(ScanError::new(
-                        &path,
-                        io::Error::other(format!("directories are nested more than {DEPTH_MAX} deep")),
-                    ));
+        self.unread = found.unread;
+        self.near_misses = found.near_misses;
+        for file in found.ignore_files {
+            self.ignore_files.push(FileStamp::of(&file).map_err(|cause| ScanError::new(&file, cause))?);
+        }
+        for (below, file) in found.files {
+            self.files.insert(below, FileStamp::of(&file).map_err(|cause| ScanError::new(&file, cause))?);
+        }
+        Ok(())
+    }
+
+    /// The ignore files from the top down to the parent of the directory `below` it.
+    fn outer_ignore_files(&mut self, below: &Path) -> Result<Vec<IgnoreFile>, ScanError> {
+        let mut files = Vec::new();
+        let mut dir = self.bound.clone();
+        for step in below {
+            self.dirs.extend(fs::canonicalize(&dir));
+            let failed = |cause: io::Error| ScanError::of_ignore_file(&dir, &cause);
+            if let Some(file) = IgnoreFile::read(&dir, &dir, &self.bound).map_err(failed)? {
+                if let Some(cause) = file.stray.clone().map(io::Error::other).or_else(|| file.pattern_error()) {
+                    return Err(failed(cause));
                 }
-                self.list(&path, &below.join(&name), depth + 1, &ignored)?;
-            } else if let Some(why) = kind.is_symlink().then(|| unread_link(&path, &self.way.real)).flatten() {
-                self.unread.insert(below.join(&name), why);
-            } else if is_manifest && kind.is_symlink() {
-                self.link(&path, below.join(&name))?;
-            } else if is_manifest && kind.is_file() {
-                let mark = FileStamp::of(&path).map_err(|cause| ScanError::new(&path, cause))?;
-                self.files.insert(below.join(&name), mark);
+                self.ignore_files.push(FileStamp::of(&file.real).map_err(failed)?);
+                files.push(file);
             }
-            if self.files.len() > FILES_MAX {
-                return Err(ScanError::new(dir, io::Error::other(format!("it holds more than {FILES_MAX} manifests"))));
-            }
+            dir.push(step);
         }
-        Ok(())
-    }
-
-    // A link to a directory is not followed, because it may lead to a loop. Mounted volumes consist of links to files.
-    fn link(&mut self, path: &Path, below: PathBuf) -> Result<(), ScanError> {
-        let way = resolve(path).map_err(|lost| ScanError { at: path.to_owned(), cause: lost.cause })?;
-        if way.real.is_dir() {
-            return Ok(());
-        }
-        if let Some(why) = stray(&self.bound, &way.real) {
-            return Err(ScanError::new(path, io::Error::other(why)));
-        }
-        let mark = FileStamp::of(&way.real).map_err(|cause| ScanError::new(path, cause))?;
-        self.link_dirs.extend(way.link_dirs);
-        self.link_dirs.extend(way.real.parent().map(Path::to_owned));
-        self.files.insert(below, mark);
-        Ok(())
+        Ok(files)
     }
 }
 
-fn reason_in(mark: &Path) -> String {
-    let read = seedbed_manifest::open_regular(mark).and_then(|file| io::read_to_string(file.take(REASON_BYTES_MAX)));
-    read.unwrap_or_else(|cause| cause.to_string())
-}
-
-/// Whether a name is one of the temporary files of editors, checkouts and volume managers.
-pub fn is_temporary(name: &str) -> bool {
-    const ENDINGS: [&str; 6] = ["~", ".swp", ".swx", ".swo", ".tmp", ".part"];
-    name.starts_with('.') || name == "4913" || name.starts_with('#') || ENDINGS.iter().any(|end| name.ends_with(end))
+/// The path below `top`, as it is written.
+fn below(path: &Path, top: &Path) -> Option<PathBuf> {
+    let path = std::path::absolute(path).ok()?;
+    let top = std::path::absolute(top).ok()?;
+    path.strip_prefix(top).ok().map(Path::to_owned)
 }
 
 struct ScanError {
@@ -242,6 +238,10 @@ struct ScanError {
 impl ScanError {
     fn new(at: &Path, cause: io::Error) -> Self {
         Self { at: at.to_owned(), cause }
+    }
+
+    fn of_ignore_file(dir: &Path, cause: &io::Error) -> Self {
+        Self::new(dir, io::Error::new(cause.kind(), format!("{IGNORE_FILE}: {cause}")))
     }
 }
 

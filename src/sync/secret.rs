@@ -11,13 +11,13 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::program::Program;
-use super::resolve::resolve as follow;
 use super::sops::{Decryptor, SopsKeys};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::{SourceKind, access};
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{self as kinds, directives, secrets, server};
 use seedbed_manifest::included::EncryptedValue;
+use seedbed_manifest::walk::resolve::resolve as follow;
 use seedbed_manifest::{SecretReference, open_regular, open_regular_below, read_at_most};
 use seedbed_model::{Code, Config, Declared, Desired, Finding, Key, ciphertext, dotenv};
 

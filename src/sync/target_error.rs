@@ -89,6 +89,11 @@ impl TargetError {
         Self { findings, ..self }
     }
 
+    /// Whether the state has changed since the plan was made.
+    pub fn is_stale(&self) -> bool {
+        self.kind == Stale
+    }
+
     /// Whether a round gives its set up, or tries it again.
     pub fn verdict(&self) -> Verdict {
         match self.kind {

@@ -7,9 +7,12 @@ use std::time::{Duration, Instant};
 
 use tokio::time::timeout;
 
-use super::scan::is_temporary;
 use super::tree::{GitLock, TreeRead};
-use super::{Follower, FollowerEvent, ReadOutcome, Recipe, Roots, SetLoader, Tree, Unfit, Verdict, WatchTiming, load};
+use super::{
+    Follower, FollowerEvent, IgnoreScope, ReadOutcome, Recipe, Roots, SetLoader, Tree, Unfit, Verdict, WatchTiming,
+    load,
+};
+use seedbed_manifest::walk::is_temporary;
 
 /// Time limit for a result that must come.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -26,7 +29,11 @@ fn roots(paths: &[PathBuf]) -> Roots {
 }
 
 fn scan(roots: &[PathBuf], top: Option<&Path>) -> TreeRead {
-    TreeRead::of(super::tree::scan(roots, top, GitLock::Respected))
+    TreeRead::of(super::tree::scan(
+        &Roots { paths: roots.to_vec(), top: top.map(Path::to_owned) },
+        IgnoreScope::Root,
+        GitLock::Respected,
+    ))
 }
 
 struct Fixture {
@@ -464,8 +471,8 @@ fn a_file_system_that_hangs_ends_each_read_with_the_limit() {
         let why = loader.read(GitLock::Respected).await.expect_err("a limit").to_string();
         assert_eq!(why, "its file system did not answer within 60 s");
         assert!(matches!(fixture.follow("site").next().await, FollowerEvent::Nothing(same) if same == why));
-        let parse = async |tree, recipe| Ok::<_, ()>(load(tree, &recipe).into());
-        let set = loader.load(tree, parse, &mut Default::default()).await;
+        let digest = tree.digest.clone();
+        let set = loader.complete(load(tree, &loader.recipe).into(), digest, &mut Default::default()).await;
         assert!(matches!(set, Err(Unfit::Incomplete(why)) if why.ends_with("were not read within 60 s")));
     });
 }

@@ -7,25 +7,21 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use sha2::{Digest as _, Sha256};
 
-use super::scan::{Failed, FileStamp, Root, Scan, ScanFailure, UNREAD_MARK};
+use super::scan::{Failed, FileStamp, IgnoreScope, Root, Roots, Scan, ScanFailure};
+use super::unfinished::git_at_work;
 use seedbed_manifest::linked_dir::unread_directory;
-use seedbed_manifest::{open_regular, open_regular_below, read_at_most};
+use seedbed_manifest::walk::UNREAD_MARK;
+use seedbed_manifest::{open_regular_below, read_at_most};
 use seedbed_model::{Finding, is_sha256_hex};
 
 /// Limit for all files of a set together.
 pub(crate) const BYTES_MAX: u64 = 64 << 20;
-/// Limit for a `.git` file, which is one line with the name of a directory.
-const GIT_FILE_BYTES_MAX: u64 = 4096;
 
-/// How long files may keep changing, and git may hold its lock, before that is an error.
-pub const UNSETTLED_MAX: Duration = Duration::from_secs(60);
-
-/// What a read does while git holds its lock.
+/// What a read does while git holds its lock, or is in the middle of an operation.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum GitLock {
     /// It fails.
@@ -176,20 +172,22 @@ impl TreeRead {
     }
 }
 
-/// Reads all manifests below these roots (directories or files) as one snapshot. A file outside of `top` is never read,
-/// not even through links. Without `top`, the limit is each root that is a directory. Blocks.
-pub fn scan(roots: &[PathBuf], top: Option<&Path>, lock: GitLock) -> Scanned {
-    listed(roots, top, lock).map(|(scan, tree)| (scan.watch(), tree))
+/// Reads all manifests below these roots as one snapshot. Blocks.
+pub fn scan(roots: &Roots, scope: IgnoreScope, lock: GitLock) -> Scanned {
+    listed(roots, scope, lock).map(|(scan, tree)| (scan.watch(), tree))
 }
 
 /// The same with the list of the files.
-pub(crate) fn listed(roots: &[PathBuf], top: Option<&Path>, lock: GitLock) -> Result<(Scan, Tree), Failed> {
-    let before = Scan::of(roots, top)?;
+pub(crate) fn listed(all: &Roots, scope: IgnoreScope, lock: GitLock) -> Result<(Scan, Tree), Failed> {
+    let roots = all.paths.as_slice();
+    let unfinished = |scan: &Scan| match lock {
+        GitLock::Respected => scan.roots.iter().find_map(|root| git_at_work(&root.way.real)),
+        GitLock::Ignored => None,
+    };
+    let before = Scan::of(all, scope)?;
     let fail = |unread| (before.watch(), unread);
-    if lock == GitLock::Respected
-        && let Some(file) = before.roots.iter().find_map(|root| git_at_work(&root.way.real))
-    {
-        return Err(fail(locked_by(&file)));
+    if let Some(why) = unfinished(&before) {
+        return Err(fail(why));
     }
     if let Some(empty) = before.roots.iter().position(|root| root.files.is_empty()) {
         let why = match unread_marks(&roots[empty], &before.roots[empty]).find_map(|mark| mark.unread_directory()) {
@@ -203,8 +201,8 @@ pub(crate) fn listed(roots: &[PathBuf], top: Option<&Path>, lock: GitLock) -> Re
     }
     let tree = read(roots, &before).map_err(fail)?;
     // The second list shows what changed during the read. Later changes raise a notification.
-    match Scan::of(roots, top) {
-        Ok(after) if after == before => Ok((after, tree)),
+    match Scan::of(all, scope) {
+        Ok(after) if after == before => unfinished(&after).map_or(Ok((after, tree)), |why| Err(fail(why))),
         Ok(_) | Err(_) => Err(fail(ScanFailure::Moving("files changed while they were read".to_owned()))),
     }
 }
@@ -268,31 +266,4 @@ pub(crate) fn content(bound: &Path, mark: &FileStamp, shown: &Path, left: u64) -
 
 fn too_large() -> ScanFailure {
     ScanFailure::Nothing(format!("the manifests are larger than {} MiB together", BYTES_MAX >> 20))
-}
-
-/// A git that was killed may have left half of a checkout, so its lock is never passed over.
-fn locked_by(file: &Path) -> ScanFailure {
-    let age = file.metadata().and_then(|it| it.modified()).ok().and_then(|at| at.elapsed().ok());
-    let (file, limit) = (file.display(), UNSETTLED_MAX.as_secs());
-    match age.is_some_and(|age| age >= UNSETTLED_MAX) {
-        true => ScanFailure::Locked(format!(
-            "{file} is older than {limit} s: if no git is running, check the files with `git status`, and remove the lock"
-        )),
-        false => ScanFailure::Moving(format!("git is running: {file} exists")),
-    }
-}
-
-/// The lock file of git in the repository around `real`, if git is changing files: a checkout is many writes.
-pub(crate) fn git_at_work(real: &Path) -> Option<PathBuf> {
-    let top = real.ancestors().map(|dir| dir.join(".git")).find(|git| git.exists())?;
-    // In a linked worktree `.git` is a file that names its directory.
-    let git = match top.is_dir() {
-        true => top,
-        false => {
-            let bytes = read_at_most(open_regular(&top).ok()?, GIT_FILE_BYTES_MAX).ok()??;
-            let text = String::from_utf8(bytes).ok()?;
-            top.parent()?.join(text.strip_prefix("gitdir:")?.trim())
-        }
-    };
-    Some(git.join("index.lock")).filter(|lock| lock.exists())
 }

@@ -2,15 +2,13 @@
 
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use seedbed_api::ApiError;
 use seedbed_client::ExternalServer;
+use seedbed_client::signature::webhook_headers;
 use seedbed_kinds::webhook::EventKind;
 use seedbed_model::Timestamp;
-use seedbed_service::access::signature::hmac;
 use seedbed_service::cluster::configuration::configuration;
 use seedbed_service::events::rfc3339;
 use seedbed_service::server::ServerCore;
@@ -71,7 +69,7 @@ impl OutgoingMessage {
         let fingerprint = server.credentials.fingerprint().map_err(|error| (error.message, NextAttempt::Usual))?;
         let id = format!("{}-{}", cluster.get(..PREFIX).unwrap_or_default(), self.id);
         let text = self.text(&id, (&cluster, &fingerprint), dropped);
-        let headers = signed(&id, server.host.clock.now().0 / 1000, key, &text);
+        let headers = webhook_headers(&id, server.host.clock.now().0 / 1000, key, &text);
         let settings = configuration(&server.replica, &server.replica.node().name);
         let settings = settings.map_err(|error| (error.message, NextAttempt::Usual))?;
         to.attempt(&settings, &headers, &text, LIMIT).await.map_err(|(error, wait)| match error {
@@ -110,16 +108,6 @@ pub enum NextAttempt {
     Never,
 }
 
-fn signed(id: &str, seconds: i64, key: &[u8], text: &str) -> [(&'static str, String); 4] {
-    let signature = hmac(key, format!("{id}.{seconds}.{text}").as_bytes());
-    [
-        ("content-type", "application/json".to_owned()),
-        ("webhook-id", id.to_owned()),
-        ("webhook-timestamp", seconds.to_string()),
-        ("webhook-signature", format!("v1,{}", STANDARD.encode(signature))),
-    ]
-}
-
 /// A message for a test of a webhook.
 pub fn test_message(now: Timestamp, by: &str) -> WebhookMessage {
     let id = format!("test-{}", uuid::Uuid::new_v4().simple());
@@ -134,14 +122,6 @@ pub fn receiver(url: &str, authorities: &str) -> Result<ExternalServer, ApiError
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_example_of_the_specification_comes_out() {
-        let key = STANDARD.decode("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").expect("base64");
-        let text = r#"{"test": 2432232314}"#;
-        let [_, _, _, (_, signature)] = signed("msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330, &key, text);
-        assert_eq!(signature, "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
-    }
 
     #[test]
     fn the_text_has_a_version_and_tells_of_losses() {

@@ -36,7 +36,6 @@ pub mod read_source;
 pub mod rebuild;
 pub mod shutdown;
 pub mod snapshot;
-pub mod source;
 pub mod template;
 pub mod top;
 mod trust;

@@ -114,6 +114,10 @@ fn changes() -> Vec<Endpoint> {
         at("/sources/{source}/hook").post("Read a source now, for the push hook of a git server").done(),
         at("/sources/{source}/suspend").post("Suspend a source `until` a time").takes::<InlineObject>().done(),
         at("/sources/{source}/resume").post("Resume a source").done(),
+        at("/sources/{source}/controller")
+            .post("Take or keep the lease of a controller, and report its status")
+            .takes::<InlineObject>()
+            .returns::<InlineObject>(),
         at("/webhooks/{webhook}/test").post("Send a test message").done(),
     ]
 }

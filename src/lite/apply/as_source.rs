@@ -1,20 +1,21 @@
 //! Gives the [`SetLoader`] what a command line names, so that a command reads the same set as its source.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 
 use super::invocation::How;
 use crate::session::{Session, failure};
-use seedbed_kinds::Resource as _;
+use crate::site::server;
 use seedbed_kinds::secrets::WITHHELD;
-use seedbed_kinds::source::{SourceKind, SourceSpec};
+use seedbed_kinds::source::SourceSpec;
 use seedbed_manifest::included::check_encrypted;
 use seedbed_manifest::{self as manifest, IGNORE_FILE, Loaded, Source, Variables};
 use seedbed_model::{Code, Finding, Severity};
 use seedbed_sync::child_protocol::LoadedSet;
 use seedbed_sync::git::leave_out_submodules;
-use seedbed_sync::{FileStamps, GitLock, RawSource, Recipe, Roots, ScanFailure, SetLoader, Tree, Unfit, load};
+use seedbed_sync::{
+    FileStamps, GitLock, IgnoreScope, RawSource, Recipe, Roots, ScanFailure, SetLoader, SetRules, Tree, Unfit, load,
+};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::{Input, count, nothing};
@@ -31,12 +32,32 @@ pub struct NamedSet {
 
 /// The settings of `--source`. On LXD and Incus a source is only the name of an owner.
 pub async fn stored_source(how: &How, session: &Session) -> Result<Option<SourceSpec>, Failure> {
-    let Some(key) = how.source.as_deref().filter(|_| session.lxd().is_none()).map(SourceKind::key) else {
-        return Ok(None);
-    };
-    let objects = session.client.objects(std::slice::from_ref(&key)).await.map_err(failure)?.objects;
-    let spec = objects.iter().find(|it| it.key == key).map(|it| it.spec.read()).transpose();
-    spec.map_err(|cause| Failure::because(format!("read {key}"), &cause))
+    match how.source.as_deref().filter(|_| session.lxd().is_none()) {
+        Some(name) => server::stored_source(name, session).await,
+        None => Ok(None),
+    }
+}
+
+/// The warning for a command whose files are not those that the controller of its source on an LXD or Incus follows.
+async fn unlike_controller(named: &NamedSet, how: &How, session: &Session) -> Result<Option<Finding>, Failure> {
+    let Some((lxd, name)) = session.lxd().zip(how.source.as_deref()) else { return Ok(None) };
+    let records = lxd.controllers().await.map_err(failure)?;
+    let Some(controller) = records.find(name).await.map_err(failure)? else { return Ok(None) };
+    if controller.spec.follows_site() {
+        return Ok(Some(unlike_site(name)));
+    }
+    let overlays = controller.spec.layers.get(1..).unwrap_or_default();
+    Ok((overlays.len() > named.layers.overlays.len()).then(|| {
+        Code::UnlikeSource
+            .warning(format!("the controller of {name} has overlays that this command lacks: {}", overlays.join(", ")))
+            .helping("give each with --overlay, or declare the site once in .seedbed.yaml")
+    }))
+}
+
+fn unlike_site(name: &str) -> Finding {
+    Code::UnlikeSource
+        .warning(format!("the source {name} follows a site, whose layers and variables this command does not read"))
+        .helping(format!("use --site {name} in place of PATH and --source"))
 }
 
 impl NamedSet {
@@ -65,7 +86,7 @@ impl NamedSet {
     pub fn loader(&self, variables: Option<Variables>, checkout: Option<&Path>) -> SetLoader {
         let paths: Vec<PathBuf> = self.all_paths().map(|path| checkout.unwrap_or(Path::new("")).join(path)).collect();
         let of_source = |spec| Some(SetLoader::of_source(spec, &top_of(spec, &paths, self.paths.len())?));
-        let (mut roots, overlays) = match self.source.as_ref().and_then(of_source) {
+        let (mut roots, overlays) = match self.source.as_ref().filter(|spec| !spec.follows_site()).and_then(of_source) {
             Some(loader) => (loader.roots, loader.recipe.overlays),
             None => (Roots { paths, top: None }, self.layers.overlays.len()),
         };
@@ -74,7 +95,8 @@ impl NamedSet {
         SetLoader {
             roots,
             recipe: Recipe { overlays, variables },
-            prunes: false,
+            ignore_scope: IgnoreScope::Root,
+            rules: SetRules::default(),
             is_strict,
             is_commit: checkout.is_some(),
         }
@@ -83,6 +105,9 @@ impl NamedSet {
     /// What the source would read or do, and a command with this loader does not.
     fn differences(&self, loader: &SetLoader, how: &How) -> Vec<Finding> {
         let Some(spec) = &self.source else { return Vec::new() };
+        if spec.follows_site() {
+            return how.source.as_deref().map(unlike_site).into_iter().collect();
+        }
         let mut found = Vec::new();
         if loader.roots.top.is_none() && !spec.layers.is_empty() {
             let text = format!("these paths are not the layers of the source: {}", spec.layers.join(", "));
@@ -115,14 +140,15 @@ impl NamedSet {
             leave_out_submodules(&mut tree, &loader.roots.paths);
         }
         let warning = Path::new(IGNORE_FILE).is_file().then(|| self.ignored_here(&mut tree, loader)).flatten();
-        Ok((tree, warning.into_iter().collect()))
+        Ok((tree, warning.into_iter().chain(loader.skipped_files()).collect()))
     }
 
     /// Only commands know the ignore file of the working directory. It holds unless the cluster has the source.
     fn ignored_here(&self, tree: &mut Tree, loader: &SetLoader) -> Option<Finding> {
         let paths: Vec<String> = loader.roots.paths.iter().map(|it| it.to_string_lossy().into_owned()).collect();
         let read = manifest::read_paths(&paths, None);
-        let unreadable = read.findings.iter().filter_map(|it| Some(&it.place.as_ref()?.file));
+        let unreadable =
+            read.findings.iter().filter(|it| it.is_error()).filter_map(|it| Some(&it.place.as_ref()?.file));
         let listed: BTreeSet<&String> = read.sources.iter().map(|it| &it.path).chain(unreadable).collect();
         let is_listed = |file: &RawSource| listed.contains(&file.path) || file.unread_directory().is_some();
         let first = &tree.roots.iter().flatten().find(|file| !is_listed(file))?.path;
@@ -182,6 +208,7 @@ pub async fn gather(paths: &[String], layers: &LayerArgs, how: &How, session: &S
     let (variables, mut warnings) = named.variables()?;
     let loader = named.loader(variables, None);
     warnings.extend(named.differences(&loader, how));
+    warnings.extend(unlike_controller(&named, how, session).await?);
     let mut input = if named.all_paths().any(|path| is_stream(path)) {
         let variables = loader.recipe.variables.into_iter().flatten().collect();
         session.gather_manifests(
@@ -205,31 +232,63 @@ pub async fn gather(paths: &[String], layers: &LayerArgs, how: &How, session: &S
 }
 
 async fn loaded(loader: &SetLoader, tree: Tree, session: &Session) -> Result<Input, Failure> {
-    let mut input = parse(tree.clone(), &loader.recipe, session);
+    let mut input = parse_with(tree.clone(), &loader.recipe, &|input| session.adapt(input));
     // A person may prune everything.
     for finding in input.loaded.findings.iter_mut().filter(|it| it.code == Code::NoManifest) {
         *finding = Code::UnlikeSource.warning("sources and `watch` refuse manifests that declare nothing");
     }
-    let set = take_set(&mut input.loaded);
-    match loader.load(tree, async |_, _| Ok::<_, Infallible>(set), &mut FileStamps::default()).await {
-        Ok(mut set) => {
-            set.findings.extend(check_encrypted(&mut set.desired));
-            (input.loaded.desired, input.loaded.findings) = (set.desired, set.findings);
-        }
-        Err(Unfit::Invalid(_, findings)) if input.sources.is_empty() => {
-            return Err(refusal(findings.iter().map(Finding::to_string).collect::<Vec<_>>().join("; ")));
-        }
-        Err(Unfit::Invalid(_, findings)) => input.loaded.findings = findings,
-        Err(Unfit::HalfWritten(why) | Unfit::Incomplete(why)) => return Err(refusal(why)),
+    complete(loader, &tree, &mut input).await.map_err(refusal)?;
+    if input.sources.is_empty() && !input.loaded.is_usable() {
+        return Err(refusal(input.loaded.findings.iter().map(Finding::to_string).collect::<Vec<_>>().join("; ")));
     }
     Ok(input)
 }
 
-/// Parses a set in this process, by the rules of the target.
-pub fn parse(tree: Tree, recipe: &Recipe, session: &Session) -> Input {
+/// Reads the files that a parsed tree names into its input, as a loop does.
+///
+/// # Errors
+/// Why a loop would not take the set, although it has no errors.
+pub async fn complete(loader: &SetLoader, tree: &Tree, input: &mut Input) -> Result<(), String> {
+    let completed = async {
+        loader.check_whole(tree)?;
+        let Loaded { desired, findings, .. } = &input.loaded;
+        let set = LoadedSet {
+            desired: desired.clone(),
+            findings: findings.clone(),
+            errors: count(findings, Severity::Error),
+        };
+        let mut stamps = FileStamps::default();
+        let set = loader.complete(set, loader.digest_of(tree), &mut stamps).await;
+        input.reading.included = stamps.into_paths();
+        set
+    };
+    match completed.await {
+        Ok(mut set) => {
+            set.findings.extend(check_encrypted(&mut set.desired));
+            input.loaded.desired = set.desired;
+            input.loaded.findings = set.findings;
+        }
+        Err(Unfit::Invalid(_, findings)) => input.loaded.findings = findings,
+        Err(Unfit::HalfWritten(why) | Unfit::BeingWritten(why) | Unfit::Incomplete(why)) => return Err(why),
+        Err(Unfit::Unread(failure)) => return Err(failure.message),
+    }
+    Ok(())
+}
+
+/// Parses a set in this process. `adapt` applies the rules of its product.
+pub fn parse_with(tree: Tree, recipe: &Recipe, adapt: &dyn Fn(&mut Input)) -> Input {
     let layers = recipe.layers(tree.roots.iter().map(|files| texts(files)).collect());
     let mut input = Input::of_loaded(load(tree, recipe), layers, recipe.variables.clone());
-    session.adapt(&mut input);
+    // The rules of a product load the texts again, and would miss what is wrong with the files themselves.
+    let of_files = [Code::NoManifest, Code::UnreadDirectory];
+    let is_of_files = |finding: &&Finding| {
+        Code::is_any(&finding.code, &of_files)
+            || finding.place.as_ref().is_some_and(|at| input.sources.iter().all(|source| source.path != at.file))
+    };
+    let kept: Vec<Finding> = input.loaded.findings.iter().filter(is_of_files).cloned().collect();
+    adapt(&mut input);
+    let lost: Vec<Finding> = kept.into_iter().filter(|finding| !input.loaded.findings.contains(finding)).collect();
+    input.loaded.findings.splice(0..0, lost);
     input
 }
 

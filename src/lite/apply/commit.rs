@@ -158,11 +158,11 @@ pub fn report(done: &Done, session: &Session) -> Result<Exit, Failure> {
 /// # Errors
 /// An error of the daemon.
 pub async fn wait_for(goal: &Goal<'_>, session: &Session) -> Result<Exit, Failure> {
-    session
-        .target()
-        .wait(goal.keys, Revision(goal.revision.0.saturating_sub(1)), goal.limit)
-        .await
-        .map_err(crate::session::failure)?;
+    // Only a member can lag behind the revision.
+    if session.lxd().is_none() {
+        let before = Revision(goal.revision.0.saturating_sub(1));
+        session.target().wait(goal.keys, before, goal.limit).await.map_err(crate::session::failure)?;
+    }
     // Without a revision, what has converged already is not listed.
     let Followed { ended, view, .. } = follow(&Goal { revision: Revision::default(), ..*goal }, session).await?;
     let exit = exit_of(ended);

@@ -38,6 +38,27 @@ pub fn failure(message: &str, errors: &[Finding]) -> String {
     format!("### seedbed plan: failed\n\n{}", code_block(&lines.join("\n")))
 }
 
+/// The summaries of several sites: those that fit into [`BYTES_MAX`] bytes, each whole.
+pub fn joined(summaries: &[String]) -> String {
+    let mut text = String::new();
+    let mut left_out = 0;
+    for summary in summaries {
+        if text.is_empty() || text.len() + summary.len() <= BYTES_MAX - FRAME_BYTES {
+            text.push_str(summary);
+            text.push('\n');
+        } else {
+            left_out += 1;
+        }
+    }
+    if left_out > 0 {
+        text.push_str(&format!(
+            "**This is incomplete:** a summary has at most {BYTES_MAX} bytes. Sites left out: {left_out}. \
+             The output of `seedbed plan` has all of them.\n"
+        ));
+    }
+    text
+}
+
 fn code_block(text: &str) -> String {
     let (text, mut block) = (printable(text), String::new());
     let mut lines = text.lines().map(indented).peekable();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use seedbed_model::{Finding, Revision};
+use seedbed_model::{Code, Finding, Revision};
 use seedbed_plan::{Plan, TrialLosses};
 use seedbed_sync::TargetError;
 
@@ -75,7 +75,12 @@ pub async fn passed(revision: Revision, session: &Session) -> Result<(), Failure
             Some(TrialVerdict::RolledBack { cause, left }) => {
                 let outcome =
                     if left.is_empty() { "was rolled back" } else { "has failed, and was rolled back where possible" };
-                let failure = failure(TargetError::invalid(format!("the apply {outcome}: {cause}")));
+                let error = TargetError::invalid(format!("the apply {outcome}: {cause}"));
+                let mut failure = failure(error.clone());
+                // As on an LXD or Incus, a finding with this code tells a rollback from a refusal.
+                let remains = left.iter().map(|change| format!("{} was not rolled back: {}", change.key, change.why));
+                let notes = remains.chain([format!("the apply {outcome}")]).map(|text| Code::NoRollback.warning(text));
+                failure.cause = Some(Box::new(error.with_findings(notes.collect())));
                 let failure = left
                     .iter()
                     .fold(failure, |all, it| all.detail(format!("{} was not rolled back: {}", it.key, it.why)));

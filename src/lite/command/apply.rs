@@ -1,6 +1,7 @@
 //! `seedbed apply PATH…`: shows the plan, commits it as one entry, and waits until all members have applied it.
 
 use std::io::{IsTerminal, Write};
+use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
@@ -11,18 +12,26 @@ use crate::apply::remote_plan::{self, RemotePlan};
 use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
 use crate::duration;
 use crate::session::Session;
+use crate::site::{self, LocalSites, server};
 use seedbed_kinds::records::history::checked_reason;
+use seedbed_kinds::source::SourceSpec;
 use seedbed_model::Revision;
+use seedbed_sync::open_git_operation;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::Input;
 use seedbed_terminal::layers::LayerArgs;
 
 /// The arguments of `seedbed apply`.
 #[derive(Args, Debug, Default)]
 pub struct ApplyArgs {
     /// Files, directories, or `-` for standard input; together they are one desired state. Or one file of seedbed plan --out
-    #[arg(required_unless_present_any = ["revision", "plan"], value_name = "PATH")]
-    paths: Vec<String>,
+    #[arg(required_unless_present_any = ["revision", "plan", "site"], value_name = "PATH")]
+    pub(super) paths: Vec<String>,
+    /// Apply this site of .seedbed.yaml to its server; PATH is then the directory of that file, and may be left out
+    #[arg(long, value_name = "NAME", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = site::DECLARED_RULES,
+        conflicts_with_all = ["revision", "plan"])]
+    pub(super) site: Option<String>,
     /// Instead of files: roll back to the state after the apply with this revision (see seedbed history)
     #[arg(long, value_name = "REVISION", conflicts_with_all = ["paths", "merge", "target", "exclude"])]
     revision: Option<u64>,
@@ -44,7 +53,7 @@ pub struct ApplyArgs {
     #[arg(long, conflicts_with_all = ["revision", "plan", "confirm", "rollback"])]
     from_backups: bool,
     #[command(flatten)]
-    site: SiteRestoreArgs,
+    restore: SiteRestoreArgs,
     #[command(flatten)]
     commit: CommitArgs,
 }
@@ -106,7 +115,7 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     }
     apply::unmigrated::warnings(&plan).iter().for_each(|line| screen.say(line));
     let site = match &subject {
-        Subject::New(invocation) if args.from_backups => Some(SiteRestore::of(invocation, &plan, &args.site)),
+        Subject::New(invocation) if args.from_backups => Some(SiteRestore::of(invocation, &plan, &args.restore)),
         Subject::New(_) | Subject::Saved(_) => None,
     };
     if let Some(site) = &site {
@@ -140,16 +149,10 @@ impl ApplyArgs {
         let invocation = match (saved, self.revision) {
             (Some(saved), _) => saved.invocation(session).await?,
             (None, Some(revision)) => Invocation::back_to(Revision(revision)),
-            (None, None) => {
-                let input = apply::as_source::gather(&self.paths, &self.layers, &self.how, session).await?;
-                let input = input.checked(&self.paths, session.screen)?;
-                if self.how.prune {
-                    input.check_prunable()?;
-                }
-                let not_in_force = apply::not_in_force::findings(&input.loaded, session).await;
-                let plain = Invocation::new(input.loaded.desired, input.sources, &self.paths, &self.how);
-                Invocation { not_in_force, ..plain }.of(&self.part).resolved(session).await?
-            }
+            (None, None) => match &self.site {
+                Some(name) => self.of_site(name, session).await?,
+                None => self.of_paths(session).await?,
+            },
         };
         Ok(Invocation {
             confirm: self.confirm,
@@ -159,6 +162,58 @@ impl ApplyArgs {
             member_timeout: self.commit.timeout,
             ..invocation
         })
+    }
+
+    async fn of_paths(&self, session: &Session) -> Result<Invocation, Failure> {
+        let input = apply::as_source::gather(&self.paths, &self.layers, &self.how, session).await?;
+        let input = input.checked(&self.paths, session.screen)?;
+        if let Some(operation) = self.paths.iter().find_map(|path| open_git_operation(Path::new(path))) {
+            session.screen.say(&format!(
+                "warning: git is in the middle of {}, so these files may be no commit's",
+                operation.name
+            ));
+        }
+        self.of_input(input, &self.paths, &self.how, session).await
+    }
+
+    async fn of_site(&self, name: &str, session: &Session) -> Result<Invocation, Failure> {
+        let sites = LocalSites::open(&self.paths, session.screen).await?;
+        let site = sites.site(name, session.screen)?;
+        let dir = Path::new(".").join(&sites.dir);
+        if let Some(operation) = open_git_operation(&dir) {
+            return Err(Failure::new(
+                Exit::Refused,
+                format!("git is in the middle of {}, so the site is unfinished", operation.name),
+            )
+            .untouched("Nothing was sent to the cluster.")
+            .hint("finish or abort it first; to see how: git status"));
+        }
+        server::check_product(site, session)?;
+        let input = sites.input(site, &|input| session.adapt(input)).await;
+        let input = input.checked(&site::arguments(site, &self.paths), session.screen)?;
+        let invocation = self.of_input(input, &[site::title(site)], &site::how(site, &self.how), session).await?;
+        if !server::has_owner(name, session).await? {
+            let path =
+                dir.canonicalize().map_err(|cause| Failure::because("find the directory of the site", &cause))?;
+            let origin = SourceSpec { path: path.to_string_lossy().into_owned(), ..SourceSpec::default() };
+            server::add_owner(name, &origin, session).await?;
+        }
+        Ok(invocation)
+    }
+
+    async fn of_input(
+        &self,
+        input: Input,
+        title: &[String],
+        how: &How,
+        session: &Session,
+    ) -> Result<Invocation, Failure> {
+        if how.prune {
+            input.check_prunable()?;
+        }
+        let not_in_force = apply::not_in_force::findings(&input.loaded, session).await;
+        let plain = Invocation::new(input.loaded.desired, input.sources, title, how);
+        Invocation { not_in_force, ..plain }.of(&self.part).resolved(session).await
     }
 
     fn reason(&self) -> &str {

@@ -6,13 +6,15 @@ mod expect;
 use clap::Args;
 
 use crate::session::{Session, failure};
+use crate::site::{self, LocalSites, server};
 use crate::status_view::DisplayTime;
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
-use seedbed_model::Key;
+use seedbed_model::{Desired, Key};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
+use seedbed_terminal::layers::LayerArgs;
 use seedbed_terminal::screen::{Screen, Table};
 
 /// The arguments of `seedbed drift`.
@@ -20,7 +22,12 @@ use seedbed_terminal::screen::{Screen, Table};
 pub struct DriftArgs {
     /// Only the objects that these files and directories declare, and whether they still exist
     #[arg(value_name = "PATH", conflicts_with = "source")]
-    paths: Vec<String>,
+    pub(super) paths: Vec<String>,
+    /// Only the objects of this site of .seedbed.yaml, on its server; PATH is then the directory of that file
+    #[arg(long, value_name = "NAME", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = ["source", "adopt", "put_back"])]
+    pub(super) site: Option<String>,
+    #[command(flatten)]
+    layers: LayerArgs,
     /// Only the objects of this source
     #[arg(long, value_name = "NAME", conflicts_with_all = ["adopt", "put_back"])]
     source: Option<String>,
@@ -51,10 +58,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
         Some(file) => Expectations::read(file)?,
         None => Expectations::default(),
     };
-    let desired = match args.paths.as_slice() {
-        [] => None,
-        paths => Some(session.read_manifests(paths, &seedbed_terminal::layers::LayerArgs::default())?.loaded.desired),
-    };
+    let desired = declared(args, session).await?;
     let request = DriftRequest { desired, source: args.source.clone() };
     let mut report: DriftReport = session.target().drift(&request).await.map_err(failure)?;
     let messages = expectations.mark(&mut report.drift, DisplayTime::here().day());
@@ -68,6 +72,24 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
         (None, false) => Exit::NotConverged,
         (None, true) => Exit::Done,
     })
+}
+
+/// What the manifests of the command declare, if it names any.
+async fn declared(args: &DriftArgs, session: &Session) -> Result<Option<Desired>, Failure> {
+    if let Some(name) = &args.site {
+        let sites = LocalSites::open(&args.paths, session.screen).await?;
+        let site = sites.site(name, session.screen)?;
+        server::check_product(site, session)?;
+        let input = sites.input(site, &|input| session.adapt(input)).await;
+        return Ok(Some(input.checked(&site::arguments(site, &args.paths), session.screen)?.loaded.desired));
+    }
+    if !args.paths.is_empty() {
+        return Ok(Some(session.read_manifests(&args.paths, &args.layers)?.loaded.desired));
+    }
+    if !args.layers.is_empty() {
+        return Err(Failure::usage("overlays and variables need a PATH"));
+    }
+    Ok(None)
 }
 
 async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Result<Exit, Failure> {

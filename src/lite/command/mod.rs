@@ -12,6 +12,7 @@ mod plan;
 mod protect;
 mod remotes;
 mod rollback;
+pub(crate) mod source;
 pub mod status;
 mod validate;
 mod watch;
@@ -19,8 +20,10 @@ mod watch;
 use clap::Subcommand;
 
 use crate::session::Session;
+use crate::site::{LocalSites, server};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::remote_hints;
 
 /// One of these commands.
 #[derive(Subcommand, Debug)]
@@ -29,7 +32,7 @@ pub enum ManifestVerb {
     Validate(validate::ValidateAgainstArgs),
     /// Show what an apply would change
     #[command(alias = "diff")]
-    Plan(plan::PlanArgs),
+    Plan(Box<plan::PlanArgs>),
     /// Bring the cluster to the state that manifests declare
     Apply(Box<apply::ApplyArgs>),
     /// Keep the changes of an apply with --confirm
@@ -38,8 +41,8 @@ pub enum ManifestVerb {
     History(history::HistoryArgs),
     /// Undo the last apply, or all applies after a revision
     Rollback(rollback::RollbackCommandArgs),
-    /// Keep the cluster at the state that a directory declares, in the foreground
-    Watch(watch::WatchArgs),
+    /// Apply a directory, a repository or its sites after each change, in the foreground
+    Watch(Box<watch::WatchArgs>),
     /// Manage the names of other servers: Seedbed, LXD or Incus
     Remote(remotes::RemotesArgs),
     /// Hand objects over to a source
@@ -54,6 +57,8 @@ pub enum ManifestVerb {
     Hold(hold::HoldArgs),
     /// Print the stored state as a manifest
     Export(export::ExportArgs),
+    /// Manage the directories and repositories that a cluster or a controller follows
+    Source(source::SourceArgs),
 }
 
 impl ManifestVerb {
@@ -62,6 +67,24 @@ impl ManifestVerb {
     /// # Errors
     /// Those of the command.
     pub async fn run(&self, session: &Session) -> Result<Exit, Failure> {
+        let Some((name, paths)) = self.site_on_its_server() else { return self.run_on(session).await };
+        let sites = LocalSites::open(paths, session.screen).await?;
+        let session = server::session_for(sites.site(name, session.screen)?, session)?;
+        session.remote.arguments().iter().for_each(|arguments| remote_hints::declare(arguments));
+        self.run_on(&session).await.map(|exit| session.ended(exit))
+    }
+
+    /// The site whose server the command talks to, and its paths. `watch` finds the servers of its sites itself.
+    fn site_on_its_server(&self) -> Option<(&str, &[String])> {
+        match self {
+            Self::Plan(args) => args.site_on_its_server(),
+            Self::Apply(args) => Some((args.site.as_deref()?, &args.paths)),
+            Self::Drift(args) => Some((args.site.as_deref()?, &args.paths)),
+            _ => None,
+        }
+    }
+
+    async fn run_on(&self, session: &Session) -> Result<Exit, Failure> {
         let session = &session.detected().await?;
         // A controller joins no server: a commit could otherwise erase any remote of its machine.
         if let (Some(lxd), Self::Validate(_) | Self::Plan(_) | Self::Apply(_)) = (session.lxd(), self) {
@@ -82,6 +105,7 @@ impl ManifestVerb {
             Self::Drift(args) => drift::run(args, session).await,
             Self::Hold(args) => hold::run(args, session).await,
             Self::Export(args) => export::run(args, session).await,
+            Self::Source(args) => source::run(args, session).await,
         }
     }
 }

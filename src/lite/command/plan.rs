@@ -1,5 +1,7 @@
 //! `seedbed plan PATH…`: shows what an apply would change.
 
+mod sites;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -9,7 +11,7 @@ use crate::apply::{self, markdown, remote_plan, saved};
 use crate::base::BaseArgs;
 use crate::output::append;
 use crate::session::Session;
-use crate::{duration, overwrite};
+use crate::{duration, overwrite, site};
 use seedbed_model::{Finding, Severity};
 use seedbed_plan::{Action, Plan};
 use seedbed_terminal::exit::Exit;
@@ -22,8 +24,12 @@ use seedbed_terminal::screen::{Format, Table};
 #[derive(Args, Debug)]
 pub struct PlanArgs {
     /// Files, directories, or `-` for standard input; together they are one desired state
-    #[arg(required = true, value_name = "PATH")]
+    #[arg(required_unless_present_any = ["site", "base"], value_name = "PATH")]
     paths: Vec<String>,
+    /// Plan this site of .seedbed.yaml for its server; PATH is then the directory of that file, and may be left out
+    #[arg(long, value_name = "NAME", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = site::DECLARED_RULES,
+        conflicts_with = "dialect")]
+    site: Option<String>,
     #[command(flatten)]
     how: apply::How,
     #[command(flatten)]
@@ -55,6 +61,33 @@ struct Keep {
     expires: Duration,
 }
 
+impl Keep {
+    fn is_requested(&self) -> bool {
+        self.out.is_some() || self.save.is_some()
+    }
+}
+
+impl PlanArgs {
+    /// The site whose server the plan is for, and the paths.
+    pub(super) fn site_on_its_server(&self) -> Option<(&str, &[String])> {
+        if self.base.base.is_some() { None } else { Some((self.site.as_deref()?, &self.paths)) }
+    }
+
+    fn has_declared_options(&self) -> bool {
+        !self.layers.is_empty() || self.how.source.is_some() || self.how.merge || self.how.prune
+    }
+
+    /// The files to write, each with its option.
+    fn outputs(&self) -> impl Iterator<Item = (&str, &PathBuf)> {
+        let outputs = [("--out", &self.keep.out), ("--summary", &self.summary)];
+        outputs.into_iter().filter_map(|(option, file)| Some((option, file.as_ref()?)))
+    }
+
+    fn check_outputs(&self, input: &Input) -> Result<(), Failure> {
+        self.outputs().try_for_each(|(option, file)| overwrite::check_loaded(option, file, input))
+    }
+}
+
 fn summary_file(text: &str) -> Result<PathBuf, &'static str> {
     if text == "-" { Err("standard output has the plan itself: name a file") } else { Ok(text.into()) }
 }
@@ -68,11 +101,13 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
     {
         return Err(Failure::usage("--out and --summary name the same file").hint("give each its own file"));
     }
+    if args.site.is_some() || args.paths.is_empty() {
+        return sites::run(args, session).await;
+    }
     let inputs: Vec<String> = args.paths.iter().chain(&args.base.base).cloned().collect();
-    let outputs = [("--out", &args.keep.out), ("--summary", &args.summary)];
-    for (option, file) in outputs {
-        file.iter().try_for_each(|file| overwrite::check(option, file, &inputs, &args.layers))?;
-        file.iter().try_for_each(|file| args.base.check_output(option, file, (&args.paths, &args.layers)))?;
+    for (option, file) in args.outputs() {
+        overwrite::check(option, file, &inputs, &args.layers)?;
+        args.base.check_output(option, file, (&args.paths, &args.layers))?;
     }
     // A file that cannot be written is reported before a plan is saved.
     args.summary.iter().try_for_each(|file| append(file, ""))?;
@@ -81,9 +116,7 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
         Some(_) => args.base.gather(&args.paths, &args.layers, session),
         None => apply::as_source::gather(&args.paths, &args.layers, &args.how, session).await,
     };
-    for (option, file) in outputs {
-        file.iter().zip(&input).try_for_each(|(file, input)| overwrite::check_loaded(option, file, input))?;
-    }
+    input.iter().try_for_each(|input| args.check_outputs(input))?;
     if let Some(file) =
         args.summary.as_ref().filter(|it| input.is_err() && overwrite::may_be_named(it, &inputs, &args.layers))
     {
@@ -92,22 +125,65 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
             .say(&format!("warning: no summary is written, because the manifests may name {}", file.display()));
         return input.map(|_| Exit::Failed);
     }
-    let shown = async { show(args, input?, session, &mut summary).await }.await;
+    let subject = PlanSubject { title: args.paths.clone(), arguments: args.paths.clone(), how: args.how.clone() };
+    let shown = async { show(args, &subject, input?, session, &mut summary).await }.await;
+    with_summary(args, shown, summary)
+}
+
+/// Appends the summary, or else that of the failure, to the file of `--summary`.
+fn with_summary(args: &PlanArgs, shown: Result<Exit, Failure>, summary: Option<String>) -> Result<Exit, Failure> {
     let summary = summary.or_else(|| shown.as_ref().err().map(|failure| markdown::failure(&failure.message, &[])));
     let written = args.summary.as_ref().zip(summary).map(|(file, text)| append(file, &text)).transpose();
     shown.and_then(|exit| written.map(|_| exit))
 }
 
-/// Sets `summary` as soon as there are errors in the manifest or a plan, if the arguments ask for one.
-async fn show(args: &PlanArgs, input: Input, session: &Session, summary: &mut Option<String>) -> Result<Exit, Failure> {
-    let errors: Vec<Finding> =
-        input.loaded.findings.iter().filter(|it| it.severity == Severity::Error).cloned().collect();
-    let input = input.checked(&args.paths, session.screen).inspect_err(|failure| {
-        *summary = args.summary.is_some().then(|| markdown::failure(&failure.message, &errors));
-    })?;
-    if args.how.prune {
-        input.check_prunable()?;
+/// What is planned: the paths of the command line, or a site.
+struct PlanSubject {
+    title: Vec<String>,
+    /// The arguments with which `seedbed validate` checks the same.
+    arguments: Vec<String>,
+    how: apply::How,
+}
+
+impl PlanSubject {
+    /// Shows the findings. If an error is among them, it sets `summary` and fails.
+    fn checked(
+        &self,
+        args: &PlanArgs,
+        input: Input,
+        session: &Session,
+        summary: &mut Option<String>,
+    ) -> Result<Input, Failure> {
+        let errors: Vec<Finding> =
+            input.loaded.findings.iter().filter(|it| it.severity == Severity::Error).cloned().collect();
+        let input = input.checked(&self.arguments, session.screen).inspect_err(|failure| {
+            *summary = args.summary.is_some().then(|| markdown::failure(&failure.message, &errors));
+        })?;
+        if self.how.prune {
+            input.check_prunable()?;
+        }
+        Ok(input)
     }
+
+    fn invocation(&self, args: &PlanArgs, input: Input, not_in_force: Vec<Finding>) -> apply::Invocation {
+        let invocation = apply::Invocation::new(input.loaded.desired, input.sources, &self.title, &self.how);
+        apply::Invocation { rollback: args.rollback.time(), not_in_force, ..invocation }.of(&args.part)
+    }
+}
+
+fn exit_against_base(plan: &Plan) -> Exit {
+    if plan.is_empty() && !plan.has_undecided_changes() { Exit::Done } else { Exit::Changes }
+}
+
+/// Sets `summary` as soon as there are errors in the manifest or a plan, if the arguments ask for one.
+async fn show(
+    args: &PlanArgs,
+    subject: &PlanSubject,
+    input: Input,
+    session: &Session,
+    summary: &mut Option<String>,
+) -> Result<Exit, Failure> {
+    let input = subject.checked(args, input, session, summary)?;
     if args.keep.save.is_some() {
         session.needs_seedbed("--save", "save the plan in a file: --out FILE")?;
     }
@@ -117,12 +193,10 @@ async fn show(args: &PlanArgs, input: Input, session: &Session, summary: &mut Op
         Some(_) => Vec::new(),
         None => apply::not_in_force::findings(&input.loaded, session).await,
     };
-    let invocation = apply::Invocation::new(input.loaded.desired, input.sources, &args.paths, &args.how);
-    let rollback = args.rollback.time();
-    let mut invocation = apply::Invocation { rollback, not_in_force, ..invocation }.of(&args.part);
+    let mut invocation = subject.invocation(args, input, not_in_force);
     if let Some(plan) = args.base.plan(&mut invocation, (&args.paths, &args.layers), session).await? {
         print((&plan, &invocation), args, session, summary)?;
-        return Ok(if plan.is_empty() && !plan.has_undecided_changes() { Exit::Done } else { Exit::Changes });
+        return Ok(exit_against_base(&plan));
     }
     let invocation = invocation.resolved(session).await?;
     let (plan, file) = match (&args.keep.out, &args.keep.save) {
@@ -135,9 +209,7 @@ async fn show(args: &PlanArgs, input: Input, session: &Session, summary: &mut Op
         (None, Some(((lxd, path), unresolved))) => {
             remote_plan::keep((&plan, &invocation, unresolved), (path, args.keep.expires), lxd, session)?;
         }
-        _ if args.keep.out.is_some() || args.keep.save.is_some() => {
-            session.screen.say("Nothing to do: no plan was saved.")
-        }
+        _ if args.keep.is_requested() => session.screen.say("Nothing to do: no plan was saved."),
         _ => {}
     }
     // Adopting an object changes only its owner.
@@ -155,7 +227,9 @@ fn print(
     match session.screen.format {
         Format::Json | Format::Yaml => session.screen.write_value(&serde_json::json!(plan))?,
         Format::Csv => {
-            session.screen.write(&rows(plan).csv())?;
+            let mut table = Table::new(["ACTION", "OBJECT", "MEMBER", "FIELD", "BEFORE", "AFTER"]);
+            rows(plan).into_iter().for_each(|row| table.push(row));
+            session.screen.write(&table.csv())?;
             // The rows alone would read as all that changes.
             if plan.has_uncompared_secrets() || plan.has_undecided_changes() || !invocation.not_in_force.is_empty() {
                 plan.notes.iter().for_each(|note| session.screen.say(&note.message));
@@ -170,8 +244,8 @@ fn print(
 }
 
 // One row for each changed value, and one for a change without values.
-fn rows(plan: &Plan) -> Table {
-    let mut table = Table::new(["ACTION", "OBJECT", "MEMBER", "FIELD", "BEFORE", "AFTER"]);
+fn rows(plan: &Plan) -> Vec<[String; 6]> {
+    let mut table = Vec::new();
     for change in &plan.changes {
         let (action, key) = (format!("{:?}", change.action).to_lowercase(), change.key.to_string());
         let shared = change.fields.iter().map(|field| (String::new(), field));

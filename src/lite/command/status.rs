@@ -68,7 +68,7 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     let of_sources =
         keys.iter().filter(|key| **key == SourceKind::key(&key.name)).map(|key| SourceStatus::key(&key.name));
     let read: Vec<Key> = keys.iter().cloned().chain(of_sources).collect();
-    let reply = session.target().read(&read).await.map_err(failure)?;
+    let reply = with_controllers(session.target().read(&read).await.map_err(failure)?, keys, session).await?;
     let view = with_steps(&reply, keys, session).await;
     let unread = session.lxd().and_then(|lxd| lxd.with_last_read(|server| server.unread.clone())).unwrap_or_default();
     unread.iter().for_each(|list| session.screen.say(&format!("note: {list}: they are unknown")));
@@ -84,6 +84,14 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     report(&view, view.rows.len(), (&unconfirmed, &drift(keys, session).await?, &copies), session).await
 }
 
+/// The objects of an LXD or Incus with the sources of its controllers, as a Seedbed cluster has them.
+async fn with_controllers(mut reply: ObjectsReply, keys: &[Key], session: &Session) -> Result<ObjectsReply, Failure> {
+    if let Some(lxd) = session.lxd() {
+        lxd.controllers().await.map_err(failure)?.add_to(&mut reply, keys).await.map_err(failure)?;
+    }
+    Ok(reply)
+}
+
 async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     // LXD, Incus and the daemons of earlier releases can only list everything.
     let counted = match session.lxd() {
@@ -92,7 +100,7 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     };
     let (reply, total) = match counted {
         Some(ProblemsReply { counts, excerpt }) => (excerpt, problems::total(&counts)),
-        None => (session.target().read(&[]).await.map_err(failure)?, 0),
+        None => (with_controllers(session.target().read(&[]).await.map_err(failure)?, &[], session).await?, 0),
     };
     let mut view = with_steps(&reply, &[], session).await;
     let total = total.max(view.rows.len());
@@ -240,7 +248,7 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     let is_for_programs = session.screen.format.is_for_programs();
     let is_terminal = std::io::stdout().is_terminal() && !is_for_programs;
     let skew = session.skew().await;
-    let mut reply = session.target().read(keys).await.map_err(failure)?;
+    let mut reply = with_controllers(session.target().read(keys).await.map_err(failure)?, keys, session).await?;
     let mut view = with_steps(&reply, keys, session).await;
     loop {
         let (screen, drift) = (session.screen, drift(keys, session).await?);
@@ -262,6 +270,7 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
         loop {
             let limit = if view.is_in_progress() { PROGRESS_LIMIT } else { POLL_LIMIT };
             let update = session.target().wait(keys, reply.revision, limit).await.map_err(failure)?;
+            let update = with_controllers(update, keys, session).await?;
             // On LXD and Incus only applies count as revisions.
             let has_changed =
                 update.revision > reply.revision || (session.lxd().is_some() && update.objects != reply.objects);

@@ -7,6 +7,7 @@ use crate::session::Session;
 use crate::validate;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::Input;
 
 /// The arguments of `seedbed validate`.
 #[derive(Args, Debug)]
@@ -25,6 +26,11 @@ pub async fn run(
     ValidateAgainstArgs { files, against }: &ValidateAgainstArgs,
     session: &Session,
 ) -> Result<Exit, Failure> {
+    let files = &files.with_fallback();
+    if files.has_sites() {
+        let compare = async |input: &mut Input| against.check(input, session).await;
+        return validate::run_sites(files, session.screen, against.place(session).map(|_| compare)).await;
+    }
     match against.place(session) {
         Some(_) => {
             validate::run_against(files, session.screen, async |input| against.check(input, session).await).await

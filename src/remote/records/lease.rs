@@ -22,11 +22,10 @@ use crate::{paths, records};
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
-use seedbed_model::{Key, ProjectName, decode};
+use seedbed_model::{Key, ProjectName, Timestamp, decode};
+use seedbed_sync::controller::LEASE;
 use seedbed_sync::{Outage, RefusalKind, TargetError, TargetErrorKind};
 
-/// How long a lock lasts without a renewal, and so how long a killed holder delays the next.
-const LEASE: Duration = Duration::from_secs(20);
 /// The `Date` header has whole seconds, and the clocks of members differ.
 const MARGIN: Duration = Duration::from_secs(3);
 pub(super) const RENEWAL_INTERVAL: Duration = Duration::from_secs(5);
@@ -56,10 +55,21 @@ pub struct ServerLock {
 }
 
 /// The records of a server, and its time.
-struct RecordList {
-    keys: Vec<Key>,
+pub(super) struct RecordList {
+    pub keys: Vec<Key>,
     now: u64,
     read_at: Instant,
+}
+
+/// Whether a process has a lock.
+pub(super) enum LeaseState {
+    Held {
+        holder: String,
+    },
+    /// `renewed` is when the last holder was heard, unless it has released the lock.
+    Ended {
+        renewed: Option<Timestamp>,
+    },
 }
 
 impl LockName {
@@ -73,6 +83,19 @@ impl LockName {
 
     fn key(&self, number: u64) -> Key {
         paths::profile(&self.1, &format!("{}{number}", self.0))
+    }
+
+    /// The state of this lock when the list was read.
+    pub(super) async fn state(&self, client: &Client, list: &RecordList) -> Result<LeaseState, TargetError> {
+        let LockRecord { holder, until } = match self.numbers(list).last() {
+            Some(number) => record(client, &self.key(*number)).await?,
+            None => LockRecord::default(),
+        };
+        if until >= list.now {
+            return Ok(LeaseState::Held { holder });
+        }
+        let seconds = until.checked_sub(LEASE.as_secs()).and_then(|seconds| i64::try_from(seconds).ok());
+        Ok(LeaseState::Ended { renewed: seconds.map(|seconds| Timestamp(seconds.saturating_mul(1000))) })
     }
 
     /// The numbers of this lock, in ascending order.
@@ -243,7 +266,7 @@ pub async fn remove_records((client, home): (&Client, &ProjectName), holder: &st
 
 impl RecordList {
     /// The project names its profiles much faster than LXD 5.0 lists them.
-    async fn read(client: &Client, home: &ProjectName) -> Result<Self, TargetError> {
+    pub async fn read(client: &Client, home: &ProjectName) -> Result<Self, TargetError> {
         let (read_at, path) = (Instant::now(), paths::of_object(&Project::key(home.as_str()), None));
         let answer = client.send(Method::GET, &path, Bytes::new()).await?;
         let date = answer.header("date").and_then(|date| jiff::fmt::rfc2822::parse(date).ok());

@@ -10,7 +10,7 @@ mod files;
 mod guest;
 mod handover;
 mod intent;
-mod masking;
+pub mod masking;
 mod progress;
 mod run;
 mod service;

@@ -12,8 +12,8 @@ use sha2::{Digest, Sha256};
 
 use super::key_derivation::{KEY_BYTES, KeyDerivation, Requester};
 use super::secrets::is_same;
-use super::signature::hmac;
 use seedbed_api::ApiError;
+use seedbed_client::signature::hmac;
 use seedbed_model::Secret;
 
 const SALT_BYTES: usize = 16;

@@ -1,9 +1,9 @@
 //! Random secrets, and their comparison in constant time.
 
 use data_encoding::HEXLOWER;
-use subtle::ConstantTimeEq as _;
 
 use seedbed_api::ApiError;
+pub use seedbed_client::signature::is_same;
 
 const BYTES: usize = 32;
 
@@ -16,9 +16,4 @@ pub fn random() -> Result<String, ApiError> {
     getrandom::fill(&mut bytes)
         .map_err(|cause| ApiError::failed(format!("the system cannot provide random numbers: {cause}")))?;
     Ok(HEXLOWER.encode(&bytes))
-}
-
-/// Compares two secrets in constant time.
-pub fn is_same(left: &[u8], right: &[u8]) -> bool {
-    left.ct_eq(right).into()
 }

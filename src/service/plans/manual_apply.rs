@@ -5,8 +5,9 @@ use crate::objects::records;
 use crate::peers::request_origin;
 use crate::replica::Replica;
 use seedbed_api::ApiError;
-use seedbed_kinds::source::SourceStatus;
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::manual_apply::ManualApply;
+use seedbed_kinds::source::{SourceKind, SourceSpec, SourceStatus};
 use seedbed_model::{ClusterState, Expect, Object, Write};
 use seedbed_plan::Plan;
 
@@ -14,6 +15,11 @@ use seedbed_plan::Plan;
 pub fn add(replica: &Replica, plan: &Plan, state: &ClusterState, write: &mut Write) -> Result<(), ApiError> {
     let is_round = request_origin::now().is_some_and(|origin| !origin.source.is_empty());
     let Some(name) = plan.redeclared_source(state).filter(|_| !is_round) else { return Ok(()) };
+    // A controller applies as a person does, and repairs from its own copy of the set.
+    let source = state.get(&SourceKind::key(name)).and_then(|source| source.spec.read::<SourceSpec>().ok());
+    if source.is_some_and(|spec| spec.is_read_by_client()) {
+        return Ok(());
+    }
     let key = SourceStatus::key(name);
     let stored = replica.store().get(&key).map_err(store_failed)?;
     write.expect.push(Expect::at(key.clone(), stored.as_ref().map(Object::version)));

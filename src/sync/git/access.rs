@@ -9,6 +9,9 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 
 use super::GitError;
+use crate::secret::{Exec, Resolver, SecretFiles, SecretNames, fetch, has_trailing_space};
+use seedbed_kinds::source::{SourceSpec, access};
+use seedbed_model::SecretReference;
 
 /// ssh asks nothing.
 const SSH: &str = "ssh -oBatchMode=yes -oConnectTimeout=20";
@@ -31,6 +34,35 @@ pub struct GitAccess {
 }
 
 impl GitAccess {
+    /// The settings of a source, without a proxy. The token is read anew each time, so that it can be replaced.
+    ///
+    /// # Errors
+    /// Why the token cannot be read.
+    pub async fn of_source(
+        spec: &SourceSpec,
+        env: &(dyn Fn(&str) -> Option<String> + Send + Sync),
+    ) -> Result<Self, String> {
+        let text = |key: &str| spec.config.value(key).unwrap_or_default().to_owned();
+        let mut token = String::new();
+        if let Some(reference) = SecretReference::parse(&text(access::TOKEN)) {
+            // Only users set this reference, so it needs no grant, and it gives none to the manifests.
+            let resolver = Resolver { env, names: SecretNames::All, files: SecretFiles::All, exec: Exec::Allowed };
+            let origin = reference.origin();
+            token = fetch(reference, &resolver).await?;
+            if has_trailing_space(&token) {
+                tracing::warn!("the token from {origin} ends in white space, which is sent as part of it");
+            }
+        }
+        Ok(Self {
+            user: text(access::USER),
+            token,
+            authorities: text(access::AUTHORITIES),
+            ssh_key: text(access::SSH_KEY),
+            known_hosts: text(access::KNOWN_HOSTS),
+            proxy: String::new(),
+        })
+    }
+
     /// The environment for a git that works in `home`. Writes the files that it names, none of which is secret. Blocks.
     pub(super) fn environment(&self, home: &Path) -> Result<Vec<(&'static str, String)>, GitError> {
         let (mut env, mut ssh) = (Vec::new(), SSH.to_owned());

@@ -11,10 +11,10 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::symlink;
 use std::path::{Component, Path, PathBuf};
 
-use super::super::resolve::LINKS_MAX;
-use super::super::scan::UNREAD_MARK;
 use super::super::tree::{RawSource, Tree};
 use super::listing::{TreeEntry, TreeEntryKind};
+use seedbed_manifest::walk::UNREAD_MARK;
+use seedbed_manifest::walk::resolve::LINKS_MAX;
 
 /// The longest target of a link on Linux.
 const TARGET_BYTES_MAX: u64 = 4095;

@@ -23,6 +23,8 @@ pub struct RepairRequest<'a> {
     pub secrets: SecretsInPlan,
     /// Whether the target must commit exactly the reported plan.
     pub is_pinned: bool,
+    /// Whether a plan that only retries failed objects is left to the members, which retry them by themselves.
+    pub skips_retries: bool,
 }
 
 /// What a repair has done.
@@ -57,7 +59,7 @@ pub async fn repair<S>(state: &mut RoundState<S>, target: &dyn Target, request: 
 async fn attempt<S>(
     state: &mut RoundState<S>,
     target: &dyn Target,
-    RepairRequest { mut set, reason, secrets, is_pinned, .. }: RepairRequest<'_>,
+    RepairRequest { mut set, reason, secrets, is_pinned, skips_retries, .. }: RepairRequest<'_>,
     (report, begun): (&mut RepairReport, Instant),
 ) -> Result<Option<Revision>, TargetError> {
     set.sync_policy.prune = set.sync_policy.prune.filter(|_| state.may_prune());
@@ -87,7 +89,8 @@ async fn attempt<S>(
         set = rest;
         plan = target.plan(PlanRequest { whole: false, ..set.clone() }, secrets).await?;
     }
-    if plan.changes.iter().all(|change| change.action == Action::Retry && report.withheld.contains_key(&change.key)) {
+    let is_left = |key: &Key| skips_retries || report.withheld.contains_key(key);
+    if plan.changes.iter().all(|change| change.action == Action::Retry && is_left(&change.key)) {
         return Ok(None);
     }
     let PlanRequest { desired, merge, selection, sync_policy, .. } = set;
@@ -107,7 +110,7 @@ fn without(mut set: PlanRequest, keys: impl Iterator<Item = Key>) -> Option<Plan
 }
 
 /// The objects whose declarations these findings point into.
-fn subjects(findings: &[Finding], desired: &Desired) -> BTreeSet<Key> {
+pub fn subjects(findings: &[Finding], desired: &Desired) -> BTreeSet<Key> {
     let places: Vec<&Place> = findings.iter().filter_map(|finding| finding.place.as_ref()).collect();
     let is_inside = |place: &Place, at: &Place| {
         let below = place.pointer.strip_prefix(&at.pointer);

@@ -86,6 +86,11 @@ impl<S> RoundState<S> {
         self.in_force().filter(|_| self.is_newest && !self.is_partial)
     }
 
+    /// Whether the set in force is the newest.
+    pub fn is_newest(&self) -> bool {
+        self.is_newest
+    }
+
     /// Whether the newest set is in force in part.
     pub fn is_unfinished(&self) -> bool {
         self.is_newest && self.is_partial

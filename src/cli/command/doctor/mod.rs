@@ -3,6 +3,7 @@
 mod cluster;
 mod diagnosis;
 mod id_range;
+mod other_product;
 
 use std::time::Duration;
 
@@ -30,6 +31,29 @@ const INDENT: usize = 9;
 /// When standard output cannot be written.
 pub async fn run(session: &Session) -> Result<Exit, Failure> {
     session.hush();
+    let detected = if session.remote.remote_url.is_some() { Some(session.detected().await) } else { None };
+    let mut all = match detected {
+        Some(Ok(detected)) => match detected.lxd() {
+            Some(lxd) => other_product::examine(lxd, session).await,
+            None => of_seedbed(session).await,
+        },
+        Some(Err(Failure { message, hints, .. })) => {
+            vec![CheckSeverity::Error.of("server", &message, hints.first().map_or("", String::as_str))]
+        }
+        None => of_seedbed(session).await,
+    };
+    // The worst comes last, where it does not scroll away.
+    all.order_by(|it| it.severity);
+    show(&all, session.screen)?;
+    let count = |severity: CheckSeverity| all.iter().filter(|it| it.severity == severity).count();
+    let (errors, warnings) = (count(CheckSeverity::Error), count(CheckSeverity::Warning));
+    if !session.screen.format.is_for_programs() {
+        session.screen.say(&format!("{}, {}", plural(errors, "error"), plural(warnings, "warning")));
+    }
+    Ok(if errors + warnings == 0 { Exit::Done } else { Exit::Failed })
+}
+
+async fn of_seedbed(session: &Session) -> Vec<Diagnosis> {
     // With `--remote` this machine is no member, and needs nothing.
     let is_local = session.client.socket().is_some();
     let tools = if is_local { check::tools(&session.state_dir).await } else { Vec::new() };
@@ -45,15 +69,7 @@ pub async fn run(session: &Session) -> Result<Exit, Failure> {
             all.push(CheckSeverity::Error.of("daemon", &message, hint.map_or("journalctl -u seedbed", String::as_str)));
         }
     }
-    // The worst comes last, where it does not scroll away.
-    all.order_by(|it| it.severity);
-    show(&all, session.screen)?;
-    let count = |severity: CheckSeverity| all.iter().filter(|it| it.severity == severity).count();
-    let (errors, warnings) = (count(CheckSeverity::Error), count(CheckSeverity::Warning));
-    if !session.screen.format.is_for_programs() {
-        session.screen.say(&format!("{}, {}", plural(errors, "error"), plural(warnings, "warning")));
-    }
-    Ok(if errors + warnings == 0 { Exit::Done } else { Exit::Failed })
+    all
 }
 
 fn of_need(need: &Prerequisite) -> Diagnosis {

@@ -1,125 +1,181 @@
-//! `seedbed watch` as the controller of an LXD or Incus. Of all processes that watch one source, only the holder of its lock acts.
+//! The life of one loop: it begins, holds the lease if it is a controller, and stops. Of all processes that watch one source,
+//! only the holder of its lease acts.
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
+use tokio::time::sleep;
 
-use super::feed::SetFeed;
-use super::follow;
-use super::round::Watcher;
-use crate::session::failure;
-use seedbed_remote::{LxdTarget, ServerChange, ServerEvents, ServerLock};
+use super::WatchArgs;
+use super::board::SourceBoard;
+use super::drift_hints::DriftHints;
+use super::host::{WatchEnd, WatchHost};
+use super::seat::{ControllerSeat, SeatClaim};
+use super::subject::WatchSubject;
+use crate::session::{Session, failure};
+use crate::site::server;
+use seedbed_sync::TargetError;
+use seedbed_sync::controller::ControllerOrders;
+use seedbed_sync::round::{LoopPosition, LoopSettings, RoundLoop};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::plural;
 
-/// How often a controller that waits asks for the lock, and how long it waits for the stream of events to open.
-const RETRY_INTERVAL: Duration = Duration::from_secs(2);
-/// The events of this time after the first one lead to one round.
-const GATHERING_TIME: Duration = Duration::from_millis(500);
-/// The events that are kept for one round. They only name who has changed an object.
-const CHANGES_MAX: usize = 1_000;
+/// How often a controller that waits asks for the lease.
+const CLAIM_INTERVAL: Duration = Duration::from_secs(2);
+/// The pause before a server that has not answered is asked again for the source.
+const PREPARATION_PAUSE: Duration = Duration::from_millis(500);
 
-/// Follows the sets whenever this process has the lock. `lease` outlives a cancellation, so that the caller can release it.
-pub async fn run(
-    lxd: &LxdTarget,
-    lease: &mut Option<ServerLock>,
-    watch: &mut Watcher<'_>,
-    feed: &mut SetFeed,
-) -> Result<Option<Exit>, Failure> {
+type WatchLoop<'a> = RoundLoop<WatchHost<'a>>;
+
+/// Follows a subject until Ctrl-C or SIGTERM, or with `--once` for one round.
+pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) -> Result<Exit, Failure> {
+    let session = &tokio::select! {
+        session = subject.connect() => session?,
+        () = stop_signal(), if !args.once => return Ok(Exit::Done),
+    };
+    board.set_server(session);
+    let is_controller = !args.once && !args.dry_run && (subject.site.is_some() || session.lxd().is_some());
+    let mut spec = subject.spec.clone();
+    spec.heal = Some(is_controller);
+    let settings = LoopSettings {
+        name: subject.name.clone(),
+        generation: Default::default(),
+        spec,
+        interval: args.interval(),
+        position: LoopPosition::Client,
+    };
+    let mut rounds = RoundLoop::new(WatchHost::new(args, subject, session, board)?, settings);
+    let mut seat = ControllerSeat::new(subject, session);
+
+    let work = async {
+        prepare(&mut rounds.host).await?;
+        if is_controller { control(&mut rounds, &mut seat).await } else { follow(&mut rounds).await }
+    };
+    let ended = tokio::select! {
+        ended = work => ended,
+        () = stop(session), if !args.once => Ok(WatchEnd::Interrupted),
+    };
+    seat.leave(&rounds.host.reports.borrow().clone()).await;
+    if let WatchEnd::Finished(exit) = ended? {
+        return Ok(exit);
+    }
+    let counts = rounds.counters().map(|counters| {
+        let reads = plural(usize::try_from(counters.reads).unwrap_or(usize::MAX), "read");
+        format!(" {reads}, {} unchanged, {} loaded.", counters.unchanged, counters.loads)
+    });
+    let what = if args.all_sites { format!(" {}", subject.name) } else { String::new() };
+    let counts = counts.unwrap_or_default();
+    session.screen.say(&format!("\nYou have stopped watching{what}; the cluster keeps what was applied.{counts}"));
+    Ok(Exit::Done)
+}
+
+/// Reads the source from the server, and waits for a server that does not answer.
+async fn prepare(host: &mut WatchHost<'_>) -> Result<(), Failure> {
+    while let Err(failure) = host.read_source().await {
+        if host.args.once {
+            return Err(failure);
+        }
+        host.board.set_failed();
+        host.show_once(&failure);
+        sleep(PREPARATION_PAUSE).await;
+    }
+    Ok(())
+}
+
+/// Runs the loop, and begins it anew whenever its settings change.
+async fn follow(rounds: &mut WatchLoop<'_>) -> Result<WatchEnd, Failure> {
     loop {
-        let held = lease.insert(lead(lxd, watch).await);
-        watch.health.set_active(true);
-        let hints = DriftHints::open(lxd, watch.args.interval()).await;
+        let ControllerOrders { generation, suspended_until, .. } = rounds.host.begin();
+        rounds.settings.generation = generation;
+        rounds.settings.spec.suspended_until = suspended_until;
+        rounds.run().await;
+        if let Some(ended) = rounds.host.ended.take() {
+            return ended;
+        }
+    }
+}
+
+/// Runs the loop whenever this process has the lease.
+async fn control(rounds: &mut WatchLoop<'_>, seat: &mut ControllerSeat<'_>) -> Result<WatchEnd, Failure> {
+    loop {
+        let (orders, receiver) = watch::channel(lead(&mut rounds.host, seat).await?);
+        let host = &mut rounds.host;
+        host.board.set_active(true);
+        let hints = DriftHints::open(host.session, &host.subject.name, host.args.interval()).await;
+        host.take_control(receiver, hints);
+        let reports = host.reports.subscribe();
         let lost = tokio::select! {
             biased;
-            lost = held.keep() => lost,
-            ended = follow(watch, feed, Some(hints)) => return ended,
+            lost = seat.keep(&orders, reports) => lost,
+            ended = follow(rounds) => return ended,
         };
-        *lease = None;
-        watch.health.set_active(false);
-        watch.line(&format!("no longer the controller: {lost}"));
-        feed.request_round();
+        rounds.host.board.set_active(false);
+        rounds.host.log.line(&format!("no longer the controller: {lost}"));
     }
 }
 
-/// Waits until this process has the lock.
-async fn lead(lxd: &LxdTarget, watch: &mut Watcher<'_>) -> ServerLock {
-    let (source, mut named) = (watch.source().unwrap_or_default(), None);
+/// Waits until this process has the lease.
+async fn lead(host: &mut WatchHost<'_>, seat: &mut ControllerSeat<'_>) -> Result<ControllerOrders, Failure> {
+    let source = &host.subject.name;
+    let mut named = None;
     loop {
-        let answer = lxd.lead(&source).await;
-        watch.health.set_answered(answer.is_ok());
-        match answer {
-            Ok(Ok(lease)) => {
-                watch.line(&format!("now the controller of the source {source} on {}", lxd.info.display_name()));
-                return lease;
+        let claim = seat.claim().await;
+        host.board.set_answered(claim.is_ok());
+        match claim {
+            Ok(SeatClaim::Won(orders)) => {
+                let server = host.session.lxd().map_or("the cluster".to_owned(), |lxd| lxd.info.display_name());
+                host.log.line(&format!("now the controller of the source {source} on {server}"));
+                return Ok(*orders);
             }
-            Ok(Err(holder)) if named.as_ref() != Some(&holder) => {
-                watch.line(&format!("standing by: {holder} is the controller of the source {source}"));
+            Ok(SeatClaim::HeldBy(holder)) if named.as_ref() != Some(&holder) => {
+                host.log.line(&format!("standing by: {holder} is the controller of the source {source}"));
                 named = Some(holder);
             }
-            Ok(Err(_)) => {}
-            Err(error) => watch.show_once(&failure(error)),
+            Ok(SeatClaim::HeldBy(_)) => {}
+            Err(error) => report_claim(host, error).await?,
         }
-        sleep(RETRY_INTERVAL).await;
+        tokio::select! {
+            () = sleep(CLAIM_INTERVAL) => {}
+            // The git server may have reached this process in place of the active one.
+            () = host.board.pushes.notified() => {
+                if let Err(failure) = seat.request_round().await {
+                    host.show_once(&failure);
+                }
+            }
+        }
     }
 }
 
-/// Tells when to look for drift: after events of the server, and at an interval, because events get lost.
-pub struct DriftHints<'a> {
-    lxd: &'a LxdTarget,
-    events: Option<ServerEvents>,
-    interval: Duration,
-    due: Instant,
-    /// When the whole server is read again, however many events arrive until then.
-    whole_due: Instant,
-    changes: Vec<ServerChange>,
+/// Fails if a Seedbed cluster has removed the source, or reads it by itself: a controller must not work against that.
+async fn report_claim(host: &mut WatchHost<'_>, error: TargetError) -> Result<(), Failure> {
+    if host.session.lxd().is_none()
+        && let Ok(stored) = server::stored_source(&host.subject.name, host.session).await
+        && !stored.as_ref().is_some_and(|spec| spec.is_read_by_client())
+    {
+        let hint = if stored.is_some() { "it needs no controller" } else { "to add it again, restart this controller" };
+        return Err(failure(error).hint(hint));
+    }
+    host.show_once(&failure(error));
+    Ok(())
 }
 
-impl<'a> DriftHints<'a> {
-    async fn open(lxd: &'a LxdTarget, interval: Duration) -> Self {
-        let (events, due) = (listen(lxd).await, Instant::now() + interval);
-        Self { lxd, events, interval, due, whole_due: due, changes: Vec::new() }
-    }
-
-    /// Waits for the next hint, at most until a retry is due, and returns the events since the last one. Cancel-safe.
-    pub async fn next(&mut self, retry: Option<Instant>) -> Vec<ServerChange> {
-        self.due = retry.map_or(self.due, |retry| self.due.min(retry));
-        while let Some(events) = &mut self.events {
-            let change = tokio::select! {
-                biased;
-                () = sleep_until(self.due) => break,
-                change = events.next() => change,
-            };
-            self.add(change);
+/// Waits for a signal, and then for the step that an apply to an LXD or Incus has begun. A second signal ends that wait.
+async fn stop(session: &Session) {
+    stop_signal().await;
+    if let Some(lxd) = session.lxd() {
+        tokio::select! {
+            () = lxd.interrupt() => {}
+            () = stop_signal() => {}
         }
-        sleep_until(self.due).await;
-        self.catch_up();
-        if self.events.is_none() {
-            self.events = listen(self.lxd).await;
-        }
-        self.due = self.whole_due;
-        std::mem::take(&mut self.changes)
-    }
-
-    /// Prepares a plan: takes the events that have arrived during the last round.
-    pub fn catch_up(&mut self) {
-        while let Some(change) = self.events.as_mut().and_then(ServerEvents::next_if_ready) {
-            self.add(change);
-        }
-        if self.whole_due <= Instant::now() {
-            self.events.iter().for_each(ServerEvents::assume_lost);
-            self.whole_due = Instant::now() + self.interval;
-        }
-    }
-
-    /// Adds an event, or with `None` the loss of the stream.
-    fn add(&mut self, change: Option<ServerChange>) {
-        self.due = self.due.min(Instant::now() + if change.is_some() { GATHERING_TIME } else { RETRY_INTERVAL });
-        self.events = self.events.take().filter(|_| change.is_some());
-        self.changes.extend(change.filter(|_| self.changes.len() < CHANGES_MAX));
     }
 }
 
-async fn listen(lxd: &LxdTarget) -> Option<ServerEvents> {
-    timeout(RETRY_INTERVAL, lxd.follow()).await.ok()?.ok()
+pub async fn stop_signal() {
+    let terminated = async { signal(SignalKind::terminate()).ok()?.recv().await };
+    tokio::select! {
+        _ = tokio::signal::ctrl_c() => {}
+        Some(()) = terminated => {}
+    }
 }

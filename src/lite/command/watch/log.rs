@@ -1,9 +1,14 @@
-//! The log of `seedbed watch`. A failure that lasts is logged once, not at each round.
+//! The log of one loop of `seedbed watch`. A failure that lasts is logged once, not at each round.
 
 use std::collections::BTreeSet;
 
+use super::WatchArgs;
+use super::subject::WatchSubject;
 use crate::status_view::DisplayTime;
+use seedbed_manifest::{self as manifest, Source};
+use seedbed_model::Finding;
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::remote_hints;
 use seedbed_terminal::screen::Screen;
 
 /// How many failures are remembered. A server's messages may differ each time.
@@ -11,19 +16,71 @@ const SHOWN_MAX: usize = 100;
 
 pub struct WatchLog {
     screen: Screen,
+    /// `SITE: ` where several sites share the log.
+    prefix: String,
+    /// The remote of that site, which the commands in its messages need.
+    remote: Option<String>,
     /// The failures that were shown since the last success.
     failures: BTreeSet<String>,
     /// The lines on the objects that the last repair has left out.
     withheld: BTreeSet<String>,
+    /// The last line on why there is no set.
+    state: String,
 }
 
 impl WatchLog {
-    pub fn new(screen: Screen) -> Self {
-        Self { screen, failures: BTreeSet::new(), withheld: BTreeSet::new() }
+    pub fn new(subject: &WatchSubject, args: &WatchArgs) -> Self {
+        Self {
+            screen: subject.session.screen,
+            prefix: if args.all_sites { format!("{}: ", subject.name) } else { String::new() },
+            remote: if args.all_sites { subject.remote().map(str::to_owned) } else { None },
+            failures: BTreeSet::new(),
+            withheld: BTreeSet::new(),
+            state: String::new(),
+        }
+    }
+
+    fn for_remote(&self, text: &str) -> String {
+        self.remote.as_deref().map_or_else(|| text.to_owned(), |remote| remote_hints::for_remote(text, remote))
     }
 
     pub fn line(&self, text: &str) {
-        self.screen.say(&format!("{}  {text}", DisplayTime::here().clock()));
+        self.screen.say(&format!("{}  {}{}", DisplayTime::here().clock(), self.prefix, self.for_remote(text)));
+    }
+
+    /// Logs a state that may last, unless it is the last one. Returns whether it has.
+    pub fn state(&mut self, text: &str) -> bool {
+        if self.state == text {
+            return false;
+        }
+        text.clone_into(&mut self.state);
+        self.line(text);
+        true
+    }
+
+    pub fn forget_state(&mut self) {
+        self.state.clear();
+    }
+
+    pub fn findings(&self, findings: &[Finding], sources: &[Source]) {
+        let screen = self.screen;
+        if findings.is_empty() || (screen.is_quiet && !findings.iter().any(Finding::is_error)) {
+            return;
+        }
+        let colour = if screen.talk.is_coloured() { manifest::Colour::Always } else { manifest::Colour::Never };
+        screen.print_talk(&screen.talk.own(&manifest::render(findings, sources, colour)));
+    }
+
+    pub fn fail(&self, failure: &Failure) {
+        let for_remote = |lines: &[String]| lines.iter().map(|line| self.for_remote(line)).collect();
+        self.screen.fail(&Failure {
+            exit: failure.exit,
+            message: format!("{}{}", self.prefix, self.for_remote(&failure.message)),
+            details: for_remote(&failure.details),
+            untouched: failure.untouched.clone(),
+            hints: for_remote(&failure.hints),
+            cause: None,
+        });
     }
 
     /// Shows a failure, unless it was shown since the last success. Returns whether it has.
@@ -33,7 +90,7 @@ impl WatchLog {
         }
         let is_new = self.failures.insert(failure.message.clone());
         if is_new {
-            self.screen.fail(failure);
+            self.fail(failure);
         }
         is_new
     }

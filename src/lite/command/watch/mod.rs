@@ -1,49 +1,80 @@
-//! `seedbed watch PATH…`: applies a directory or a repository, and applies it again whenever it changes.
+//! `seedbed watch`: runs the loop of `seedbed_sync::round` in this process, for some paths or for sites.
 //!
-//! A Seedbed cluster repairs drift by itself. On LXD and Incus this process does that, as their controller.
+//! With a site, and always on an LXD or Incus, it is a *controller*: it repairs drift, holds a lease on the server, and stores
+//! its status there.
 
+mod applying;
+mod board;
 mod controller;
-mod feed;
-mod health;
+mod drift_hints;
+mod host;
+mod listener;
 mod log;
+mod metrics;
+mod origin;
+mod page;
 mod repair;
-mod round;
+mod seat;
+mod subject;
+mod webhook;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use tokio::signal::unix::{SignalKind, signal};
+use futures_util::future::join_all;
+use tokio::time::sleep;
 
+use super::source::access::RepositoryAccess;
 use crate::apply::How;
-use crate::apply::as_source::stored_source;
 use crate::duration;
 use crate::session::Session;
-use controller::DriftHints;
-use feed::SetFeed;
-use round::{RoundOutcome, Watcher};
-use seedbed_sync::Verdict;
+use crate::site;
+use board::SourceBoard;
+use controller::stop_signal;
+use listener::ListenerSettings;
+use log::WatchLog;
+use seedbed_kinds::source::access::HOOK_SECRET;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
 use seedbed_terminal::usage::Switch as _;
+use subject::WatchSubject;
+use webhook::{WebhookArgs, WebhookSender};
 
 /// The shortest `--interval`.
 const INTERVAL_MIN: Duration = Duration::from_millis(500);
+/// The pause before a site whose server cannot be used is tried again.
+const RESTART_PAUSE: Duration = Duration::from_secs(2);
 
 /// The arguments of `seedbed watch`.
 #[derive(Args, Debug)]
+#[command(
+    after_help = "With --site or --all-sites, and always on an LXD or Incus, it also repairs drift, and `seedbed status` and \
+    `seedbed source` show and steer it.\nWith a PATH on a Seedbed cluster it does not repair drift: manual changes stay until \
+    the files change."
+)]
 pub struct WatchArgs {
     /// Directories (every .yaml and .yml below) or files; together they are one desired state
-    #[arg(required = true, value_name = "PATH")]
+    #[arg(required_unless_present_any = ["site", "all_sites"], value_name = "PATH")]
     paths: Vec<String>,
+    /// Follow this site of .seedbed.yaml; PATH is then the directory of that file, and may be left out
+    #[arg(long, value_name = "NAME", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = site::DECLARED_RULES)]
+    site: Option<String>,
+    /// Follow every site that .seedbed.yaml has at the start, each on its own server
+    #[arg(long, conflicts_with = "site", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = site::DECLARED_RULES)]
+    all_sites: bool,
     #[command(flatten)]
     how: How,
     #[command(flatten)]
     layers: LayerArgs,
     #[command(flatten)]
     rollback: crate::apply::RollbackArgs,
+    /// Apply only at these times, in UTC, as in 'sat,sun 02:00-04:00'; may be given several times
+    #[arg(long = "window", value_name = "WINDOW")]
+    windows: Vec<String>,
     /// Apply nothing while a submodule or a linked directory is unread, or --ref names both a branch and a tag
     #[arg(long, switch(), default_value = "off")]
     strict: bool,
@@ -65,12 +96,19 @@ pub struct WatchArgs {
     /// Serve /metrics and /healthz at this address, over plain HTTP
     #[arg(long, value_name = "ADDRESS:PORT", conflicts_with = "once")]
     listen: Option<SocketAddr>,
-    /// How often to poll for changes: in the files, in the repository, and on an LXD or Incus
+    /// With --listen: also serve a read-only page of the sites at /, which needs no login and shows no values
+    #[arg(long, requires = "listen")]
+    page: bool,
+    /// How often to poll for changes: in the files, in the repository, and on the server of a controller
     #[arg(long, value_parser = duration::parse, default_value = "20s", value_name = "TIME")]
     interval: Duration,
     /// How long each apply waits for the members; the cluster continues after that
     #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
     timeout: Duration,
+    #[command(flatten)]
+    webhook: WebhookArgs,
+    #[command(flatten)]
+    access: RepositoryAccess,
 }
 
 fn repository(url: &str) -> Result<String, &'static str> {
@@ -81,6 +119,10 @@ impl WatchArgs {
     fn interval(&self) -> Duration {
         self.interval.max(INTERVAL_MIN)
     }
+
+    fn has_sites(&self) -> bool {
+        self.site.is_some() || self.all_sites
+    }
 }
 
 /// Watches until Ctrl-C or SIGTERM.
@@ -88,110 +130,51 @@ impl WatchArgs {
 /// # Errors
 /// When standard output cannot be written. Errors of a set or of the daemon are reported, and the apply is tried again.
 pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
-    let mut watch = Watcher::new(args, session);
-    let mut feed = SetFeed::new(args, &watch.named, session.screen)?;
+    let spec = origin::spec_of(args)?;
+    let hook_secret = spec.config.value(HOOK_SECRET).map(str::to_owned);
+    if hook_secret.is_some() && args.listen.is_none() {
+        return Err(Failure::usage("--hook-secret-file needs --listen, where the git server calls /hook"));
+    }
+    let webhook = WebhookSender::start(&args.webhook, session.screen)?;
+    let subjects = tokio::select! {
+        subjects = subject::find(args, &spec, session) => subjects?,
+        () = stop_signal(), if !args.once => return Ok(Exit::Done),
+    };
+    let board_of = |subject: &WatchSubject| Arc::new(SourceBoard::new(subject, webhook.clone()));
+    let boards: Vec<Arc<SourceBoard>> = subjects.iter().map(board_of).collect();
     let _listener = match args.listen {
-        Some(address) => Some(health::serve(address, &watch.health).await?),
+        Some(address) => {
+            let settings = ListenerSettings { boards: boards.clone(), has_page: args.page, hook_secret };
+            Some(listener::serve(address, settings).await?)
+        }
         None => None,
     };
-    let mut lease = None;
-    let work = async {
-        while let Err(failure) = follow_source(&mut watch, &mut feed).await {
-            if args.once {
-                return Err(failure);
-            }
-            watch.health.set_failed();
-            watch.show_once(&failure);
-            tokio::time::sleep(INTERVAL_MIN).await;
-        }
-        match session.lxd().filter(|_| !args.once && !args.dry_run) {
-            Some(lxd) => controller::run(lxd, &mut lease, &mut watch, &mut feed).await,
-            None => follow(&mut watch, &mut feed, None).await,
-        }
-    };
-    let ended = tokio::select! {
-        ended = work => ended,
-        () = stop(session), if !args.once => Ok(None),
-    };
-    if let Some(lease) = lease {
-        lease.release().await;
+
+    let ends = join_all(subjects.iter().zip(&boards).map(|(subject, board)| follow(args, subject, board))).await;
+    if let Some(webhook) = &webhook {
+        webhook.drain().await;
     }
-    Ok(ended?.unwrap_or_else(|| {
-        session
-            .screen
-            .say(&format!("\nYou have stopped watching; the cluster keeps what was applied.{}", feed.counts()));
-        Exit::Done
-    }))
+    let exits = ends.into_iter().collect::<Result<Vec<Exit>, Failure>>()?;
+    Ok(Exit::worst(exits))
 }
 
-/// Reads the settings of `--source`, and begins anew if they have changed.
-async fn follow_source(watch: &mut Watcher<'_>, feed: &mut SetFeed) -> Result<(), Failure> {
-    let source = stored_source(&watch.args.how, watch.session).await?;
-    if source != watch.named.source {
-        watch.named.source = source;
-        *feed = SetFeed::new(watch.args, &watch.named, watch.session.screen)?;
-    }
-    Ok(())
-}
-
-/// Waits for a signal, and then for the step that an apply to an LXD or Incus has begun. A second signal ends that wait.
-async fn stop(session: &Session) {
-    stop_signal().await;
-    if let Some(lxd) = session.lxd() {
-        tokio::select! {
-            () = lxd.interrupt() => {}
-            () = stop_signal() => {}
-        }
-    }
-}
-
-async fn stop_signal() {
-    let terminated = async { signal(SignalKind::terminate()).ok()?.recv().await };
-    tokio::select! {
-        _ = tokio::signal::ctrl_c() => {}
-        Some(()) = terminated => {}
-    }
-}
-
-/// Applies each set, and repairs after each hint. Returns the exit code of `--once`, or `None` when the user has interrupted.
-async fn follow(
-    watch: &mut Watcher<'_>,
-    feed: &mut SetFeed,
-    mut hints: Option<DriftHints<'_>>,
-) -> Result<Option<Exit>, Failure> {
-    let mut poll = tokio::time::interval(watch.args.interval());
+/// Follows one subject. One of several never ends the process, except with `--once`.
+async fn follow(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) -> Result<Exit, Failure> {
+    let mut log = WatchLog::new(subject, args);
     loop {
-        let due = watch.rounds.due();
-        let event = tokio::select! {
-            biased;
-            event = feed.next() => event,
-            _ = poll.tick() => {
-                if let Err(failure) = follow_source(watch, feed).await {
-                    watch.show_once(&failure);
-                }
-                if watch.have_inputs_changed() {
-                    feed.request_round();
-                }
-                continue;
-            }
-            Some(changes) = async { Some(hints.as_mut()?.next(due).await) } => {
-                repair::run(watch, &changes).await?;
-                continue;
-            }
+        let failure = match controller::run(args, subject, board).await {
+            Err(failure) if args.all_sites => failure,
+            ended => return ended,
         };
-        hints.iter_mut().for_each(DriftHints::catch_up);
-        let outcome = watch.round(event, &feed.commit(), feed.loader()).await?;
-        let is_refused = matches!(outcome, RoundOutcome::Round(Verdict::Bad, _) | RoundOutcome::NoSet(_));
-        if is_refused && hints.is_some() && !watch.args.once && watch.rounds.in_force().is_none() {
-            watch.line("drift is not repaired: this controller has applied no set yet; correct the manifests");
+        board.set_unreachable();
+        let exit = failure.exit;
+        log.show_once(&failure);
+        if args.once || subject.session.screen.is_unread() {
+            return Ok(exit);
         }
-        match outcome {
-            RoundOutcome::Ended => return Ok(None),
-            RoundOutcome::Round(_, exit) | RoundOutcome::NoSet(exit) if watch.args.once => return Ok(Some(exit)),
-            // The repairs of a controller finish the set, with a backoff for each object.
-            RoundOutcome::Round(..) if hints.is_some() && watch.rounds.is_unfinished() => feed.took(Verdict::Good),
-            RoundOutcome::Round(verdict, _) => feed.took(verdict),
-            RoundOutcome::NoSet(_) | RoundOutcome::Waits => {}
+        tokio::select! {
+            () = sleep(RESTART_PAUSE) => {}
+            () = stop_signal() => return Ok(Exit::Done),
         }
     }
 }

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{SOURCES, path, status};
+use super::stored::{SourceStore, StoredSource};
 use crate::session::{Session, failure};
 use crate::status_view::{DisplayTime, rfc3339};
-use seedbed_kinds::source::{SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{Finding, decode};
+use seedbed_kinds::source::{SITES_FILE, SourceSpec, SourceState, SourceStatus};
+use seedbed_model::Finding;
 use seedbed_status::DEGRADED;
 use seedbed_status::source_health::{SourceHealth, SourceObjects};
 use seedbed_terminal::failure::Failure;
@@ -19,15 +19,12 @@ use seedbed_terminal::screen::{Format, Table};
 ///
 /// # Errors
 /// An error of the daemon.
-pub async fn list(session: &Session) -> Result<(), Failure> {
+pub async fn list(store: &SourceStore<'_>, session: &Session) -> Result<(), Failure> {
     let screen = session.screen;
-    let (objects, _) = session.fetch(&format!("{SOURCES}?recursion=1")).await?;
+    let sources = store.all().await?;
     let mut table = Table::new(["NAME", "FROM", "READER", "STATE", "IN FORCE", "SINCE", "MESSAGE"]);
     let (mut values, all) = (Vec::new(), source_objects(session).await?);
-    for object in objects.as_array().into_iter().flatten() {
-        let name = object["name"].as_str().unwrap_or_default();
-        let spec = spec(object);
-        let status = status(name, session).await?;
+    for StoredSource { name, object, spec, status } in &sources {
         let (state, health) = (format!("{:?}", status.state), all.health(name));
         let state = match status.state {
             SourceState::Ready if health.state == DEGRADED => screen.data.warning(&state),
@@ -40,8 +37,8 @@ pub async fn list(session: &Session) -> Result<(), Failure> {
             Some(degraded) => format!("{degraded}; {}", status.message),
             None => status.message.clone(),
         };
-        table.push([name, &spec.shown(), &status.reader, &state, &in_force(&status), &since, &message]);
-        values.push(document(object, &status, &health));
+        table.push([name, &spec.shown(), &status.reader, &state, &in_force(status), &since, &message]);
+        values.push(document(object, status, &health));
     }
     screen.write_table(&table, &Value::Array(values))
 }
@@ -50,16 +47,14 @@ pub async fn list(session: &Session) -> Result<(), Failure> {
 ///
 /// # Errors
 /// An error of the daemon.
-pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
+pub async fn one(source: &StoredSource, session: &Session) -> Result<(), Failure> {
     let screen = session.screen;
-    let (object, _) = session.fetch(&path(name)).await?;
-    let status = status(name, session).await?;
+    let StoredSource { name, object, spec, status } = source;
     let all = source_objects(session).await?;
     let health = all.health(name);
     if screen.format != Format::Table {
-        return screen.write_value(&document(&object, &status, &health));
+        return screen.write_value(&document(object, status, &health));
     }
-    let spec = spec(&object);
     let display_time = DisplayTime::here();
     let mut lines = vec![format!("{name}  {}", spec.shown()), format!("  {:?}: {}", status.state, status.message)];
     if status.since.0 != 0 {
@@ -69,6 +64,9 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
     if !status.reader.is_empty() {
         lines.push(format!("  read by {}, at least every {} s", status.reader, spec.interval_ms() / 1000));
     }
+    if spec.follows_site() {
+        lines.push(format!("  follows the site {name} of {SITES_FILE}"));
+    }
     if !spec.verify.is_empty() {
         let signers = spec.verify.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('#')).count();
         lines.push(format!("  only commits of {}", plural(signers, "signer")));
@@ -76,7 +74,7 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
     if !spec.windows.is_empty() {
         lines.push(format!("  applies only within {} (UTC)", spec.windows.join(" or ")));
     }
-    lines.extend(given(&spec));
+    lines.extend(given(spec));
     let owned = owned(name, &all);
     lines.extend(owned.clone());
     if let Some(max) = spec.deletes_max() {
@@ -90,7 +88,7 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
     match status.last_success {
         Some(_) if status.digest.is_empty() => lines.push("  in force: what `apply --source` has applied".to_owned()),
         Some(at) => {
-            lines.push(format!("  in force: {} at revision {}, {}", in_force(&status), status.applied, rfc3339(at)))
+            lines.push(format!("  in force: {} at revision {}, {}", in_force(status), status.applied, rfc3339(at)))
         }
         None if owned.is_some() => lines.push(
             "  in force: no complete set of manifests yet; the objects that it owns stay as they were last applied"
@@ -121,7 +119,7 @@ fn given(spec: &SourceSpec) -> Vec<String> {
 
 async fn source_objects(session: &Session) -> Result<SourceObjects, Failure> {
     let now = session.skew().await.display_time().after(Duration::ZERO);
-    Ok(SourceObjects::of(session.client.objects(&[]).await.map_err(failure)?, now))
+    Ok(SourceObjects::of(session.target().read(&[]).await.map_err(failure)?, now))
 }
 
 /// The state of a source says only whether its manifests are applied.
@@ -137,12 +135,6 @@ fn owned(name: &str, all: &SourceObjects) -> Option<String> {
     let more = if keys.len() > NAMED_MAX { ", …" } else { "" };
     let named = keys.iter().take(NAMED_MAX).cloned().collect::<Vec<_>>().join(", ");
     (!keys.is_empty()).then(|| format!("  owns {}: {named}{more}", plural(keys.len(), "object")))
-}
-
-fn spec(object: &Value) -> SourceSpec {
-    let mut fields = object.as_object().cloned().unwrap_or_default();
-    fields.retain(|field, _| !matches!(field.as_str(), "name" | "used_by"));
-    decode::value(&Value::Object(fields)).unwrap_or_default()
 }
 
 fn in_force(status: &SourceStatus) -> String {

@@ -1,6 +1,7 @@
 //! `source sync` and `source retry`: request a round, and wait for its result.
 
-use super::{is_suspended, lost, path, show, status};
+use super::show;
+use super::stored::{RoundRequest, SourceStore, StoredSource};
 use crate::follow::Goal;
 use crate::session::{Session, failure};
 use crate::{apply, duration};
@@ -13,10 +14,12 @@ use seedbed_model::{ClusterState, CollectMap as _, Key, Object};
 use seedbed_plan::users;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
-use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
 const USUAL_LIMIT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// There, a status takes several requests.
+const LXD_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The arguments of both.
 #[derive(Args, Debug)]
@@ -30,7 +33,7 @@ pub struct SyncArgs {
 
 /// Waits until the members have made the objects of a source, and the instances that have its profiles.
 async fn converge(name: &str, status: &SourceStatus, limit: Duration, session: &Session) -> Result<Exit, Failure> {
-    let all = session.client.objects(&[]).await.map_err(failure)?.objects;
+    let all = session.target().read(&[]).await.map_err(failure)?.objects;
     let state = ClusterState {
         objects: all.into_iter().map(|it| (it.key.clone(), it)).collect_map(),
         ..ClusterState::default()
@@ -46,8 +49,11 @@ async fn converge(name: &str, status: &SourceStatus, limit: Duration, session: &
 }
 
 /// Whether the trial of a source is open, and has not passed its deadline.
-async fn is_on_trial(name: &str, session: &Session) -> Result<bool, Failure> {
-    let records = session.client.objects(&[Trial::key(name)]).await.map_err(failure)?.objects;
+async fn is_on_trial(source: &StoredSource, session: &Session) -> Result<bool, Failure> {
+    if has_controller(source, session) {
+        return Ok(source.status.reason == Reason::Progressing);
+    }
+    let records = session.client.objects(&[Trial::key(&source.name)]).await.map_err(failure)?.objects;
     let time = session.skew().await.display_time();
     Ok(records
         .iter()
@@ -55,32 +61,57 @@ async fn is_on_trial(name: &str, session: &Session) -> Result<bool, Failure> {
         .any(|it: Trial| it.verdict.is_none() && !time.is_past(it.until)))
 }
 
-/// Sends the request `verb`, and waits.
-pub async fn run(verb: &str, SyncArgs { name, timeout }: &SyncArgs, session: &Session) -> Result<Exit, Failure> {
+/// Refuses to wait for a source that nobody reads.
+fn check_reader(source: &StoredSource, session: &Session) -> Result<(), Failure> {
+    let StoredSource { name, status, .. } = source;
+    if status.reason != Reason::ReaderLost {
+        return Ok(());
+    }
+    let reader = if has_controller(source, session) { "nobody" } else { "no member" };
+    Err(Failure::new(Exit::NotConverged, format!("{reader} reads source {name}: {}", status.message))
+        .hint(format!("its objects stay; to remove the source: seedbed source remove {name}")))
+}
+
+fn has_controller(source: &StoredSource, session: &Session) -> bool {
+    session.lxd().is_some() || source.spec.is_read_by_client()
+}
+
+async fn is_suspended(source: &StoredSource, session: &Session) -> bool {
+    let now = session.skew().await.display_time().after(Duration::ZERO);
+    source.spec.suspended_until.is_some_and(|until| until > now)
+}
+
+/// Sends the request, and waits.
+pub async fn run(
+    request: RoundRequest,
+    SyncArgs { name, timeout }: &SyncArgs,
+    store: &SourceStore<'_>,
+    session: &Session,
+) -> Result<Exit, Failure> {
     let (mut start, limit) = (Instant::now(), timeout.unwrap_or(USUAL_LIMIT));
-    lost(name, &status(name, session).await?)?;
-    let answer: Value = session.client.post(&format!("{}/{verb}", path(name)), &json!({})).await.map_err(failure)?;
-    let round = answer["requested"].as_u64().unwrap_or(0);
+    check_reader(&store.one(name).await?, session)?;
+    let round = store.request(name, request).await?;
     loop {
-        let status = status(name, session).await?;
+        let source = store.one(name).await?;
+        let status = &source.status;
         // A revision on trial has no result yet.
         if status.handled >= round && status.reason != Reason::Progressing {
             session.screen.say(&format!("Source {name}: {:?}: {}", status.state, status.message));
             status.findings.iter().flat_map(show::finding_lines).for_each(|line| session.screen.say(&line));
             return Ok(match status.state {
-                SourceState::Ready => converge(name, &status, limit.saturating_sub(start.elapsed()), session).await?,
+                SourceState::Ready => converge(name, status, limit.saturating_sub(start.elapsed()), session).await?,
                 SourceState::Stalled => Exit::Failed,
                 SourceState::Reconciling => Exit::NotConverged,
                 SourceState::Suspended => Exit::Refused,
             });
         }
-        lost(name, &status)?;
+        check_reader(&source, session)?;
         // The status still says so for a moment after a resume.
-        if status.reason == Reason::Suspended && is_suspended(name, session).await? {
+        if status.reason == Reason::Suspended && is_suspended(&source, session).await {
             return Err(Failure::new(Exit::Refused, format!("source {name} is suspended"))
                 .hint(format!("end it first: seedbed source resume {name}")));
         }
-        if timeout.is_none() && start.elapsed() >= limit / 2 && is_on_trial(name, session).await? {
+        if timeout.is_none() && start.elapsed() >= limit / 2 && is_on_trial(&source, session).await? {
             start = Instant::now();
         }
         if start.elapsed() >= limit {
@@ -88,6 +119,6 @@ pub async fn run(verb: &str, SyncArgs { name, timeout }: &SyncArgs, session: &Se
                 .detail(format!("its state is {:?}: {}", status.state, status.message))
                 .hint(format!("it continues; to see its status: seedbed source show {name}")));
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        tokio::time::sleep(if session.lxd().is_some() { LXD_POLL_INTERVAL } else { POLL_INTERVAL }).await;
     }
 }

@@ -3,8 +3,7 @@
 use data_encoding::HEXLOWER;
 use hyper::HeaderMap;
 
-use seedbed_service::access::secrets::is_same;
-use seedbed_service::access::signature::hmac;
+use seedbed_client::signature::{hmac, is_same};
 
 /// Whether a message proves the secret, in the way of GitHub, Gitea or GitLab.
 pub fn is_proven(secret: &str, headers: &HeaderMap, body: &[u8]) -> bool {

@@ -5,10 +5,10 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::tree::Digest;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::TRIED_SET;
 use seedbed_model::{Spec, Timestamp};
-use seedbed_sync::Digest;
 
 /// The set of a trial. It is a field of the source's status record, which releases that do not know it drop.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,11 +1,11 @@
 //! Member-specific keys that a set declares without a member.
 
-use super::Round;
+use super::Reader;
 use seedbed_model::{Code, Desired, Finding, MemberName};
 
-impl Round<'_> {
+impl Reader {
     /// Assigns member-specific keys without a member to the member that reads the source, as from its own command line.
-    pub(super) fn place(&self, desired: &mut Desired) -> Result<(), Vec<Finding>> {
+    pub(super) fn place_member_keys(&self, desired: &mut Desired) -> Result<(), Vec<Finding>> {
         let reader: MemberName = self.server.replica.node().name.clone();
         let is_movable =
             !self.spec.git.is_empty() && self.server.replica.members().is_ok_and(|members| members.len() > 1);

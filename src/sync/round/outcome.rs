@@ -1,12 +1,16 @@
-//! The status of a source after a round that has not put its set in force. Pure.
+//! The status of a source after a round. Pure.
 
-use super::unread::Unread;
+use std::collections::BTreeMap;
+
+use super::state::{Withheld, is_open};
+use crate::target_error::TargetError;
+use crate::tracker::Verdict;
+use crate::unfinished::UNSETTLED_MAX;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
-use seedbed_model::{Code, Finding, OrderBy as _, Timestamp};
-use seedbed_service::rfc3339;
-use seedbed_sync::{TargetError, Verdict};
+use seedbed_model::{Code, Finding, Key, OrderBy as _, Revision, Timestamp};
+use seedbed_status::rfc3339;
 
 /// The most findings in a status, which people read.
 const FINDINGS_MAX: usize = 20;
@@ -14,15 +18,82 @@ const FINDINGS_MAX: usize = 20;
 /// How long a source retries one kind of failure before it counts as stalled.
 const RETRYING_MINUTES_MAX: u64 = 10;
 
+/// Precedes the list of unhealed objects in the message of a status.
+const UNHEALED: &str = "; not healed, as something would stop: ";
+
+/// What the target has accepted in a round.
+pub(super) struct AcceptedSet {
+    pub revision: Option<Revision>,
+    pub notes: Vec<Finding>,
+    pub withheld: BTreeMap<Key, Withheld>,
+    pub is_repair: bool,
+}
+
+impl AcceptedSet {
+    /// Whether only what needs a decision by a person is left.
+    pub fn is_healed(&self) -> bool {
+        self.withheld.values().all(|why| why.stops().is_some())
+    }
+}
+
+/// The status for the set `name`, which is in force. `trial` is the one that it has passed.
+pub(super) fn in_force(
+    name: &str,
+    status: SourceStatus,
+    accepted: &AcceptedSet,
+    trial: Option<&Trial>,
+    now: Timestamp,
+) -> SourceStatus {
+    let count = |code: Code| accepted.notes.iter().filter(|note| note.code == code).count();
+    let untried = trial.map_or(0, |trial| trial.untried.len());
+    let mut message = format!("{name} is in force");
+    for (count, words) in [(count(Code::NotPruned), "not pruned"), (count(Code::Held), "held"), (untried, "not tried")]
+    {
+        if count > 0 {
+            message.push_str(&format!("; {count} {words}"));
+        }
+    }
+    let message = with_unhealed(&message, accepted.withheld.iter().filter_map(|(key, why)| Some((key, why.stops()?))));
+    // A repeated round that has changed nothing is not a new success.
+    let is_repeated = accepted.is_repair || is_open(&status.findings);
+    let is_again = is_repeated && accepted.revision.is_none() && status.message == message;
+    SourceStatus {
+        applied: accepted.revision.unwrap_or(status.applied),
+        last_success: if is_again { status.last_success.or(Some(now)) } else { Some(now) },
+        ..status.state(SourceState::Ready, Reason::Applied, &message, now)
+    }
+}
+
+/// The message of a status with these unhealed objects, each with what its repair would stop.
+pub(super) fn with_unhealed<'a>(message: &str, unhealed: impl IntoIterator<Item = (&'a Key, &'a String)>) -> String {
+    let message = message.split_once(UNHEALED).map_or(message, |(start, _)| start);
+    let unhealed: Vec<String> = unhealed.into_iter().map(|(key, what)| format!("{key} ({what})")).collect();
+    if unhealed.is_empty() { message.to_owned() } else { format!("{message}{UNHEALED}{}", unhealed.join(", ")) }
+}
+
+/// Whether the message of a status names unhealed objects.
+pub fn names_unhealed(message: &str) -> bool {
+    message.contains(UNHEALED)
+}
+
 /// Stalls a source whose failure has not passed in time. It is still retried.
 pub fn limited(before: &SourceStatus, status: SourceStatus, now: Timestamp) -> SourceStatus {
-    let ending = format!("; this has failed for more than {RETRYING_MINUTES_MAX} minutes, and is still retried");
+    let (limit_ms, ending) = match status.reason {
+        Reason::Unsettled => {
+            let seconds = UNSETTLED_MAX.as_secs();
+            (seconds * 1000, format!("; this has lasted for more than {seconds} s"))
+        }
+        _ => (
+            RETRYING_MINUTES_MAX * 60_000,
+            format!("; this has failed for more than {RETRYING_MINUTES_MAX} minutes, and is still retried"),
+        ),
+    };
     let is_retried = status.state == SourceState::Reconciling
-        && matches!(status.reason, Reason::FetchFailed | Reason::ApplyFailed | Reason::Unread);
+        && matches!(status.reason, Reason::FetchFailed | Reason::ApplyFailed | Reason::Unread | Reason::Unsettled);
     let since = match before.state {
         _ if !is_retried || before.reason != status.reason => return status,
         SourceState::Stalled if before.message.contains(&ending) => before.since,
-        SourceState::Reconciling if now.since_ms(before.since) >= RETRYING_MINUTES_MAX * 60_000 => now,
+        SourceState::Reconciling if now.since_ms(before.since) >= limit_ms => now,
         _ => return status,
     };
     SourceStatus { state: SourceState::Stalled, since, message: format!("{}{ending}", status.message), ..status }
@@ -69,16 +140,6 @@ pub fn rolled_back(
     Some((status.state(SourceState::Stalled, Reason::Refused, &message, now), left.iter().map(warning).collect()))
 }
 
-/// The status of a set that was not parsed. A failure of the process may pass; one that the set has caused comes again.
-pub fn not_read(unread: &Unread, what: &str, status: SourceStatus, now: Timestamp) -> (Verdict, SourceStatus) {
-    let (verdict, state) = match unread.is_passing() {
-        true => (Verdict::Later, SourceState::Reconciling),
-        false => (Verdict::Bad, SourceState::Stalled),
-    };
-    let status = status.state(state, Reason::Unread, &format!("{what} was not read: {unread}"), now);
-    (verdict, with_findings(status, vec![unread.finding()]))
-}
-
 pub fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> SourceStatus {
     // The status is stored, and must not say where secrets are kept.
     findings.retain(|finding| finding.code != Code::ReferenceRead);
@@ -116,6 +177,15 @@ mod tests {
         assert_eq!((early.state, late.state), (SourceState::Reconciling, SourceState::Stalled));
         assert_eq!(failed(&late, 111), late, "a retry writes no new status");
         assert_eq!(after(&late, SourceState::Ready, Reason::Applied, 112).state, SourceState::Ready);
+    }
+
+    #[test]
+    fn the_message_names_the_objects_that_are_unhealed_now() {
+        let unhealed = BTreeMap::from([(Key::new("network", "br0"), "its DHCP server".to_owned())]);
+        let message = with_unhealed("set 1 is in force", &unhealed);
+        assert_eq!(message, "set 1 is in force; not healed, as something would stop: network/br0 (its DHCP server)");
+        assert_eq!(with_unhealed(&message, &unhealed), message);
+        assert_eq!(with_unhealed(&message, &BTreeMap::new()), "set 1 is in force");
     }
 
     #[test]

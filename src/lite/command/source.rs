@@ -1,7 +1,8 @@
-//! `seedbed source`: manages the directories and repositories that the cluster applies by itself.
+//! `seedbed source`: manages the directories and repositories that a cluster or a controller applies.
 
-mod access;
+pub(crate) mod access;
 mod show;
+pub(crate) mod stored;
 mod sync;
 
 use std::path::PathBuf;
@@ -12,19 +13,18 @@ use hyper::Method;
 use serde_json::{Map, Value, json};
 
 use self::access::RepositoryAccess;
+use self::stored::{RoundRequest, SOURCES, SourceStore, path};
 use crate::duration;
-use crate::session::{Session, failure};
+use crate::session::Session;
+use crate::site::server::stored_source;
 use seedbed_api::paths;
-use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::access::AGE_KEY;
-use seedbed_kinds::source::{ROLLBACK, Reason, STRICT_SYNC, SourceKind, SourceSpec, SourceStatus};
-use seedbed_model::{CollectMap as _, decode};
+use seedbed_kinds::source::{ROLLBACK, Reason, SITES_FILE, STRICT_SYNC};
+use seedbed_model::CollectMap as _;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::variable;
 use seedbed_terminal::usage::Switch as _;
-
-const SOURCES: &str = "/1.0/sources";
 
 /// The arguments of `seedbed source`.
 #[derive(Args, Debug)]
@@ -95,7 +95,11 @@ enum SourceVerb {
 #[derive(Args, Debug)]
 struct AddArgs {
     /// The name of the source
-    name: String,
+    #[arg(required_unless_present = "site")]
+    name: Option<String>,
+    /// Follow this site of the .seedbed.yaml in the directory or the repository; the source gets its name
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["layers", "variables", "merge", "prune", "max_deletes"])]
+    site: Option<String>,
     /// A directory (every .yaml and .yml below) or a file
     #[arg(long, value_name = "DIR", required_unless_present = "git", conflicts_with = "git")]
     path: Option<PathBuf>,
@@ -232,13 +236,19 @@ fn variables_field(mut all: Value, given: &[(String, String)]) -> Option<(String
 /// # Errors
 /// An error of the daemon.
 pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> {
+    if matches!(args.verb, SourceVerb::Add(_) | SourceVerb::Set { .. }) {
+        session.needs_seedbed("this command", "there, a controller has the settings: seedbed watch --site NAME")?;
+    }
+    let store = SourceStore::of(session).await?;
     match &args.verb {
-        SourceVerb::List => show::list(session).await?,
-        SourceVerb::Show { name } => show::one(name, session).await?,
+        SourceVerb::List => show::list(&store, session).await?,
+        SourceVerb::Show { name } => show::one(&store.one(name).await?, session).await?,
         SourceVerb::Add(args) => add(args, session).await?,
         SourceVerb::Remove { name } => {
-            session.change(Method::DELETE, &path(name), &Value::Null, None).await?;
-            session.screen.say(&format!("Source {name} removed; its objects stay, without an owner"));
+            store.remove(name).await?;
+            let objects =
+                if session.lxd().is_some() { "stay, and it still owns them" } else { "stay, without an owner" };
+            session.screen.say(&format!("Source {name} removed; its objects {objects}"));
         }
         SourceVerb::Set { name, reference, interval, variables, limits, grants, access } => {
             let mut fields = settings(limits, grants, access)?;
@@ -255,45 +265,32 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
             session.change(Method::PATCH, &path(name), &Value::Object(fields), None).await?;
             session.screen.say(&format!("Source {name} changed"));
         }
-        SourceVerb::Sync(args) => return sync::run("sync", args, session).await,
-        SourceVerb::Retry(args) => return sync::run("retry", args, session).await,
+        SourceVerb::Sync(args) => return sync::run(RoundRequest::Sync, args, &store, session).await,
+        SourceVerb::Retry(args) => return sync::run(RoundRequest::Retry, args, &store, session).await,
         SourceVerb::Suspend { name, time } => {
             let until = session.skew().await.display_time().after(*time);
-            let path = format!("{}/suspend", path(name));
-            session.change(Method::POST, &path, &json!({ "until": until }), None).await?;
+            store.suspend(name, Some(until)).await?;
             session.screen.say(&format!("Source {name} is suspended; to end it: seedbed source resume {name}"));
         }
         SourceVerb::Resume { name } => {
-            session.change(Method::POST, &format!("{}/resume", path(name)), &json!({}), None).await?;
+            store.suspend(name, None).await?;
             session.screen.say(&format!("Source {name} resumed"));
         }
     }
     Ok(Exit::Done)
 }
 
-fn path(name: &str) -> String {
-    format!("{SOURCES}/{}", paths::escape(name))
-}
-
-async fn status(name: &str, session: &Session) -> Result<SourceStatus, Failure> {
-    let (value, _) = session.fetch(&format!("{}/status", path(name))).await?;
-    decode::value(&value).map_err(|cause| Failure::because("read the status of the source", &cause))
-}
-
-async fn is_suspended(name: &str, session: &Session) -> Result<bool, Failure> {
-    let objects = session.client.objects(&[SourceKind::key(name)]).await.map_err(failure)?.objects;
-    let now = session.skew().await.display_time().after(Duration::ZERO);
-    let mut specs = objects.iter().filter_map(|source| source.spec.read::<SourceSpec>().ok());
-    Ok(specs.any(|spec| spec.suspended_until.is_some_and(|until| until > now)))
-}
-
 async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
+    let name = args.site.as_ref().or(args.name.as_ref()).map_or("", String::as_str);
+    if args.name.as_ref().is_some_and(|given| given != name) {
+        return Err(Failure::usage("the source of a site has the name of the site").hint("leave out the other name"));
+    }
     let mut spec = settings(&args.limits, &args.grants, &args.access)?;
     spec.extend(variables_field(Value::Null, &args.variables));
     let mut set = |field: &str, value: Value| drop(spec.insert(field.to_owned(), value));
-    set("name", json!(args.name));
+    set("name", json!(name));
     set("interval", json!(args.interval));
-    set("layers", json!(args.layers));
+    set("layers", if args.site.is_some() { json!([SITES_FILE]) } else { json!(args.layers) });
     if let Some(path) = &args.path {
         let absolute = std::path::absolute(path).map_err(|cause| Failure::because("find the directory", &cause))?;
         set("path", json!(absolute));
@@ -317,22 +314,26 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
         }
         set("verify", json!(text));
     }
-    session.change(Method::POST, SOURCES, &Value::Object(spec), None).await?;
-    session.screen.say(&format!("Source {} added. To see its status: seedbed source show {0}", args.name));
+    if args.site.is_some() && is_unattended(name, session).await? {
+        session.change(Method::PUT, &path(name), &Value::Object(spec), None).await?;
+    } else {
+        session.change(Method::POST, SOURCES, &Value::Object(spec), None).await?;
+    }
+    session.screen.say(&format!("Source {name} added. To see its status: seedbed source show {name}"));
     Ok(())
+}
+
+/// Whether `apply --site` or `watch --site` has added a source of this name, and no controller follows it now. The cluster
+/// then takes it over with its objects.
+async fn is_unattended(name: &str, session: &Session) -> Result<bool, Failure> {
+    if !stored_source(name, session).await?.is_some_and(|spec| spec.is_read_by_client()) {
+        return Ok(false);
+    }
+    Ok(SourceStore::Cluster(session).one(name).await?.status.reason == Reason::ReaderLost)
 }
 
 /// The name of the member that this command talks to.
 async fn here(session: &Session) -> Result<String, Failure> {
     let (server, _) = session.fetch(paths::SERVER).await?;
     Ok(server["environment"]["server_name"].as_str().unwrap_or_default().to_owned())
-}
-
-/// Refuses to wait for a source that no member reads.
-fn lost(name: &str, status: &SourceStatus) -> Result<(), Failure> {
-    if status.reason != Reason::ReaderLost {
-        return Ok(());
-    }
-    Err(Failure::new(Exit::NotConverged, format!("no member reads source {name}: {}", status.message))
-        .hint(format!("its objects stay; to remove the source: seedbed source remove {name}")))
 }

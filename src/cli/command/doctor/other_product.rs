@@ -1,0 +1,69 @@
+//! The checks of an LXD or Incus: whether plans, applies and controllers can work there.
+
+use super::diagnosis::{CheckSeverity, Diagnosis};
+use crate::session::Session;
+use seedbed_kinds::source::{Reason, SourceState};
+use seedbed_remote::{LxdTarget, StoredController};
+use seedbed_status::StatusView;
+use seedbed_sync::TargetError;
+use seedbed_sync::target::Target as _;
+use seedbed_terminal::input::plural;
+
+/// Examines the server of a session, which has answered and trusts this client.
+pub async fn examine(lxd: &LxdTarget, session: &Session) -> Vec<Diagnosis> {
+    let server = lxd.info.display_name();
+    let mut all = vec![CheckSeverity::Ok.of("server", &format!("{server} answers, and trusts this client"), "")];
+    let checks = async {
+        all.extend(of_objects(lxd).await?);
+        all.extend(lxd.controllers().await?.all().await?.iter().map(of_controller));
+        Ok::<_, TargetError>(())
+    };
+    if let Err(error) = checks.await {
+        let remote = session.remote.remote_url.as_deref().unwrap_or_default();
+        all.push(CheckSeverity::Error.of("server", &format!("{remote} cannot be read: {error}"), "seedbed status"));
+    }
+    all
+}
+
+async fn of_objects(lxd: &LxdTarget) -> Result<Vec<Diagnosis>, TargetError> {
+    let view = StatusView::of(&lxd.read(&[]).await?, &[]);
+    let client = lxd.info.client_program();
+    let mut all = Vec::new();
+    for member in &view.offline {
+        let message = "it does not answer: its keys and instances are unknown";
+        all.push(CheckSeverity::Error.of(&format!("member {member}"), message, &format!("{client} cluster list")));
+    }
+    for list in lxd.with_last_read(|server| server.unread.clone()).unwrap_or_default() {
+        all.push(CheckSeverity::Note.of("objects", &format!("{list}: they are unknown"), ""));
+    }
+    all.push(match view.rows.len() - view.converged() {
+        0 => CheckSeverity::Ok.of("objects", &format!("{} converged", plural(view.rows.len(), "object")), ""),
+        open => CheckSeverity::Warning.of(
+            "objects",
+            &format!("{} not converged", plural(open, "object")),
+            "seedbed status --problems",
+        ),
+    });
+    let drifted = lxd.drift(&Default::default()).await?.objects().len();
+    if drifted > 0 {
+        all.push(CheckSeverity::Warning.of(
+            "drift",
+            &format!("{} changed since the last apply", plural(drifted, "object")),
+            "seedbed drift",
+        ));
+    }
+    Ok(all)
+}
+
+fn of_controller(controller: &StoredController) -> Diagnosis {
+    let status = &controller.report.status;
+    let severity = match status.state {
+        SourceState::Ready => CheckSeverity::Ok,
+        SourceState::Stalled => CheckSeverity::Error,
+        SourceState::Reconciling if status.reason != Reason::Progressing => CheckSeverity::Warning,
+        SourceState::Reconciling | SourceState::Suspended => CheckSeverity::Note,
+    };
+    let remedy =
+        if severity == CheckSeverity::Ok { String::new() } else { format!("seedbed source show {}", controller.name) };
+    severity.of(&format!("source {}", controller.name), &format!("{:?}: {}", status.state, status.message), &remedy)
+}

@@ -1,0 +1,167 @@
+//! The plans of sites: of one against its server, and of one or all against a base.
+
+use serde_json::json;
+
+use super::{PlanArgs, PlanSubject, exit_against_base, print, rows, show, with_summary};
+use crate::apply::{self, Invocation, markdown};
+use crate::base::sites::{EarlierSites, anchor};
+use crate::base::{OpenedBase, for_product};
+use crate::output::append;
+use crate::overwrite;
+use crate::session::Session;
+use crate::site::{self, LocalSites, server};
+use seedbed_manifest::Dialect;
+use seedbed_manifest::sites::Site;
+use seedbed_plan::Plan;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::Input;
+use seedbed_terminal::screen::{Format, Table};
+
+/// Plans the site of `--site`, or else all sites.
+pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
+    if args.site.is_none() && (args.base.base.is_none() || site::find_dir().is_none()) {
+        return Err(site::no_input().hint("a plan for a server takes one site: --site NAME"));
+    }
+    if args.site.is_none() && (args.has_declared_options() || args.base.has_dialect()) {
+        return Err(Failure::usage("without a PATH, the sites decide the layers, variables, products and pruning"));
+    }
+    args.base.refuse_remote(session)?;
+    let sites = LocalSites::open(&args.paths, session.screen).await?;
+    let chosen: Vec<&Site> = match &args.site {
+        Some(name) => vec![sites.site(name, session.screen)?],
+        None => sites.file.sites.iter().collect(),
+    };
+    for site in &chosen {
+        let (paths, layers) = sites.inputs(site);
+        args.outputs().try_for_each(|(option, file)| overwrite::check(option, file, &paths, &layers))?;
+    }
+    args.summary.iter().try_for_each(|file| append(file, ""))?;
+
+    let Some(base) = args.base.open(&anchor(&sites))? else { return on_server(args, &sites, chosen[0], session).await };
+    let comparison = SiteComparison { args, session, earlier: base.sites(&sites).await?, base, sites: &sites };
+    match &args.site {
+        Some(_) => comparison.show_one(chosen[0]).await,
+        None => comparison.show_all().await,
+    }
+}
+
+async fn on_server(args: &PlanArgs, sites: &LocalSites, site: &Site, session: &Session) -> Result<Exit, Failure> {
+    server::check_product(site, session)?;
+    let input = sites.input(site, &|input| session.adapt(input)).await;
+    args.check_outputs(&input)?;
+    let mut summary = None;
+    let shown = async {
+        let mut subject = subject_of(args, site);
+        // Until its first apply, a cluster has no source for the site, and so nothing to prune.
+        if !server::has_owner(&site.name, session).await? {
+            if args.keep.is_requested() {
+                return Err(Failure::new(
+                    Exit::Failed,
+                    format!("the cluster has no source {} yet, which a saved plan needs", site.name),
+                )
+                .hint(format!("the first apply adds it: seedbed apply --site {}", site.name)));
+            }
+            subject.how.source = None;
+            subject.how.prune = false;
+        }
+        show(args, &subject, input, session, &mut summary).await
+    };
+    let shown = shown.await;
+    with_summary(args, shown, summary)
+}
+
+fn subject_of(args: &PlanArgs, site: &Site) -> PlanSubject {
+    PlanSubject {
+        title: vec![site::title(site)],
+        arguments: site::arguments(site, &args.paths),
+        how: site::how(site, &args.how),
+    }
+}
+
+/// The sites of the work tree, and those of a base.
+struct SiteComparison<'a> {
+    args: &'a PlanArgs,
+    session: &'a Session,
+    sites: &'a LocalSites,
+    base: OpenedBase<'a>,
+    earlier: EarlierSites,
+}
+
+impl SiteComparison<'_> {
+    /// Sets `summary` if the manifests have errors.
+    async fn plan(&self, site: &Site, summary: &mut Option<String>) -> Result<(Plan, Invocation), Failure> {
+        let input: Input = self.sites.input(site, &|input| for_product(site, input)).await;
+        self.args.check_outputs(&input)?;
+        let subject = subject_of(self.args, site);
+        let input = subject.checked(self.args, input, self.session, summary)?;
+        let mut invocation = subject.invocation(self.args, input, Vec::new());
+        let earlier = self.base.set_of(&self.earlier, site).await;
+        let is_for_lxd = matches!(site.dialect(), Dialect::Of(_));
+        let plan = self.base.plan(&mut invocation, earlier, is_for_lxd, self.session).await?;
+        Ok((plan, invocation))
+    }
+
+    async fn show_one(&self, site: &Site) -> Result<Exit, Failure> {
+        let mut summary = None;
+        let shown = async {
+            let (plan, invocation) = self.plan(site, &mut summary).await?;
+            print((&plan, &invocation), self.args, self.session, &mut summary)?;
+            Ok(exit_against_base(&plan))
+        };
+        let shown = shown.await;
+        with_summary(self.args, shown, summary)
+    }
+
+    /// A site that cannot be planned hides no other.
+    async fn show_all(&self) -> Result<Exit, Failure> {
+        let screen = self.session.screen;
+        let mut exits = Vec::new();
+        let mut values = Vec::new();
+        let mut summaries = Vec::new();
+        let mut table = Table::new(["SITE", "ACTION", "OBJECT", "MEMBER", "FIELD", "BEFORE", "AFTER"]);
+        for site in &self.sites.file.sites {
+            let mut summary = None;
+            let mut value = json!({ "site": site.name });
+            let failure = match self.plan(site, &mut summary).await {
+                Ok((plan, invocation)) => {
+                    if matches!(screen.format, Format::Table | Format::Compact) {
+                        screen.write(&apply::text(&plan, &invocation.title, screen))?;
+                    }
+                    for [action, object, member, field, before, after] in rows(&plan) {
+                        table.push([site.name.clone(), action, object, member, field, before, after]);
+                    }
+                    summary = Some(markdown::summary(&plan, &invocation.title));
+                    exits.push(exit_against_base(&plan));
+                    value["plan"] = json!(plan);
+                    apply::barred(&plan, &invocation)
+                }
+                Err(failure) => Some(failure),
+            };
+            if let Some(failure) = failure {
+                let failure = Failure { message: format!("{}: {}", site::title(site), failure.message), ..failure };
+                value["error"] = json!(failure.message);
+                summary = summary.or_else(|| Some(markdown::failure(&failure.message, &[])));
+                exits.push(screen.fail(&failure));
+            }
+            values.push(value);
+            summaries.extend(summary);
+        }
+        let removed = self.earlier.removed(self.sites);
+        for name in &removed {
+            let text = format!("The site {name} is no longer declared: its loop stalls, and its objects stay.");
+            screen.say(&text);
+            summaries.push(format!("{text}\n"));
+            exits.push(Exit::Changes);
+        }
+        match screen.format {
+            Format::Json | Format::Yaml => {
+                screen.write_value(&json!({ "format_version": 1, "sites": values, "removed": removed }))?
+            }
+            Format::Csv => screen.write(&table.csv())?,
+            Format::Table | Format::Compact => {}
+        }
+        self.args.summary.iter().try_for_each(|file| append(file, &markdown::joined(&summaries)))?;
+        Ok(Exit::worst(exits))
+    }
+}

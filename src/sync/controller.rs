@@ -1,0 +1,79 @@
+//! What a controller stores on its server, so that `status` and `source` can show and steer it like a source.
+//!
+//! A controller is a `seedbed watch` that repairs drift. A Seedbed cluster keeps these values in the records of a source, and an
+//! LXD or Incus in two profiles.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::round::TriedSet;
+use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
+use seedbed_model::{Generation, Timestamp};
+
+/// How long a controller may be silent before another one takes over, and its source stalls.
+pub const LEASE: Duration = Duration::from_secs(20);
+
+/// What a controller writes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ControllerReport {
+    /// The status of its source. The number of requests belongs to the clients.
+    pub status: SourceStatus,
+    /// Its last trial, if that was rolled back and nobody has asked for a retry.
+    pub trial: Option<Trial>,
+    /// The set of that trial.
+    pub tried: Option<TriedSet>,
+}
+
+/// What a controller reads.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ControllerOrders {
+    /// The last report, with the requests of clients.
+    pub stored: ControllerReport,
+    /// The number of the last request after which a set that was rolled back is tried again.
+    pub retried: u64,
+    /// The generation of the source.
+    pub generation: Generation,
+    /// The end of its suspension.
+    pub suspended_until: Option<Timestamp>,
+}
+
+/// The call with which a controller of a Seedbed cluster takes or keeps its lease.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ControllerCall {
+    /// The process.
+    pub holder: String,
+    /// A new status.
+    pub report: Option<ControllerReport>,
+    /// Whether it gives up the lease.
+    pub is_leaving: bool,
+}
+
+/// The answer to a [`ControllerCall`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ControllerAnswer {
+    /// The process that has the lease.
+    pub holder: String,
+    /// The state after the call.
+    pub orders: ControllerOrders,
+}
+
+/// The status of a source whose controller was last heard at `heard`.
+pub fn without_controller(status: SourceStatus, heard: Timestamp) -> SourceStatus {
+    if status.reason == Reason::ReaderLost {
+        return status;
+    }
+    let mut message = format!(
+        "no controller has answered since {}: start `seedbed watch` again",
+        seedbed_status::rfc3339(Timestamp(heard.0 - heard.0.rem_euclid(1000)))
+    );
+    if !status.message.is_empty() {
+        message.push_str(&format!(" (last, from {}: {})", status.reader, status.message));
+    }
+    SourceStatus { state: SourceState::Stalled, reason: Reason::ReaderLost, message, since: heard, ..status }
+}

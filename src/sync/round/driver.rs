@@ -1,0 +1,358 @@
+//! The loop: decides when a round or a repair runs, and keeps the status of its source.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
+
+use super::feed::{FeedEvent, FeedWake, KnownSet, MissingSet, OfferedSet, SetFeed};
+use super::host::{HostSignal, LoopEvent, LoopHost, LoopPosition, LoopSettings, StoredRounds};
+use super::outcome::{is_about_set, limited, with_findings, with_unhealed};
+use super::source_set::SourceSet;
+use super::state::{RoundState, is_open};
+use super::take::{Round, RoundCause, RoundResult};
+use super::tried::TriedSet;
+use crate::loader::SetRules;
+use crate::tracker::{TrackerCounters, Verdict};
+use crate::tree::Digest;
+use seedbed_kinds::records::trial::{Trial, TrialVerdict};
+use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
+use seedbed_manifest::included::FileStamps;
+use seedbed_model::Heal;
+
+/// How often the loop checks for drift, for the end of a trial, and for changes of the files that the set names.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Follows the sets of one source: a source of a cluster, or a `seedbed watch`.
+pub struct RoundLoop<H: LoopHost> {
+    /// Its surroundings.
+    pub host: H,
+    /// How it runs. A change takes effect with the next [`Self::run`].
+    pub settings: LoopSettings,
+    feed: Option<SetFeed>,
+    /// The status of the source, as this loop last wrote it.
+    status: SourceStatus,
+    /// The status after the last set that was evaluated. It is restored when that set is back.
+    evaluated: SourceStatus,
+    /// Whether that set is the one in force.
+    is_evaluated_in_force: bool,
+    /// The set in force, and the backoff of its repairs.
+    rounds: RoundState<SourceSet<H::Details>>,
+    /// The files that the last set has named.
+    stamps: FileStamps,
+    /// The round that is due although the manifests are unchanged.
+    due: Option<RoundCause>,
+    /// The last trial as it was last seen, and the set that it has judged.
+    trial: Option<Trial>,
+    tried: Option<TriedSet>,
+    /// Whether the running fetch was reported as slow.
+    is_fetch_slow: bool,
+}
+
+/// What has ended a wait of the loop.
+enum LoopWake {
+    Host(HostSignal),
+    Feed(Option<FeedWake>),
+    Tick,
+}
+
+impl<H: LoopHost> RoundLoop<H> {
+    /// A loop that has done nothing yet.
+    pub fn new(host: H, settings: LoopSettings) -> Self {
+        Self {
+            host,
+            feed: None,
+            status: SourceStatus::default(),
+            evaluated: SourceStatus::default(),
+            is_evaluated_in_force: false,
+            rounds: RoundState::new(settings.interval),
+            stamps: FileStamps::default(),
+            due: None,
+            trial: None,
+            tried: None,
+            is_fetch_slow: false,
+            settings,
+        }
+    }
+
+    /// How often its directories were read.
+    pub fn counters(&self) -> Option<TrackerCounters> {
+        self.feed.as_ref()?.counters()
+    }
+
+    /// Runs until the host signals the end. A loop that runs again, also after a cancellation, still has its set in force.
+    pub async fn run(&mut self) {
+        let stored = self.host.stored();
+        self.status = stored.status.clone();
+        self.tried.clone_from(&stored.tried);
+        self.feed = None;
+        if !self.wait_while_suspended().await {
+            return;
+        }
+        let known = self.take_over(&stored);
+        self.feed = Some(SetFeed::open(&self.host, &self.settings, known).await);
+
+        let mut tick = interval(self.settings.interval.min(CHECK_INTERVAL));
+        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        while let Some(feed) = &mut self.feed {
+            if self.host.requested() > self.status.handled {
+                feed.request_round();
+            }
+            feed.prepare(&self.host);
+            let wake = tokio::select! {
+                biased;
+                signal = self.host.signal(self.rounds.due()) => LoopWake::Host(signal),
+                wake = feed.wait() => LoopWake::Feed(wake),
+                _ = tick.tick() => LoopWake::Tick,
+            };
+            match wake {
+                LoopWake::Host(HostSignal::End) => return,
+                LoopWake::Host(HostSignal::Request) | LoopWake::Feed(None) => {}
+                LoopWake::Host(HostSignal::Push) => {
+                    self.due = Some(RoundCause::Requested);
+                    feed.request_newest();
+                }
+                LoopWake::Host(HostSignal::Drift) | LoopWake::Tick => self.check().await,
+                LoopWake::Feed(Some(wake)) => self.follow(wake).await,
+            }
+        }
+    }
+
+    /// Returns whether the loop goes on.
+    async fn wait_while_suspended(&mut self) -> bool {
+        let now = self.host.now();
+        let Some(until) = self.settings.spec.suspended_until.filter(|until| *until > now) else { return true };
+        let message = format!("nobody reads it; to resume it: seedbed source resume {}", self.settings.name);
+        let status = SourceStatus { observed: self.settings.generation, ..self.status.clone() };
+        self.write(status.state(SourceState::Suspended, Reason::Suspended, &message, now)).await;
+        let end = Instant::now() + Duration::from_millis(until.since_ms(now));
+        loop {
+            tokio::select! {
+                () = sleep_until(end) => return true,
+                signal = self.host.signal(None) => if signal == HostSignal::End { return false },
+            }
+        }
+    }
+
+    /// A set that an earlier reader has applied needs no second round; an unfinished one does. A client lacks the set then, so
+    /// it always begins with an apply.
+    fn take_over(&mut self, stored: &StoredRounds) -> Option<KnownSet> {
+        if self.is_client() {
+            self.due = Some(RoundCause::Requested);
+            return None;
+        }
+        if self.status.observed != self.settings.generation || self.status.state != SourceState::Ready {
+            return None;
+        }
+        if stored.names_files {
+            // A repair has no trial.
+            let has_trials = self.settings.spec.rollback().is_some();
+            self.due = Some(if has_trials { RoundCause::Requested } else { RoundCause::Routine });
+        }
+        self.evaluated = self.status.clone();
+        self.is_evaluated_in_force = true;
+        let set = SourceSet::named_by(&self.status, SetRules::of_source(&self.settings.spec));
+        self.rounds.applied(set, &[], Ok(&self.status.findings), Instant::now());
+        Some(KnownSet { digest: Digest::read(&self.status.digest), commit: self.status.commit.clone() })
+    }
+
+    fn is_client(&self) -> bool {
+        self.settings.position == LoopPosition::Client
+    }
+
+    fn heals(&self) -> bool {
+        self.settings.spec.heal() == Heal::On
+    }
+
+    /// Whether the last round of a member has left work that another one may finish. The repairs of a client do that.
+    fn has_open_work(&self) -> bool {
+        !self.is_client() && is_open(&self.status.findings)
+    }
+
+    async fn follow(&mut self, wake: FeedWake) {
+        let is_needed = self.due.is_some() || self.has_open_work();
+        let Some(feed) = &mut self.feed else { return };
+        let event = feed.read(wake, &self.host, is_needed).await;
+        let answered = feed.answered(self.host.requested());
+        self.is_fetch_slow = false;
+        match event {
+            FeedEvent::Set(offered) => {
+                let verdict = self.evaluate(*offered, answered).await;
+                self.feed.iter_mut().for_each(|feed| feed.took(verdict));
+            }
+            FeedEvent::NoSet(missing) => self.report_missing(missing, answered).await,
+            FeedEvent::Unchanged(digest) => self.restore(digest.as_ref()).await,
+            FeedEvent::Pending => {}
+        }
+    }
+
+    fn round(&mut self) -> Round<'_, H> {
+        let Self { host, settings, rounds, stamps, tried, status, .. } = self;
+        Round { host, settings, rounds, stamps, tried, before: status }
+    }
+
+    /// Runs the round of a set. `answered` is the newest request that it answers.
+    async fn evaluate(&mut self, offered: OfferedSet, answered: u64) -> Verdict {
+        let OfferedSet { files, commit, ambiguity } = offered;
+        self.host.observe(LoopEvent::RoundBegun);
+        self.check_inputs();
+        let requested = if answered > self.status.handled { RoundCause::Requested } else { RoundCause::Routine };
+        let cause = self.due.take().map_or(requested, |due| due.max(requested));
+        let RoundResult { verdict, status, is_healed } =
+            self.round().take(files, &commit, ambiguity.as_ref(), cause).await;
+
+        let mut status = limited(&self.status, status, self.host.now());
+        status.findings.extend(ambiguity);
+        status.handled = status.handled.max(answered);
+        if is_healed && self.heals() {
+            let is_edit = self.rounds.in_force().is_some_and(|set| set.is_edit);
+            self.host.observe(LoopEvent::Healed { message: &status.message, is_edit });
+        } else {
+            self.host.observe(LoopEvent::DriftRemains);
+        }
+        // The repairs of a client finish the set, with a backoff for each object.
+        let is_left_to_repairs = self.is_client() && self.heals() && self.rounds.is_unfinished();
+        let has_set = self.rounds.in_force().is_some();
+        self.host.observe(LoopEvent::RoundEnded { verdict, before: &self.status, status: &status, has_set });
+        if (verdict != Verdict::Later || is_left_to_repairs) && status.reason != Reason::Unsettled {
+            self.evaluated = status.clone();
+            self.is_evaluated_in_force = self.rounds.is_newest();
+        }
+        if status.last_success != self.status.last_success && self.host.is_overtaken(status.applied) {
+            self.due = Some(RoundCause::Requested);
+        }
+        self.write(status).await;
+        if is_left_to_repairs { Verdict::Good } else { verdict }
+    }
+
+    async fn report_missing(&mut self, missing: MissingSet, answered: u64) {
+        let MissingSet { state, reason, message, findings, file } = missing;
+        let now = self.host.now();
+        let status = SourceStatus {
+            observed: self.settings.generation,
+            handled: self.status.handled.max(answered),
+            ..with_findings(self.status.clone(), findings)
+        };
+        let status = limited(&self.status, status.state(state, reason, &message, now), now);
+        // Drift that was left to the next round is still there.
+        if status.message != self.status.message || reason == Reason::FetchFailed {
+            self.host.observe(LoopEvent::DriftRemains);
+        }
+        if self.is_client() && state == SourceState::Stalled {
+            self.rounds.superseded();
+        }
+        self.host.observe(LoopEvent::NoSet { status: &status, file: file.as_ref() });
+        self.write(status).await;
+    }
+
+    /// Restores the status of the set that was evaluated last, because that set is back.
+    async fn restore(&mut self, digest: Option<&Digest>) {
+        if self.is_client() && self.is_evaluated_in_force {
+            self.rounds.restored();
+        }
+        if let Some(digest) = digest {
+            self.host.observe(LoopEvent::Restored(digest));
+        }
+        let is_same = self.status.state == self.evaluated.state && self.status.reason == self.evaluated.reason;
+        if is_same && digest.is_none() {
+            return;
+        }
+        let SourceStatus { state, reason, message, findings, .. } = self.evaluated.clone();
+        let now = self.host.now();
+        let findings = if is_about_set(reason) { findings } else { Vec::new() };
+        let status = SourceStatus { findings, observed: self.settings.generation, ..self.status.clone() };
+        let status = limited(&self.status, status.state(state, reason, &message, now), now);
+        self.host.observe(LoopEvent::DriftRemains);
+        self.write(status).await;
+    }
+
+    /// Repairs what can be repaired without a round, and requests one if it is needed.
+    async fn check(&mut self) {
+        let is_slow = self.feed.as_ref().is_some_and(SetFeed::is_slow);
+        if is_slow && !std::mem::replace(&mut self.is_fetch_slow, true) {
+            self.host.observe(LoopEvent::SlowFetch);
+            self.host.observe(LoopEvent::DriftRemains);
+        }
+        if self.needs_round(is_slow).await {
+            self.feed.iter_mut().for_each(SetFeed::request_round);
+        }
+    }
+
+    /// Whether the present set has to be applied again: objects may be free to be changed or pruned now, or others have changed
+    /// objects that are healed.
+    async fn needs_round(&mut self, is_fetch_slow: bool) -> bool {
+        if self.status.reason == Reason::OutsideWindow {
+            return self.settings.spec.closed_until(self.host.now()).is_none();
+        }
+        self.check_inputs();
+        // A round that is due may never get its files.
+        let is_unread = matches!(self.status.reason, Reason::FetchFailed | Reason::Unsettled | Reason::Unread);
+        if self.is_client() || is_unread || is_fetch_slow || self.status.state == SourceState::Stalled {
+            self.repair().await;
+        }
+        if self.due.is_some() || self.is_on_trial() || self.is_client() || is_fetch_slow {
+            // The feed retries by itself while it has no set.
+            return self.due.is_some() && !(self.is_client() && is_unread);
+        }
+        if self.has_open_work() {
+            // A repository is evaluated again with its next fetch.
+            return self.settings.spec.git.is_empty();
+        }
+        if self.status.state != SourceState::Ready || !self.heals() {
+            return false;
+        }
+        let needs_repair = self.host.has_drift();
+        let message = with_unhealed(&self.status.message, &self.host.unhealed());
+        if message != self.status.message {
+            self.write(SourceStatus { message, ..self.status.clone() }).await;
+        }
+        needs_repair
+    }
+
+    fn is_on_trial(&self) -> bool {
+        self.trial.as_ref().is_some_and(|trial| trial.verdict.is_none())
+    }
+
+    /// Checks for changes outside of the manifests: in the files that they name, and the end of a trial.
+    fn check_inputs(&mut self) {
+        if self.stamps.refresh() {
+            self.due = Some(RoundCause::Requested);
+        }
+        // The round of a client has seen the verdict.
+        if self.is_client() {
+            return;
+        }
+        let Some(trial) = self.host.trial().filter(|trial| self.trial.as_ref() != Some(trial)) else { return };
+        if trial.verdict.is_some() {
+            self.due = self.due.or(Some(RoundCause::Routine));
+        }
+        // A set that was rolled back is no longer in force, and must not be repaired from.
+        if matches!(trial.verdict, Some(TrialVerdict::RolledBack { .. })) {
+            self.rounds = RoundState::new(self.settings.interval);
+        }
+        self.trial = Some(trial);
+    }
+
+    /// Repairs drift from the set in force, without reading any manifest.
+    async fn repair(&mut self) {
+        if !self.heals() || self.settings.spec.closed_until(self.host.now()).is_some() {
+            return;
+        }
+        if self.status.last_success.is_some() && self.rounds.in_force().is_none() {
+            self.host.observe(LoopEvent::LacksSet);
+        }
+        // A client is signalled when its pause ends.
+        let is_paused = self.rounds.is_paused(Instant::now()) && !self.is_client();
+        if self.is_on_trial() || is_paused || !self.host.has_drift() {
+            return;
+        }
+        let Some(status) = self.round().repair_in_force().await else { return };
+        let status = limited(&self.status, status, self.host.now());
+        self.evaluated = status.clone();
+        self.write(status).await;
+    }
+
+    async fn write(&mut self, status: SourceStatus) {
+        self.status = status;
+        self.host.store(&self.status, self.tried.as_ref()).await;
+    }
+}

@@ -1,0 +1,163 @@
+//! The sets of a git repository: one for each new commit.
+
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use tokio::time::{Instant, sleep_until};
+
+use super::{FeedEvent, MissingSet, OfferedSet};
+use crate::git::{Checkout, GitError};
+use crate::round::backoff::retry_delay;
+use crate::round::host::{FetchedCommit, LoopHost, LoopSettings};
+use crate::tracker::Verdict;
+use crate::tree::{Digest, GitLock};
+use seedbed_kinds::source::{Reason, SourceState};
+use seedbed_model::Finding;
+
+/// Repairs do not wait for a fetch that takes longer.
+const SLOW_AFTER: Duration = Duration::from_secs(5);
+
+pub struct RepositoryFeed {
+    interval: Duration,
+    is_strict: bool,
+    /// The running fetch, which outlives a cancelled wait.
+    fetch: Option<BoxFuture<'static, FetchedCommit>>,
+    /// When that has begun, or else when the next one is due.
+    at: Instant,
+    /// The newest request that was made before the last fetch began.
+    pub answered: u64,
+    /// Whether the next commit is offered even if it is the last one.
+    is_requested: bool,
+    /// Whether another fetch follows the running one at once.
+    is_outdated: bool,
+    /// The attempts in a row that have failed and are repeated.
+    failures: u32,
+    /// The commit that was offered last, with the digest of its manifests and its warning.
+    commit: String,
+    digest: Option<Digest>,
+    ambiguity: Option<Finding>,
+    /// Whether it has got its final verdict.
+    is_evaluated: bool,
+    /// Whether a failure was reported since.
+    has_failed: bool,
+}
+
+impl RepositoryFeed {
+    /// `known` is the commit that is applied already, or empty.
+    pub fn new(settings: &LoopSettings, known: String) -> Self {
+        Self {
+            interval: settings.interval,
+            is_strict: settings.spec.is_strict(),
+            fetch: None,
+            at: Instant::now(),
+            answered: 0,
+            is_requested: false,
+            is_outdated: false,
+            failures: 0,
+            commit: known,
+            digest: None,
+            ambiguity: None,
+            is_evaluated: true,
+            has_failed: false,
+        }
+    }
+
+    pub fn begin_if_due(&mut self, host: &impl LoopHost) {
+        if self.fetch.is_none() && self.at <= Instant::now() {
+            self.answered = host.requested();
+            self.at = Instant::now();
+            self.fetch = Some(host.fetch());
+        }
+    }
+
+    /// Waits for the end of the running fetch; without one, returns `None` when the next is due. Cancel-safe.
+    pub async fn wait(&mut self) -> Option<FetchedCommit> {
+        let Some(fetch) = &mut self.fetch else {
+            sleep_until(self.at).await;
+            return None;
+        };
+        let fetched = fetch.await;
+        self.fetch = None;
+        Some(fetched)
+    }
+
+    pub async fn read(&mut self, fetched: FetchedCommit, host: &impl LoopHost, is_needed: bool) -> FeedEvent {
+        let (checkout, ambiguity) = match fetched {
+            Ok(fetched) => fetched,
+            Err(error) => return self.fail(of_error(&error), true),
+        };
+        if let Some(ambiguity) = ambiguity.as_ref().filter(|_| self.is_strict) {
+            return self
+                .fail(MissingSet::new(SourceState::Stalled, Reason::SourceMissing, ambiguity.message.clone()), false);
+        }
+        let is_same = self.is_evaluated && checkout.commit == self.commit && ambiguity == self.ambiguity;
+        if is_same && !self.is_requested && !is_needed {
+            self.schedule(false);
+            let was_missing = std::mem::take(&mut self.has_failed);
+            return FeedEvent::Unchanged(self.digest.clone().filter(|_| was_missing));
+        }
+        let Checkout { commit, dir } = checkout;
+        match host.definition(Some(&dir)).read(GitLock::Ignored, host.sites_parser()).await {
+            Ok(files) => {
+                self.commit.clone_from(&commit);
+                self.digest = Some(files.tree.digest.clone());
+                self.ambiguity.clone_from(&ambiguity);
+                self.is_requested = false;
+                self.has_failed = false;
+                FeedEvent::Set(Box::new(OfferedSet { files, commit, ambiguity }))
+            }
+            // Only this loop writes to the checkout, so a set that keeps changing counts as missing.
+            Err(failure) => {
+                let mut missing = MissingSet::from(failure);
+                let short = commit.get(..12).unwrap_or(&commit);
+                missing.message = match missing.reason {
+                    Reason::SourceMissing => missing.message.replace(&dir.display().to_string(), short),
+                    _ => format!("commit {short}: {}", missing.message),
+                };
+                let is_passing = missing.is_passing();
+                self.fail(missing, is_passing)
+            }
+        }
+    }
+
+    fn fail(&mut self, missing: MissingSet, is_retried: bool) -> FeedEvent {
+        self.has_failed = true;
+        self.schedule(is_retried);
+        FeedEvent::NoSet(missing)
+    }
+
+    pub fn took(&mut self, verdict: Verdict) {
+        self.is_evaluated = verdict != Verdict::Later;
+        self.schedule(verdict == Verdict::Later);
+    }
+
+    fn schedule(&mut self, is_retry: bool) {
+        self.failures = if is_retry { self.failures.saturating_add(1) } else { 0 };
+        let wait = if is_retry { retry_delay(self.failures, self.interval) } else { self.interval };
+        self.at = if std::mem::take(&mut self.is_outdated) { Instant::now() } else { Instant::now() + wait };
+    }
+
+    pub fn distrust_running_fetch(&mut self) {
+        self.is_outdated = self.fetch.is_some();
+    }
+
+    pub fn request_round(&mut self) {
+        self.is_requested = true;
+        if self.fetch.is_none() {
+            self.at = Instant::now();
+        }
+    }
+
+    pub fn is_slow(&self) -> bool {
+        self.fetch.is_some() && self.at.elapsed() >= SLOW_AFTER
+    }
+}
+
+fn of_error(error: &GitError) -> MissingSet {
+    let (state, reason) = match error {
+        GitError::Fetch { .. } | GitError::Disk { .. } => (SourceState::Reconciling, Reason::FetchFailed),
+        GitError::Unsigned { .. } => (SourceState::Stalled, Reason::VerifyFailed),
+        GitError::Unusable { .. } => (SourceState::Stalled, Reason::Invalid),
+    };
+    MissingSet::new(state, reason, error.to_string())
+}
