@@ -96,6 +96,8 @@ pub fn apply_rules(input: &mut Input, info: &Info, product: Product) {
 }
 
 fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, info: &Info, product: Product) {
+    // A comment that allows a finding of the product is needed, although the default dialect has no such finding.
+    input.loaded.findings.retain(|finding| finding.code != Code::UnusedSuppression || refusals.contains(finding));
     // Only for LXD and Incus are the entries of `certificates` checked whole.
     let is_of_certificate = |finding: &Finding| at(finding).is_some_and(|(_, it)| it.starts_with("/certificates/"));
     let is_rule = |finding: &Finding| Code::is_any(&finding.code, &PRODUCT_RULES) || is_of_certificate(finding);

@@ -8,7 +8,7 @@ use crate::report::findings::Findings;
 use crate::yaml::dom::{Document, Span, YamlNode};
 use seedbed_kinds::tables::{key_table, value};
 use seedbed_kinds::{self as kinds, Examined, Kind, Need, Problem, Spot, directives, secrets};
-use seedbed_model::{Code, CollectMap as _, Declared, Finding, Key, MemberName, Place, pointer};
+use seedbed_model::{Code, CollectMap as _, Declared, Finding, Key, MemberName, Place, Severity, pointer};
 
 /// The maximum number of keys that are searched for a misspelling.
 pub const LIKELY_MAX: usize = 100;
@@ -87,13 +87,17 @@ impl<'d> ObjectSet<'d> {
             let own = members.keys().map(|member| (member.clone(), found.declared.own(member))).collect_map();
             let Examined { problems, needs } = kinds::examine(found.kind, key, spec, &own, here);
             found.needs = needs;
-            for problem in problems {
+            for mut problem in problems {
                 if found.is_known(&problem)
                     || found.is_of_reference(key, &problem)
                     || found.is_of_every_member(&problem)
                     || dialect.leaves_out(problem.code)
                 {
                     continue;
+                }
+                // The driver is only a warning where the file may be meant for LXD or Incus.
+                if dialect == Dialect::Seedbed && problem.code == Code::UnsupportedKind && problem.path == ["driver"] {
+                    problem.severity = Severity::Error;
                 }
                 let finding = found.finding(problem);
                 found.has_error |= finding.is_error() && !suppressions.covers(&finding);
