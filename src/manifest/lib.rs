@@ -41,7 +41,7 @@ pub use load::{load, load_layers, load_layers_with_progress, load_outlined};
 pub use loaded::{Counts, InputLimits, Loaded, Options};
 pub use outline::{FileOutline, FileOutlines, FileRole, OmittedObjects};
 pub use regular::{open_regular, open_regular_below, read_at_most, stray};
-pub use report::locate::locate;
+pub use report::locate::{locate, locate_with_variables};
 pub use report::render::{Colour, render};
 pub use schema::editor::{schema, schema_draft_07};
 pub use seedbed_model::SecretReference;

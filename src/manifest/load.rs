@@ -222,6 +222,7 @@ impl<'s> Loader<'s> {
             whole.schema_findings.absorb(part.schema_findings);
             checked.push(own);
         }
+        dialect::forget_removed(&mut self.uses, &whole.set);
         count::expand(&mut whole.set, self.options.limits.desired_bytes_max);
         self.index.absorb(&mut whole.set, 0);
         let result = self.linter(checked).lint(whole, 0, &self.lint_context()).done(&self.lint_context());
@@ -296,6 +297,7 @@ impl<'s> Loader<'s> {
             }
             head = head.overlaid_with(own);
         }
+        dialect::forget_removed(&mut self.uses, &head);
         let formation = formation::form(sections, &mut head, &self.index, self.options.now);
         self.index.absorb(&mut head, usize::MAX);
         Linter::new(formation, head, dialect::check(&self.uses, self.options.dialect))

@@ -9,6 +9,7 @@
 mod corpus;
 mod emit;
 mod fuzz_corpus;
+mod places;
 mod reports;
 mod schemas;
 

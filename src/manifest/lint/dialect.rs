@@ -1,16 +1,16 @@
 //! Dialects: checks whether LXD or Incus accepts a manifest, and suggests replacements.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use crate::dialect::Dialect;
 use crate::schema::section;
-use crate::set::object_set::{DeclaringNode, ObjectSet};
+use crate::set::object_set::{DeclaringNode, ObjectSet, SetObject};
 use crate::yaml::dom::{Document, Entry, YamlNode};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::tables::dialect::{Gap, Product, gap_of_field, gap_of_key, gap_of_section, gap_of_value};
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{Kind, Resource as _, device};
-use seedbed_model::{Code, Config, Finding, Place, Severity, pointer};
+use seedbed_model::{Code, Config, Finding, Place, Severity, pointer, steps_of};
 
 /// The maximum number of recorded uses. The first ones are enough to report a problem.
 pub const USES_MAX: usize = 10_000;
@@ -70,6 +70,9 @@ impl Walk<'_, '_> {
         if let Some(config) = object.entry("config") {
             self.keys(&entities(section.kind, object), config, &[path, &["config"]].concat());
         }
+        for member in object.get("members").map(YamlNode::entries).unwrap_or_default() {
+            self.keys(&entities(section.kind, object), member, &[path, &["members", &*member.key]].concat());
+        }
         for device in object.get("devices").map(YamlNode::entries).unwrap_or_default() {
             let entities = device_entities(&device.value, &self.document.root);
             self.keys(&entities, device, &[path, &["devices", &*device.key]].concat());
@@ -115,6 +118,10 @@ fn common(gaps: impl Iterator<Item = Option<Gap>>) -> Option<Gap> {
 
 /// The entities of the key table with the keys of this object. A volume may be in a pool of any driver.
 fn entities(kind: &dyn Kind, object: &YamlNode<'_>) -> Vec<&'static str> {
+    // An overlay may leave the driver to another layer.
+    if kind.variants().is_some_and(|variants| variants.default.is_none() && object.entry(variants.field).is_none()) {
+        return section::entities_of(kind).into_iter().collect();
+    }
     let spec = kind.variants().map(|variants| {
         let text = object.get(variants.field).and_then(YamlNode::text).filter(|text| !text.is_empty());
         section::spec_of(variants.field, text.or(variants.default).unwrap_or_default())
@@ -127,6 +134,10 @@ fn device_entities(device: &YamlNode<'_>, root: &YamlNode<'_>) -> Vec<&'static s
     fn text<'a>(node: &'a YamlNode<'_>, field: &str) -> Option<&'a str> {
         node.get(field).and_then(YamlNode::text).filter(|text| !text.is_empty())
     }
+    // An overlay may leave the type to another layer.
+    if device.entry("type").is_none() {
+        return key_table::entities().filter(|entity| entity.starts_with("device-")).collect();
+    }
     let of_network = || {
         let name = device.get("network")?.text()?;
         let network = root.get(Network::WORDS.section)?.items().iter().find(|it| text(it, "name") == Some(name))?;
@@ -138,6 +149,38 @@ fn device_entities(device: &YamlNode<'_>, root: &YamlNode<'_>) -> Vec<&'static s
         ("gputype", text(device, "gputype")),
     ];
     device::entities_of(&fields.into_iter().filter_map(|(field, value)| Some((field, value?))).collect::<Config>())
+}
+
+/// Forgets the uses of elements that a later layer removes: no server gets them.
+pub fn forget_removed(uses: &mut Vec<DialectUse>, set: &ObjectSet<'_>) {
+    let mut overlaid: HashMap<(&str, String), Vec<(&SetObject<'_>, usize)>> = HashMap::new();
+    for found in set.objects.values() {
+        for (position, origin) in found.origins.iter().enumerate().skip(1) {
+            overlaid.entry((origin.document.file, pointer(&origin.path))).or_default().push((found, position));
+        }
+    }
+    if overlaid.is_empty() {
+        return;
+    }
+    uses.retain(|used| {
+        let steps = steps_of(&used.place.pointer);
+        // The keys of the server are a section of their own. All other objects are entries of a list.
+        let is_server = steps.first().is_some_and(|section| section == "config");
+        let Some((object, below)) = steps.split_at_checked(if is_server { 1 } else { 2 }) else { return true };
+        let path = if is_server { steps.as_slice() } else { below };
+        let mut declarations = overlaid.get(&(used.place.file.as_str(), pointer(object))).into_iter().flatten();
+        !declarations.any(|(found, position)| {
+            // A file may have several documents with this pointer.
+            let is_own = has_key_at(found.origins[*position].document, &steps, used.place.start);
+            is_own && found.origins[..*position].iter().any(|upper| upper.reach(path).is_removal)
+        })
+    });
+}
+
+fn has_key_at(document: &Document<'_>, steps: &[String], start: usize) -> bool {
+    let Some((key, above)) = steps.split_last() else { return false };
+    let entry = document.root.at(above).and_then(|node| node.entry(key));
+    entry.is_some_and(|entry| entry.key_span.start == start)
 }
 
 /// The findings for a dialect.

@@ -1,15 +1,16 @@
 //! Suppression comments: `# seedbed: allow CODE reason`.
 //!
-//! A directive applies to its own line, or to the next line with content when it is alone on its line. It must give a
-//! reason, name a rule that can be suppressed, and match a finding. Invalid and unused directives are findings
-//! themselves.
+//! A directive applies to its own line, or to the next line with content when it is alone on its line, and to all lines
+//! of a value that begins there. It must give a reason, name a rule that can be suppressed, and match a finding. Invalid
+//! and unused directives are findings themselves.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
+use std::ops::Range;
 
 use crate::codes::{self, Rule};
 use crate::report::findings::{Findings, clip};
 use crate::source::Source;
-use crate::yaml::dom::{Span, place};
+use crate::yaml::dom::{Document, Span, Value, YamlNode, place};
 use seedbed_kinds::tables::key_table;
 use seedbed_model::program;
 use seedbed_model::{Code, Finding, Place};
@@ -49,6 +50,8 @@ struct Directive {
     place: Place,
     /// The line whose findings are suppressed.
     line: u32,
+    /// The bytes of a value that begins at that line and continues below it, where no comment can stand.
+    value: Range<usize>,
 }
 
 /// Whether a text may contain directives.
@@ -80,7 +83,7 @@ pub fn read(source: &Source, comment: &str, span: Span, into: &mut Suppressions)
         into.has_more = true;
         return None;
     }
-    into.directives.push(Directive { rule, reason, place, line: line_of(source, span) });
+    into.directives.push(Directive { rule, reason, place, line: line_of(source, span), value: 0..0 });
     None
 }
 
@@ -125,12 +128,51 @@ fn line_of(source: &Source, span: Span) -> u32 {
     span.line.saturating_add(u32::try_from(skipped + 1).unwrap_or(u32::MAX))
 }
 
+/// Collects the bytes of the scalars that do not end on the line of their key, by that line and by their own first one.
+fn collect_long_values(source: &str, node: &YamlNode<'_>, key_line: u32, values: &mut HashMap<u32, Range<usize>>) {
+    match &node.value {
+        Value::Map(entries) => {
+            for entry in entries {
+                collect_long_values(source, &entry.value, entry.key_span.line, values);
+            }
+        }
+        Value::List(items) => {
+            for item in items {
+                collect_long_values(source, item, item.span.line, values);
+            }
+        }
+        Value::Scalar(_) => {
+            let bytes = node.span.start..node.span.end;
+            let has_lines = source.get(bytes.clone()).is_some_and(|written| written.contains(['\n', '\r']));
+            // The value of an alias stands above its key.
+            if node.span.line >= key_line && (has_lines || node.span.line > key_line) {
+                values.insert(key_line, bytes.clone());
+                values.insert(node.span.line, bytes);
+            }
+        }
+    }
+}
+
 impl Suppressions {
     /// Adds the directives of another source.
     pub fn extend(&mut self, other: Self) {
         let room = DIRECTIVES_MAX - self.directives.len();
         self.has_more |= other.has_more || other.directives.len() > room;
         self.directives.extend(other.directives.into_iter().take(room));
+    }
+
+    /// Lets each directive of one source cover all lines of the value that begins at its line.
+    pub fn extend_over_values(&mut self, documents: &[Document<'_>]) {
+        if self.directives.is_empty() {
+            return;
+        }
+        let mut values = HashMap::new();
+        for document in documents {
+            collect_long_values(document.text, &document.root, document.root.span.line, &mut values);
+        }
+        for directive in &mut self.directives {
+            directive.value = values.get(&directive.line).cloned().unwrap_or_default();
+        }
     }
 
     /// A finding when there were more directives than the maximum.
@@ -149,7 +191,8 @@ impl Suppressions {
     fn position(&self, finding: &Finding) -> Option<usize> {
         let place = finding.place.as_ref().filter(|_| !self.directives.is_empty())?;
         self.directives.iter().position(|directive| {
-            directive.rule.code == finding.code && directive.line == place.line && directive.place.file == place.file
+            let is_covered = directive.line == place.line || directive.value.contains(&place.start);
+            directive.rule.code == finding.code && is_covered && directive.place.file == place.file
         })
     }
 

@@ -4,7 +4,8 @@ use std::borrow::Cow;
 
 use crate::source::Source;
 use crate::yaml::dom::{Document, Value, YamlNode};
-use crate::yaml::substitute::{Variables, unsubstituted, without_braces};
+use crate::yaml::inside::span_of_variable;
+use crate::yaml::substitute::{VariableFinding, Variables, unsubstituted, without_braces};
 use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_model::{Code, Finding, ciphertext, pointer};
 
@@ -18,9 +19,14 @@ pub fn check(document: &Document<'_>, variables: Option<&Variables>) -> Vec<Find
     let mut findings = Vec::new();
     each_scalar(&document.root, &mut Vec::new(), &mut |node, path| {
         let text = node.text().unwrap_or_default();
-        let variable = || variables.map_or_else(|| unsubstituted(text), |all| without_braces(text, all));
-        let found = path.last().and_then(|key| encrypted(key, text)).or_else(variable);
-        findings.extend(found.map(|it| it.at(document.place(node.span, pointer(path)))));
+        let place = |span| document.place(span, pointer(path));
+        if let Some(finding) = path.last().and_then(|key| encrypted(key, text)) {
+            findings.push(finding.at(place(node.span)));
+        } else if let Some(variables) = variables {
+            findings.extend(without_braces(text, variables).map(|finding| finding.at(place(node.span))));
+        } else if let Some(VariableFinding { finding, at }) = unsubstituted(text) {
+            findings.push((*finding).at(place(span_of_variable(document.text, node.span, text, at))));
+        }
     });
     findings.dedup();
     findings

@@ -23,6 +23,41 @@ pub(super) fn redact_with<'a>(text: &'a str, listed: &BTreeSet<&str>) -> Cow<'a,
     Cow::Owned(text.split_inclusive('\n').map(|line| redact_line(line, listed)).collect())
 }
 
+/// Masks lines that continue the value of a secret key, whose key is in the text `above` them; `None` for other lines.
+pub(super) fn redact_continuation(above: &str, lines: &str, listed: &BTreeSet<&str>) -> Option<String> {
+    let mut depth = indentation(lines, &[' ']);
+    for line in above.rsplit(['\n', '\r']).filter(|line| !line.trim().is_empty()) {
+        if indentation(line, &[' ']) >= depth {
+            continue;
+        }
+        // The key of a list item stands after its dash.
+        if indentation(line, &[' ', '-']) < depth && opens_secret(line, listed) {
+            let mask = |character: char| match character {
+                ' ' | '\n' | '\r' => character.to_string(),
+                _ => "*".repeat(character.len_utf8()),
+            };
+            return Some(lines.chars().map(mask).collect());
+        }
+        depth = indentation(line, &[' ']);
+        if depth == 0 {
+            break;
+        }
+    }
+    None
+}
+
+fn indentation(line: &str, characters: &[char]) -> usize {
+    line.len() - line.trim_start_matches(characters).len()
+}
+
+/// Whether a line has a secret key with a value that may continue below: a block, or a text in quotes that is not closed.
+fn opens_secret(line: &str, listed: &BTreeSet<&str>) -> bool {
+    let Some(start) = secret_at(line, listed) else { return false };
+    let value = line[start..].trim();
+    let is_open = |quote: &char| value.strip_prefix(*quote).is_some_and(|rest| !rest.ends_with(*quote));
+    value.starts_with(['|', '>']) || QUOTES.iter().any(is_open)
+}
+
 /// The keys that any object of a file lists under `secrets`.
 pub(super) fn listed(mut file: &str) -> BTreeSet<&str> {
     let mut keys = BTreeSet::new();

@@ -6,7 +6,7 @@ use std::ops::Range;
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 use memchr::{memchr2, memrchr2};
 
-use super::redact::{listed, redact_with, secret_files};
+use super::redact::{listed, redact_continuation, redact_with, secret_files};
 use crate::source::Source;
 use crate::yaml::lines::Lines;
 use seedbed_model::{Finding, Place, Severity, is_printable, printable};
@@ -118,9 +118,12 @@ fn snippet<'a>(
 ) -> Snippet<'a, annotate_snippets::Annotation<'a>> {
     let lines = lines_around(&source.text, marks);
     let first_line = 1 + Lines::of(&source.text[..lines.start]).count();
+    let text = &source.text[lines.clone()];
+    let redacted = redact_continuation(&source.text[..lines.start], text, secrets)
+        .unwrap_or_else(|| redact_with(text, secrets).into_owned());
     // Carriage returns would disturb the output. They are replaced by characters of the same length, because spans
     // count bytes.
-    let shown = redact_with(&source.text[lines.clone()], secrets).replace("\r\n", " \n").replace('\r', "\n");
+    let shown = redacted.replace("\r\n", " \n").replace('\r', "\n");
     let mut snippet = Snippet::source(blanked(&shown)).path(printable(&source.path)).line_start(first_line);
     for mark in marks {
         let span = clamp(&source.text, mark.place);

@@ -129,7 +129,7 @@ impl<'d> Reader<'_, 'd> {
                 field => self.field(field, &entry.value, below, &mut spec),
             }
         }
-        let Some(key) = self.key(node, name.text().unwrap_or_default(), &members) else { return };
+        let Some(key) = key_with_members(self.section, node, &members) else { return };
         let mut found = self.found(spec, members, path, name.span);
         found.declared.policy = policy;
         set.insert(key, found);
@@ -166,22 +166,6 @@ impl<'d> Reader<'_, 'd> {
         }
         let key = Key::new(self.section.kind.words().kind, &fingerprint);
         set.insert(key, self.found(spec, BTreeMap::new(), path, name.span));
-    }
-
-    /// `None` when the parent is missing, which the schema has reported.
-    fn key(&self, node: &YamlNode<'d>, name: &str, members: &BTreeMap<MemberName, Config>) -> Option<Key> {
-        let project = node.get("project").and_then(YamlNode::text).filter(|text| !text.is_empty());
-        let project = project.filter(|_| self.section.has_projects()).map(ProjectName::from).unwrap_or_default();
-        let kind = self.section.kind;
-        let mut key = Key::in_project(kind.words().kind, &project, name);
-        if let Some(Parent { field, separator }) = kind.handling().parent {
-            key.name = [node.get(field)?.text()?, separator, name].concat();
-        }
-        // Namesakes on different members are different objects. The plan tells those of one declaration apart.
-        if kind.placement_policy() == PlacementPolicy::Fixed && members.len() == 1 {
-            key.location = members.keys().find(|member| !member.is_every()).cloned();
-        }
-        Some(key)
     }
 
     fn found(
@@ -251,6 +235,34 @@ impl<'d> Reader<'_, 'd> {
         let place = self.document.place(entry.key_span, pointer(path));
         Code::OutputField.warning(message).at(place).helping("remove it: strict releases of LXD and Incus refuse it")
     }
+}
+
+/// The key of the object that an entry of a section declares; `None` if the entry is invalid.
+pub fn key_of(section: KindSection, node: &YamlNode<'_>) -> Option<Key> {
+    if section.name == CERTIFICATES.name {
+        let (fingerprint, _) = certificates::read(node.get(PEM_FIELD)?.text()?).ok()?;
+        return Some(Key::new(section.kind.words().kind, &fingerprint));
+    }
+    let entries = node.get("members").map(YamlNode::entries).unwrap_or_default();
+    let members = entries.iter().map(|entry| (MemberName::from(&*entry.key), Config::default())).collect_map();
+    key_with_members(section, node, &members)
+}
+
+/// `None` when the parent is missing, which the schema has reported.
+fn key_with_members(section: KindSection, node: &YamlNode<'_>, members: &BTreeMap<MemberName, Config>) -> Option<Key> {
+    let name = node.get("name")?.text()?;
+    let project = node.get("project").and_then(YamlNode::text).filter(|text| !text.is_empty());
+    let project = project.filter(|_| section.has_projects()).map(ProjectName::from).unwrap_or_default();
+    let kind = section.kind;
+    let mut key = Key::in_project(kind.words().kind, &project, name);
+    if let Some(Parent { field, separator }) = kind.handling().parent {
+        key.name = [node.get(field)?.text()?, separator, name].concat();
+    }
+    // Namesakes on different members are different objects. The plan tells those of one declaration apart.
+    if kind.placement_policy() == PlacementPolicy::Fixed && members.len() == 1 {
+        key.location = members.keys().find(|member| !member.is_every()).cloned();
+    }
+    Some(key)
 }
 
 /// Removes the member-specific keys from a spec's `config` and returns them.

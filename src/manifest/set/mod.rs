@@ -14,3 +14,4 @@ pub mod member_config;
 pub mod member_remotes;
 pub mod memory_estimate;
 pub mod object_set;
+pub mod origin;

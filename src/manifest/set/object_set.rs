@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::origin::{PathReach, responsible};
 use crate::dialect::Dialect;
 use crate::lint::suppress::Suppressions;
 use crate::report::findings::Findings;
@@ -162,8 +163,14 @@ impl SetObject<'_> {
         if let Some(OtherPlace { key, value }) = self.elsewhere.get(path) {
             return if spot == Spot::Key { key.clone() } else { value.clone() };
         }
-        let in_text = self.origins.iter().find_map(|origin| origin.place(path, spot));
-        in_text.unwrap_or_else(|| self.declared.at.clone())
+        let origin = match self.origins.as_slice() {
+            [only] => Some(only),
+            origins => {
+                let reaches: Vec<PathReach> = origins.iter().map(|origin| origin.reach(path)).collect();
+                responsible(&reaches).map(|position| &origins[position])
+            }
+        };
+        origin.and_then(|origin| origin.place(path, spot)).unwrap_or_else(|| self.declared.at.clone())
     }
 }
 
@@ -208,12 +215,25 @@ impl DeclaringNode<'_> {
         node.map(YamlNode::entries).unwrap_or_default().iter().any(|entry| entry.value.text().is_none())
     }
 
+    /// How far the node follows the path to a part of the object.
+    pub fn reach(&self, path: &[String]) -> PathReach {
+        match (self.document.root.at(&self.path), self.path_in_node(path)) {
+            (Some(node), Some(path)) => PathReach::of(node, path),
+            _ => PathReach::default(),
+        }
+    }
+
+    // The node of the server is its `config`, and has no other part.
+    fn path_in_node<'p>(&self, path: &'p [String]) -> Option<&'p [String]> {
+        match path.split_first() {
+            Some((first, rest)) if self.is_config => (first == "config").then_some(rest),
+            _ => Some(path),
+        }
+    }
+
     // The place of a part, or of its nearest ancestor in the text.
     fn place(&self, path: &[String], spot: Spot) -> Option<Place> {
-        let path = match path.split_first() {
-            Some((first, rest)) if self.is_config => Some(rest).filter(|_| first == "config")?,
-            _ => path,
-        };
+        let path = self.path_in_node(path)?;
         let (last, above) = path.split_last()?;
         let node = self.document.root.at(&self.path)?;
         let Some(entry) = node.at(above).and_then(|node| node.entry(last)) else {

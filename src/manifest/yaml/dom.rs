@@ -11,6 +11,8 @@ use seedbed_model::{CollectMap as _, Place};
 pub struct Document<'a> {
     /// The path of the source.
     pub file: &'a str,
+    /// The text of the whole source, which the spans refer to.
+    pub text: &'a str,
     /// The content.
     pub root: YamlNode<'a>,
 }
@@ -184,7 +186,7 @@ impl<'a> Document<'a> {
         let entries = self.root.entries().iter().filter(|entry| sections.contains(&&*entry.key));
         let kept: Vec<Entry<'a>> = entries.cloned().collect();
         let root = YamlNode { value: Value::Map(kept), span: self.root.span };
-        Some(Self { file: self.file, root }).filter(|document| !document.root.entries().is_empty())
+        Some(Self { file: self.file, text: self.text, root }).filter(|document| !document.root.entries().is_empty())
     }
 
     /// A place in this document.

@@ -6,6 +6,7 @@ pub mod diagnosis;
 pub mod dom;
 pub mod emit;
 pub mod encoding;
+pub mod inside;
 pub mod invisible;
 pub mod lines;
 pub mod parse;

@@ -83,6 +83,7 @@ pub fn parse<'a>(source: &'a Source, limits: &InputLimits) -> Parsed<'a> {
         }
     }
     parsed.findings.extend(composer.into_findings());
+    parsed.suppressions.extend_over_values(&parsed.documents);
     if parsed.documents.is_empty() && !parsed.is_partial {
         parsed.findings.push(diagnosis::no_document(source));
     }
@@ -116,7 +117,7 @@ fn step<'a>(
         Event::DocumentStart(..) => composer.begin(),
         Event::DocumentEnd => {
             let root = composer.finish().filter(|root| !root.is_null());
-            parsed.documents.extend(root.map(|root| Document { file: &source.path, root }));
+            parsed.documents.extend(root.map(|root| Document { file: &source.path, text: &source.text, root }));
         }
         event => composer.take(event, span)?,
     }

@@ -5,15 +5,25 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::dom::{Document, Value, YamlNode};
+use super::inside::span_of_variable;
 use seedbed_kinds::tables::key_table;
 use seedbed_model::{Code, Finding};
 
 /// The variables of a set, by name.
 pub type Variables = BTreeMap<String, String>;
 
+/// A finding about a variable in a value.
+#[derive(Debug)]
+pub struct VariableFinding {
+    /// The finding, without its place.
+    pub finding: Box<Finding>,
+    /// The byte of the value at which the variable begins.
+    pub at: usize,
+}
+
 /// Replaces every `${NAME}` in the values of a document. `$${` is an escaped `${`.
 pub fn substitute(document: &mut Document<'_>, variables: &Variables) -> Vec<Finding> {
-    let mut walk = Walk { file: document.file, variables, findings: Vec::new() };
+    let mut walk = Walk { file: document.file, source: document.text, variables, findings: Vec::new() };
     walk.node(&mut document.root);
     // An alias repeats the value with the same place.
     walk.findings.dedup();
@@ -22,6 +32,7 @@ pub fn substitute(document: &mut Document<'_>, variables: &Variables) -> Vec<Fin
 
 struct Walk<'v, 'a> {
     file: &'a str,
+    source: &'a str,
     variables: &'v Variables,
     findings: Vec<Finding>,
 }
@@ -38,7 +49,8 @@ impl Walk<'_, '_> {
                     // A substituted value of `null` is a string.
                     scalar.is_plain &= !scalar.is_null();
                 }
-                Err(finding) => {
+                Err(VariableFinding { finding, at }) => {
+                    let span = span_of_variable(self.source, span, &scalar.text, at);
                     self.findings.push((*finding).at(super::dom::place(self.file, span, String::new())));
                 }
             },
@@ -47,7 +59,7 @@ impl Walk<'_, '_> {
     }
 }
 
-fn replaced(text: &str, variables: &Variables) -> Result<String, Box<Finding>> {
+fn replaced(text: &str, variables: &Variables) -> Result<String, VariableFinding> {
     let mut out = String::with_capacity(text.len());
     let mut left = text;
     while let Some(at) = left.find("${") {
@@ -59,16 +71,15 @@ fn replaced(text: &str, variables: &Variables) -> Result<String, Box<Finding>> {
         }
         out.push_str(&left[..at]);
         let rest = &left[at + 2..];
-        let (name, after) = rest.split_once('}').filter(|(name, _)| is_name(name)).ok_or_else(|| {
-            Box::new(
-                Code::InvalidVariable
-                    .error("`${` starts a variable, and no `NAME}` follows")
-                    .helping("write ${NAME} with letters, digits and _, or $${ for the two characters themselves"),
-            )
-        })?;
+        let refused = |finding| VariableFinding { finding: Box::new(finding), at: text.len() - left.len() + at };
+        let Some((name, after)) = rest.split_once('}').filter(|(name, _)| is_name(name)) else {
+            let finding = Code::InvalidVariable.error("`${` starts a variable, and no `NAME}` follows");
+            let help = "write ${NAME} with letters, digits and _, or $${ for the two characters themselves";
+            return Err(refused(finding.helping(help)));
+        };
         match variables.get(name) {
             Some(value) => out.push_str(value),
-            None => return Err(Box::new(unknown(name, variables))),
+            None => return Err(refused(unknown(name, variables))),
         }
         left = after;
     }
@@ -89,9 +100,10 @@ fn unknown(name: &str, variables: &Variables) -> Finding {
 
 /// Warns about a `${NAME}` in a value that is loaded without variables, because they were probably forgotten.
 /// In texts with several lines only an escape counts, because scripts have their own variables.
-pub fn unsubstituted(text: &str) -> Option<Finding> {
+pub fn unsubstituted(text: &str) -> Option<VariableFinding> {
     let start = if text.contains('\n') { text.find("$${")? } else { 0 };
-    kept_as_written(&text[start..])
+    let kept = kept_as_written(&text[start..])?;
+    Some(VariableFinding { at: start + kept.at, ..kept })
 }
 
 /// Warns about a value that is `$NAME` of a given variable, as other tools write it.
@@ -101,7 +113,7 @@ pub fn without_braces(text: &str, variables: &Variables) -> Option<Finding> {
     Some(finding.helping(format!("write \"${{{name}}}\"; if the text is intended: # seedbed: allow SB230 REASON")))
 }
 
-fn kept_as_written(text: &str) -> Option<Finding> {
+fn kept_as_written(text: &str) -> Option<VariableFinding> {
     let starts = text.match_indices("${").map(|(at, _)| at);
     let (at, name) = starts.map(|at| (at, &text[at + 2..])).find_map(|(at, rest)| {
         let length = rest.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(rest.len());
@@ -118,10 +130,12 @@ fn kept_as_written(text: &str) -> Option<Finding> {
             format!("Seedbed has no defaults or other expansions of a shell; write ${{{name}}} and give it a value")
         }
     };
-    Some(Code::VariablesDisabled.warning(message).helping(format!(
+    let finding = Code::VariablesDisabled.warning(message).helping(format!(
         "{advice}: --var {name}=VALUE, a line of a --vars FILE, or seedbed source set … --var for a source; \
          if that is intended: # seedbed: allow SB196 REASON"
-    )))
+    ));
+    let start = if text[..at].ends_with('$') { at - 1 } else { at };
+    Some(VariableFinding { finding: Box::new(finding), at: start })
 }
 
 /// Whether a text can name a variable.
@@ -152,16 +166,20 @@ mod tests {
             ("cost: 5$ ${CPUS}", "cost: 5$ 2"),
             ("${SELF}", "${POOL}"),
         ] {
-            assert_eq!(replaced(text, &own).map_err(|finding| finding.message), Ok(wanted.to_owned()), "{text}");
+            assert_eq!(
+                replaced(text, &own).map_err(|refused| refused.finding.message),
+                Ok(wanted.to_owned()),
+                "{text}"
+            );
         }
     }
 
     #[test]
     fn what_is_unknown_or_malformed_is_an_error_with_a_hint() {
-        let finding = replaced("${POOl}", &variables()).expect_err("unknown");
+        let finding = replaced("${POOl}", &variables()).expect_err("unknown").finding;
         assert_eq!((finding.code.as_str(), finding.note.as_deref()), ("SB190", Some("did you mean `POOL`?")));
         for text in ["${", "${POOL", "${}", "${PO OL}", "${1}", "${POOL:-x}"] {
-            assert_eq!(replaced(text, &variables()).expect_err(text).code, "SB191");
+            assert_eq!(replaced(text, &variables()).expect_err(text).finding.code, "SB191");
         }
     }
 }
