@@ -12,7 +12,7 @@ use seedbed_terminal::screen::{Format, Screen};
 /// The arguments of `seedbed schema`.
 #[derive(Args, Debug)]
 pub struct SchemaArgs {
-    /// Write seedbed.schema.json, its draft-07 version and the schema of `validate --report json` into DIR
+    /// Write seedbed.schema.json, its draft-07 version, and the schemas of overlays, of .seedbed.yaml and of `validate --report json` into DIR
     #[arg(long, value_name = "DIR", num_args = 0..=1, default_missing_value = "schemas")]
     write: Option<PathBuf>,
     /// Print the draft-07 version, for programs that support no newer draft
@@ -37,12 +37,13 @@ pub fn run(args: &SchemaArgs, screen: Screen) -> Result<Exit, Failure> {
     };
     std::fs::create_dir_all(directory)
         .map_err(|cause| Failure::because(format!("create the directory {}", directory.display()), &cause))?;
-    for (name, schema) in manifest::schemas() {
+    let schemas = manifest::all_schemas();
+    for (name, schema) in &schemas {
         let file = directory.join(name);
         std::fs::write(&file, format!("{schema:#}\n"))
             .map_err(|cause| Failure::because(format!("write the schema to {}", file.display()), &cause))?;
     }
-    let [(name, _), ..] = manifest::schemas();
+    let (name, _) = &schemas[0];
     let file = directory.join(name);
     screen.say(&format!("Schema written to {}. Editors find it by the first line of a manifest:", file.display()));
     screen.say(&format!("# yaml-language-server: $schema={}", file.display()));

@@ -43,7 +43,7 @@ pub use outline::{FileOutline, FileOutlines, FileRole, OmittedObjects};
 pub use regular::{open_regular, open_regular_below, read_at_most, stray};
 pub use report::locate::{locate, locate_with_variables};
 pub use report::render::{Colour, render};
-pub use schema::editor::{schema, schema_draft_07};
+pub use schema::editor::{overlay_schema, schema, schema_draft_07};
 pub use seedbed_model::SecretReference;
 pub use set::cluster::{DeclaredCluster, MemberConfig, MemberSection};
 pub use set::left_out::SECRET_LEFT_OUT;
@@ -54,11 +54,19 @@ pub use yaml::emit::{EmitOptions, emit};
 pub use yaml::encoding::decode;
 pub use yaml::substitute::Variables;
 
-/// The published schemas by file name; the schema of manifests comes first.
+/// The schemas of manifests and of reports, by file name; the schema of manifests comes first.
 pub fn schemas() -> [(&'static str, serde_json::Value); 3] {
     [
         ("seedbed.schema.json", schema()),
         ("seedbed.draft-07.schema.json", schema_draft_07()),
         ("report.schema.json", report::report_schema()),
     ]
+}
+
+/// All published schemas by file name: those of [`schemas`], then those of overlays and of sites.
+pub fn all_schemas() -> Vec<(&'static str, serde_json::Value)> {
+    let mut all = Vec::from(schemas());
+    all.push(("overlay.schema.json", overlay_schema()));
+    all.push(("sites.schema.json", sites::schema()));
+    all
 }

@@ -115,7 +115,7 @@ fn the_reference_of_commands_is_current() {
 }
 
 fn type_of(field: &Value) -> String {
-    if let Some(words) = field["enum"].as_array() {
+    if let Some(words) = field["enum"].as_array().or(field["anyOf"][0]["enum"].as_array()) {
         let words = words.iter().filter_map(Value::as_str).filter(|word| !word.is_empty());
         return words.map(|word| format!("`{word}`")).collect::<Vec<_>>().join(", ");
     }

@@ -128,12 +128,45 @@ async function checks(schema) {
     ["a dropped key", "config:\n  core.trust_password: sekret\n", /join tokens/],
     ["a pool without a driver", "storage_pools:\n- name: x\n", /driver/],
   ]) {
-    const { diagnostics } = await look(schema, text);
-    check(`${what} is marked: ${diagnostics[0]?.message}`, diagnostics.length === 1 && said.test(diagnostics[0].message), diagnostics);
+    await isMarked(what, schema, text, said);
   }
+  const withVariables = "storage_pools:\n- name: x\n  driver: ${DRIVER}\n  protect: ${PROTECT}\n"
+    + "networks:\n- name: x\n  config:\n    ipv4.address: 10.${SITE}.0.1/24\n    bridge.driver: ${BRIDGE}\n";
+  await isUnmarked("a file with variables", schema, withVariables);
   const good = readFileSync(join(root, "examples/three-members.yaml"), "utf8");
-  const { diagnostics } = await look(schema, good);
-  check("an example has no marks", diagnostics.length === 0, diagnostics);
+  await isUnmarked("an example", schema, good);
+}
+
+async function isUnmarked(what, schema, text) {
+  const { diagnostics } = await look(schema, text);
+  check(`${what} has no marks`, diagnostics.length === 0, diagnostics);
+}
+
+async function isMarked(what, schema, text, said) {
+  const { diagnostics } = await look(schema, text);
+  check(`${what} is marked: ${diagnostics[0]?.message}`, diagnostics.length === 1 && said.test(diagnostics[0].message), diagnostics);
+}
+
+async function offers(what, schema, text, wanted) {
+  const seen = await look(schema, text);
+  check(`${what} offers ${wanted.join(", ")}`, missing(seen, wanted).length === 0, labels(seen));
+}
+
+async function overlayChecks(schema) {
+  const pool = "storage_pools:\n- name: x\n  config:\n    ";
+  const device = "profiles:\n- name: x\n  devices:\n    root:\n      ";
+  await offers("a pool without a driver", schema, `${pool}|`, ["size", "zfs.pool_name", "lvm.vg_name"]);
+  await offers("a device without a type", schema, `${device}|`, ["size", "mtu"]);
+  await isUnmarked("a part of a pool and of a device", schema, `${pool}size: 40GiB\n${device}size: 20GiB\n`);
+  await isMarked("an unknown key", schema, `${pool}sise: 40GiB\n`, /unknown here/);
+}
+
+async function siteChecks(schema) {
+  const site = "sites:\n  - layers: [base]\n    name: staging\n    ";
+  await offers("a site", schema, `${site}|`, ["env_file", "product", "remote", "prune"]);
+  await offers("`product`", schema, `${site}product: |`, ["seedbed", "lxd", "incus"]);
+  await isUnmarked("a site", schema, `${site}product: lxd\n    version: 5.0\n    variables: {CPUS: 4}\n`);
+  await isMarked("a grant", schema, `${site}exec: true\n`, /exec/);
 }
 
 await ask("initialize", { processId: process.pid, rootUri: null, capabilities: { textDocument: { completion: { completionItem: { snippetSupport: true, documentationFormat: ["markdown"] } }, hover: { contentFormat: ["markdown"] } }, workspace: { configuration: true } } });
@@ -143,5 +176,9 @@ for (const schema of ["seedbed.schema.json", "seedbed.draft-07.schema.json"]) {
   console.log(`# ${schema}`);
   await checks(schema);
 }
+console.log("# overlay.schema.json");
+await overlayChecks("overlay.schema.json");
+console.log("# sites.schema.json");
+await siteChecks("sites.schema.json");
 server.kill();
 process.exit(failures ? 1 : 0);

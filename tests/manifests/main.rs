@@ -12,6 +12,7 @@ mod fuzz_corpus;
 mod places;
 mod reports;
 mod schemas;
+mod sites;
 
 use std::fs;
 use std::path::{Path, PathBuf};

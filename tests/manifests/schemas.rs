@@ -10,8 +10,9 @@ use jsonschema::Validator;
 use seedbed::kinds::tables::key_table::{self, KeyInfo};
 use seedbed::kinds::tables::meaning;
 use seedbed::kinds::{self, Kind};
-use seedbed::manifest::{Options, Source, load, schema, schema_draft_07, schemas};
+use seedbed::manifest::{Layers, Options, Source, Variables, load, load_layers, schema, schema_draft_07};
 use seedbed::model::{Config, Key, MemberName, PlacementPolicy, Severity, Spec};
+use seedbed_manifest::{all_schemas, overlay_schema};
 use serde_json::{Map, Value, json};
 
 /// Findings that a schema can give too: unknown fields and keys, wrong types and words, what is missing.
@@ -30,7 +31,7 @@ fn twins() -> [(&'static str, Validator); 2] {
 
 #[test]
 fn the_committed_schemas_are_those_that_the_code_gives() {
-    for (name, schema) in schemas() {
+    for (name, schema) in all_schemas() {
         let path = root().join("schemas").join(name);
         let found = format!("{schema:#}\n");
         if std::env::vars().any(|(name, value)| name == "SEEDBED_GOLDEN" && value == "write") {
@@ -45,6 +46,8 @@ fn the_committed_schemas_are_those_that_the_code_gives() {
 fn each_schema_is_one_of_its_draft() {
     jsonschema::draft202012::meta::validate(&schema()).expect("it fits the meta-schema");
     jsonschema::draft7::meta::validate(&schema_draft_07()).expect("it fits the meta-schema");
+    jsonschema::draft7::meta::validate(&overlay_schema()).expect("it fits the meta-schema");
+    jsonschema::draft7::meta::validate(&seedbed_manifest::sites::schema()).expect("it fits the meta-schema");
     let committed = fs::read_to_string(root().join("schemas/report.schema.json")).expect("the report's schema");
     jsonschema::draft202012::meta::validate(&serde_json::from_str(&committed).expect("JSON")).expect("it fits");
 }
@@ -107,6 +110,213 @@ fn every_manifest_that_breaks_the_grammar_fails_both_schemas() {
         }
     }
     assert!(failed > 12, "only {failed} files broke the grammar: are these the right ones?");
+}
+
+fn overlay_validator() -> Validator {
+    jsonschema::draft7::new(&overlay_schema()).expect("it compiles")
+}
+
+fn assert_fits(validator: &Validator, document: &Value, what: &str) {
+    let describe = |error: jsonschema::ValidationError<'_>| format!("{error} at {}", error.instance_path());
+    let faults: Vec<String> = validator.iter_errors(document).map(describe).collect();
+    assert!(faults.is_empty(), "{what} does not fit: {faults:#?}");
+}
+
+fn assert_valid(layers: &[&str], variables: Option<&Variables>, what: &str) {
+    let layer = |(index, text): (usize, &&str)| vec![Source::new(format!("layer{index}.yaml"), *text)];
+    let layers: Vec<Vec<Source>> = layers.iter().enumerate().map(layer).collect();
+    let loaded = load_layers(&Layers { layers: &layers, variables }, &Options::default());
+    assert!(loaded.is_usable(), "{what} is not valid: {:#?}", loaded.findings);
+}
+
+/// A document of the examples and of the valid cases.
+struct Example {
+    name: String,
+    document: Value,
+}
+
+/// The documents that are valid by themselves, also when they are written as JSON.
+fn examples() -> Vec<Example> {
+    let mut examples = Vec::new();
+    for path in [yaml_files("tests/manifests/valid"), yaml_files("examples")].concat() {
+        let text = fs::read_to_string(&path).expect("a manifest");
+        for document in documents(&text).expect("YAML").into_iter().filter(Value::is_object) {
+            if load(&[Source::new("m.yaml", document.to_string())], &Options::default()).is_usable() {
+                examples.push(Example { name: path.display().to_string(), document });
+            }
+        }
+    }
+    assert!(examples.len() > 20, "only {} examples are valid", examples.len());
+    examples
+}
+
+/// Replaces each scalar by a variable with its value, and returns the result as YAML. The variables are not quoted, so
+/// that numbers and booleans keep their types.
+fn replace_by_variables(value: &mut Value, indentation: usize, variables: &mut Variables) -> String {
+    let margin = " ".repeat(indentation);
+    let mut yaml = String::new();
+    match value {
+        Value::Object(map) if !map.is_empty() => {
+            for (key, inner) in map {
+                let inner = replace_by_variables(inner, indentation + 2, variables);
+                yaml.extend(["\n", &margin, &json!(key).to_string(), ": ", &inner]);
+            }
+        }
+        Value::Array(items) if !items.is_empty() => {
+            for item in items {
+                yaml.extend(["\n", &margin, "- ", &replace_by_variables(item, indentation + 2, variables)]);
+            }
+        }
+        Value::Null | Value::Object(_) | Value::Array(_) => yaml = value.to_string(),
+        Value::String(_) | Value::Number(_) | Value::Bool(_) => {
+            let name = format!("V{}", variables.len());
+            yaml = format!("${{{name}}}");
+            variables.insert(name, value.as_str().map_or_else(|| value.to_string(), str::to_owned));
+            *value = json!(yaml);
+        }
+    }
+    yaml
+}
+
+#[test]
+fn every_value_of_every_example_may_be_a_variable() {
+    let [(_, current), (_, draft_07)] = twins();
+    let validators = [current, draft_07, overlay_validator()];
+    for Example { name, document } in examples() {
+        let mut variables = Variables::new();
+        let mut replaced = document.clone();
+        let yaml = replace_by_variables(&mut replaced, 0, &mut variables);
+        assert_valid(&[&yaml], Some(&variables), &name);
+        // The keys of a driver or a type are only checked where that is written out.
+        let mut with_selectors = replaced.clone();
+        restore_selectors(&mut with_selectors, &document);
+        for validator in &validators {
+            assert_fits(validator, &replaced, &name);
+            assert_fits(validator, &with_selectors, &name);
+        }
+    }
+}
+
+/// The fields that decide which keys an object or a device has.
+const SELECTORS: [&str; 4] = ["driver", "type", "nictype", "gputype"];
+
+fn restore_selectors(replaced: &mut Value, original: &Value) {
+    match replaced {
+        Value::Object(map) => {
+            for (key, inner) in map {
+                if SELECTORS.contains(&key.as_str()) {
+                    *inner = original[key].clone();
+                }
+                restore_selectors(inner, &original[key]);
+            }
+        }
+        Value::Array(items) => {
+            for (index, item) in items.iter_mut().enumerate() {
+                restore_selectors(item, &original[index]);
+            }
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+    }
+}
+
+/// The document without these fields in its pools, its networks and its devices.
+fn without_fields(document: &Value, fields: &[&str]) -> Value {
+    let mut overlay = document.clone();
+    let remove = |map: &mut Map<String, Value>| map.retain(|key, _| !fields.contains(&key.as_str()));
+    for (section, list) in overlay.as_object_mut().expect("a mapping") {
+        for object in list.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
+            if ["storage_pools", "networks"].contains(&section.as_str()) {
+                remove(object);
+            }
+            let devices = object.get_mut("devices").and_then(Value::as_object_mut);
+            devices.into_iter().flat_map(Map::values_mut).filter_map(Value::as_object_mut).for_each(remove);
+        }
+    }
+    overlay
+}
+
+#[test]
+fn every_example_fits_the_schema_of_overlays_without_its_drivers_and_types() {
+    let validator = overlay_validator();
+    let mut partial = 0;
+    for Example { name, mut document } in examples() {
+        assert_fits(&validator, &document, &name);
+        let base = document.to_string();
+        // A set has one such section.
+        document.as_object_mut().expect("a mapping").remove("cluster");
+        for fields in [&SELECTORS[..], &["nictype", "gputype"]] {
+            let overlay = without_fields(&document, fields);
+            partial += usize::from(overlay != document);
+            assert_valid(&[&base, &overlay.to_string()], None, &name);
+            assert_fits(&validator, &overlay, &name);
+        }
+    }
+    assert!(partial > 10, "only {partial} overlays lacked a field");
+}
+
+#[test]
+fn the_schema_of_overlays_has_every_key_of_every_driver_and_device() {
+    let validator = overlay_validator();
+    for variant in variants() {
+        for (key, info) in variant.keys() {
+            let overlay = without_fields(&variant.document(&key, &good(info), At::Config), &SELECTORS);
+            assert_fits(&validator, &overlay, &overlay.to_string());
+        }
+    }
+    for shape in seedbed_kinds::device::shapes() {
+        for info in shape.entities.iter().flat_map(|entity| key_table::keys_of(entity)) {
+            if !key_table::is_pattern(info.key) && info.key != "type" {
+                let overlay = json!({ "profiles": [{ "name": "x", "devices": { "x": { info.key: good(info) } } }] });
+                assert_fits(&validator, &overlay, &overlay.to_string());
+            }
+        }
+    }
+}
+
+#[test]
+fn an_overlay_may_remove_any_key_and_set_only_known_ones() {
+    let validator = overlay_validator();
+    let base = "{storage_pools: [{name: a, driver: zfs, config: {zfs.clone_copy: true}}], \
+                profiles: [{name: a, devices: {eth0: {type: nic, nictype: macvlan, parent: eth0}}}]}";
+    for overlay in [
+        "storage_pools: [{name: a, driver: dir, config: {zfs.clone_copy: null}}]",
+        "storage_pools: [{name: a, members: {node1: {source: {find: size > 10GiB}}}}]",
+        "profiles: [{name: a, devices: {eth0: {nictype: null, parent: null, network: br0}}}]",
+        "profiles: [{name: a, devices: {eth0: {type: none, nictype: null, parent: null}}}]",
+        "profiles: [{name: a, devices: {eth0: null}}]",
+    ] {
+        assert_valid(&[base, overlay], None, overlay);
+        assert_fits(&validator, &documents(overlay).expect("YAML")[0], overlay);
+    }
+    for overlay in [
+        "storage_pools: [{name: a, config: {sise: 5GiB}}]",
+        "storage_pools: [{name: a, driver: dir, config: {zfs.clone_copy: true}}]",
+        "storage_pools: [{config: {size: 5GiB}}]",
+        "networks: [{name: a, config: {ipv4.nat: perhaps}}]",
+        "profiles: [{name: a, devices: {eth0: {parnet: eth1}}}]",
+    ] {
+        assert!(!validator.is_valid(&documents(overlay).expect("YAML")[0]), "{overlay} fits");
+    }
+}
+
+#[test]
+fn secrets_and_volatile_keys_fit_where_they_are_valid() {
+    let twins = twins();
+    for (section, config, is_valid) in [
+        ("profiles", "{limits.memory: 'env:MEMORY', limits.memory.enforce: 'file:/etc/mode'}", true),
+        ("profiles", "{limits.memory: {sops: a.env, key: a}, limits.memory.enforce: {sops: a.env}}", true),
+        ("profiles", "{limits.memory: {key: a}}", false),
+        ("profiles", "{limits.memory: $MEMORY}", false),
+        ("profiles", "{volatile.eth0.hwaddr: '00:16:3e:00:00:01'}", false),
+        ("instances", "{volatile.eth0.hwaddr: '00:16:3e:00:00:01'}", true),
+    ] {
+        let text = format!("{section}: [{{name: a, config: {config}}}]");
+        let loaded = load(&[Source::new("m.yaml", &text)], &Options::default());
+        assert_eq!(loaded.is_usable(), is_valid, "{text}: {:#?}", loaded.findings);
+        for (draft, validator) in &twins {
+            assert_eq!(validator.is_valid(&documents(&text).expect("YAML")[0]), is_valid, "{text} in {draft}");
+        }
+    }
 }
 
 /// One way to write an object of a kind: its driver or type, and the entities of its keys.

@@ -20,12 +20,12 @@ pub(super) const SITE_FIELDS: [&str; 11] = [
 
 /// A setting that only the operator of a loop may give. Whoever can commit could otherwise grant it to themselves.
 struct OperatorSetting {
-    /// Its field in `sources`, and the names of its options written as fields.
-    fields: &'static [&'static str],
+    /// The option that gives it. Its name is refused as a field, too.
+    option: &'static str,
+    /// Its field in `sources`, if that has another name than the option.
+    field: Option<&'static str>,
     /// What it is, for a sentence.
     what: &'static str,
-    /// The options that give it.
-    options: &'static str,
 }
 
 const LOCATION: &str = "the location of the repository";
@@ -36,31 +36,26 @@ const GATE: &str = "a gate for changes";
 const OPERATION: &str = "a setting of the running loop";
 
 const OPERATOR_SETTINGS: &[OperatorSetting] = &[
-    OperatorSetting { fields: &["git"], what: LOCATION, options: "--git" },
-    OperatorSetting { fields: &["ref"], what: LOCATION, options: "--ref" },
-    OperatorSetting { fields: &["path"], what: LOCATION, options: "--path" },
-    OperatorSetting { fields: &["member"], what: LOCATION, options: "--member" },
-    OperatorSetting { fields: &["verify", "verify_signatures"], what: SIGNERS, options: "--verify-signatures" },
-    OperatorSetting { fields: &["raw", "allow_raw"], what: GRANT, options: "--allow-raw" },
-    OperatorSetting { fields: &["exec", "allow_exec"], what: GRANT, options: "--allow-exec" },
-    OperatorSetting { fields: &["env", "allow_env"], what: GRANT, options: "--allow-env" },
-    OperatorSetting { fields: &["secrets_dir"], what: GRANT, options: "--secrets-dir" },
-    OperatorSetting {
-        fields: &["config"],
-        what: "a mapping of credentials and gates",
-        options: "--token, --ssh-key, --age-key, --hook-secret-file, --rollback or --strict",
-    },
-    OperatorSetting { fields: &["token"], what: CREDENTIAL, options: "--token" },
-    OperatorSetting { fields: &["ssh_key"], what: CREDENTIAL, options: "--ssh-key" },
-    OperatorSetting { fields: &["age_key"], what: CREDENTIAL, options: "--age-key" },
-    OperatorSetting { fields: &["hook_secret"], what: CREDENTIAL, options: "--hook-secret-file" },
-    OperatorSetting { fields: &["windows", "window"], what: GATE, options: "--window" },
-    OperatorSetting { fields: &["canary"], what: GATE, options: "--canary" },
-    OperatorSetting { fields: &["max_failures"], what: GATE, options: "--max-failures" },
-    OperatorSetting { fields: &["rollback"], what: GATE, options: "--rollback" },
-    OperatorSetting { fields: &["strict"], what: GATE, options: "--strict" },
-    OperatorSetting { fields: &["interval"], what: OPERATION, options: "--interval" },
-    OperatorSetting { fields: &["heal"], what: OPERATION, options: "--heal" },
+    OperatorSetting { option: "--git", field: None, what: LOCATION },
+    OperatorSetting { option: "--ref", field: None, what: LOCATION },
+    OperatorSetting { option: "--path", field: None, what: LOCATION },
+    OperatorSetting { option: "--member", field: None, what: LOCATION },
+    OperatorSetting { option: "--verify-signatures", field: Some("verify"), what: SIGNERS },
+    OperatorSetting { option: "--allow-raw", field: Some("raw"), what: GRANT },
+    OperatorSetting { option: "--allow-exec", field: Some("exec"), what: GRANT },
+    OperatorSetting { option: "--allow-env", field: Some("env"), what: GRANT },
+    OperatorSetting { option: "--secrets-dir", field: None, what: GRANT },
+    OperatorSetting { option: "--token", field: None, what: CREDENTIAL },
+    OperatorSetting { option: "--ssh-key", field: None, what: CREDENTIAL },
+    OperatorSetting { option: "--age-key", field: None, what: CREDENTIAL },
+    OperatorSetting { option: "--hook-secret-file", field: Some("hook_secret"), what: CREDENTIAL },
+    OperatorSetting { option: "--window", field: Some("windows"), what: GATE },
+    OperatorSetting { option: "--canary", field: None, what: GATE },
+    OperatorSetting { option: "--max-failures", field: None, what: GATE },
+    OperatorSetting { option: "--rollback", field: None, what: GATE },
+    OperatorSetting { option: "--strict", field: None, what: GATE },
+    OperatorSetting { option: "--interval", field: None, what: OPERATION },
+    OperatorSetting { option: "--heal", field: None, what: OPERATION },
 ];
 
 /// The words of options and of other tools, each with the field that a site has for it.
@@ -109,13 +104,17 @@ fn known_fields() -> String {
 
 fn operator_setting(field: &str) -> Option<Finding> {
     let never = |what: &str| Code::InvalidSite.error(format!("`{field}` is {what}, which never comes from this file"));
-    let spelled = field.replace('-', "_");
-    if spelled == "suspended_until" {
+    let instead = |options: &str| format!("use the option instead, as in: seedbed source add … {options}");
+    if field == "suspended_until" {
         return Some(never(GATE).helping("use the command instead: seedbed source suspend NAME"));
     }
-    let setting = OPERATOR_SETTINGS.iter().find(|setting| setting.fields.contains(&spelled.as_str()))?;
-    let help = format!("use the option instead, as in: seedbed source add … {}", setting.options);
-    let finding = never(setting.what).helping(help);
+    if field == "config" {
+        let options = "--token, --ssh-key, --age-key, --hook-secret-file, --rollback or --strict";
+        return Some(never("a mapping of credentials and gates").helping(instead(options)));
+    }
+    let option = format!("--{}", field.replace('_', "-"));
+    let setting = OPERATOR_SETTINGS.iter().find(|setting| setting.option == option || setting.field == Some(field))?;
+    let finding = never(setting.what).helping(instead(setting.option));
     Some(match field {
         "path" => finding.helping("the directories of a site are its `layers`"),
         "env" => finding.helping("the values of ${NAME} are in `variables` or `env_file`"),

@@ -5,6 +5,7 @@
 mod fields;
 mod reader;
 mod rules;
+mod schema;
 
 use std::collections::BTreeSet;
 
@@ -17,6 +18,8 @@ use crate::yaml::encoding::decode;
 use crate::yaml::parse::parse;
 use crate::yaml::substitute::Variables;
 use seedbed_model::{Code, Finding, Place};
+
+pub use schema::schema;
 
 /// The name of the file that declares the sites of a repository.
 pub const SITES_FILE: &str = seedbed_kinds::source::SITES_FILE;

@@ -4,7 +4,11 @@ use serde_json::Value;
 
 /// The draft-07 version of [`schema`](super::schema), as committed in `schemas/seedbed.draft-07.schema.json`.
 pub fn schema_draft_07() -> Value {
-    let mut schema = super::schema();
+    in_draft_07(super::schema())
+}
+
+/// The same schema with the keywords of draft-07.
+pub fn in_draft_07(mut schema: Value) -> Value {
     schema["$schema"] = "http://json-schema.org/draft-07/schema#".into();
     rename(&mut schema);
     schema

@@ -12,8 +12,20 @@ use seedbed_kinds::tables::key_table::{self, KeyInfo, KeyScope};
 use seedbed_model::CollectMap as _;
 
 /// Shared definitions of maps, by name.
-#[derive(Default)]
-pub struct Definitions(Map<String, Value>);
+pub struct Definitions {
+    named: Map<String, Value>,
+    /// The files that the schema is for.
+    pub layer: Layer,
+}
+
+/// The files that a schema describes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Layer {
+    /// Files that declare whole objects.
+    Whole,
+    /// Files that may declare only a part of an object, because other layers have the rest.
+    Overlay,
+}
 
 /// The keys that a map accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,10 +36,28 @@ pub enum Side {
     Any,
 }
 
+impl Side {
+    /// Whether a map of this side accepts a key.
+    pub fn has(self, info: &KeyInfo) -> bool {
+        self != Self::Member || info.scope != KeyScope::Global
+    }
+}
+
 impl Definitions {
+    /// No definitions yet.
+    pub fn new(layer: Layer) -> Self {
+        Self { named: Map::new(), layer }
+    }
+
     /// All definitions.
-    pub fn into_map(self) -> Map<String, Value> {
-        self.0
+    pub fn into_map(mut self) -> Map<String, Value> {
+        if self.layer == Layer::Overlay {
+            // An overlay that changes a driver or a type has to remove the keys of the earlier one.
+            for definition in self.named.values_mut().filter(|definition| definition["additionalProperties"] == false) {
+                definition["additionalProperties"] = json!({ "type": "null", "errorMessage": "This key is unknown here, and can only be removed with null." });
+            }
+        }
+        self.named
     }
 
     /// A reference to the map with the keys of these entities and no others; an empty map without entities.
@@ -35,12 +65,11 @@ impl Definitions {
         if entities.is_empty() {
             return closed(Vec::new());
         }
-        let own = |info: &KeyInfo| side != Side::Member || info.scope != KeyScope::Global;
         let name = match side {
             Side::Member => format!("members.{}", entities.join("+")),
             Side::Any => entities.join("+"),
         };
-        self.map_of(&name, merged(entities, own))
+        self.map_of(&name, merged(entities, |info| side.has(info)))
     }
 
     /// A reference to the map of these keys.
@@ -50,7 +79,7 @@ impl Definitions {
 
     /// A reference to the schema with this name.
     pub fn define(&mut self, name: &str, schema: impl FnOnce() -> Value) -> Value {
-        self.0.entry(name).or_insert_with(schema);
+        self.named.entry(name).or_insert_with(schema);
         json!({ "$ref": format!("#/$defs/{name}") })
     }
 }
@@ -79,6 +108,27 @@ fn volume_defaults(entity: &str) -> impl Iterator<Item = (String, &'static KeyIn
         .flatten()
         .filter(|info| !info.key.starts_with("volatile.") && !key_table::is_pattern(info.key));
     rows.map(|info| (format!("volume.{}", info.key), info))
+}
+
+/// A map with the keys of whichever of these entities is meant. A key whose form depends on the entity accepts any text.
+pub fn of_any(entities: &[&'static str], side: Side) -> Value {
+    let keys = merged(entities, |info| side.has(info));
+    let first: BTreeMap<String, &KeyInfo> = keys.iter().map(|known| (known.key.clone(), known.info)).collect_map();
+    let mut schema = closed(keys);
+    for known in entities.iter().flat_map(|entity| merged(&[entity], |info| side.has(info))) {
+        if first.get(&known.key).is_some_and(|first| values::have_same_form(first, known.info)) {
+            continue;
+        }
+        let value = if key_table::is_pattern(known.info.key) {
+            &mut schema["patternProperties"][text::pattern(&known.key)]
+        } else {
+            &mut schema["properties"][&known.key]
+        };
+        let description = value["description"].take();
+        *value = values::free();
+        value["description"] = description;
+    }
+    schema
 }
 
 /// A map with only these keys.

@@ -9,14 +9,17 @@ mod keys;
 mod known;
 mod text;
 mod values;
+mod variables;
 
 use serde_json::{Map, Value, json};
 
-use super::json_schema::{allow_disk_filter, allow_encrypted, grammar};
+use super::json_schema::{allow_disk_filter, grammar};
 use super::section::{self, KindSection};
-use keys::{Definitions, Side};
+use keys::{Definitions, Layer, Side};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::tables::key_table::{KeyInfo, KeyScope};
 use seedbed_model::{PlacementPolicy, Spec};
 
@@ -24,8 +27,22 @@ pub use draft::schema_draft_07;
 
 /// The JSON Schema (draft 2020-12) of one manifest document, as committed in `schemas/seedbed.schema.json`.
 pub fn schema() -> Value {
+    schema_of(Layer::Whole)
+}
+
+/// The JSON Schema (draft-07) of a document that may declare only parts of objects, as committed in
+/// `schemas/overlay.schema.json`. It accepts all that [`schema`] accepts.
+pub fn overlay_schema() -> Value {
+    let mut schema = draft::in_draft_07(schema_of(Layer::Overlay));
+    schema["title"] = json!("Seedbed overlay");
+    schema["description"] =
+        json!("A layer of manifests. It changes objects of the earlier layers, and null removes a key.");
+    schema
+}
+
+fn schema_of(layer: Layer) -> Value {
     let mut schema = grammar();
-    let mut definitions = Definitions::default();
+    let mut definitions = Definitions::new(layer);
     for section in section::applied() {
         let place = &mut schema["properties"][section.name];
         if section.is_map() {
@@ -39,15 +56,29 @@ pub fn schema() -> Value {
     for driver in ["btrfs", "lvm", "zfs"] {
         allow_disk_filter(&mut schema["$defs"][format!("members.storage-{driver}")]["properties"]["source"]);
     }
-    // Values with a form of their own are rarely secret.
-    let of_instances =
-        schema["$defs"].as_object_mut().into_iter().flatten().filter(|(name, _)| name.starts_with(Instance::KIND));
-    for (_, keys) in of_instances {
-        let maps = keys.as_object_mut().into_iter().flat_map(Map::values_mut).filter_map(Value::as_object_mut);
-        maps.flat_map(Map::values_mut).filter(|value| values::is_free(value)).for_each(allow_encrypted);
+    if layer == Layer::Overlay {
+        let of_any_driver = name_of_any(StoragePool::WORDS.section, Side::Member);
+        allow_disk_filter(&mut schema["$defs"][of_any_driver]["properties"]["source"]);
     }
+    instance_keys(&mut schema);
+    variables::allow_variables(&mut schema);
     text::tidy(&mut schema);
     schema
+}
+
+// Instances and profiles share their keys. Any value may be a secret, and only instances have volatile keys.
+fn instance_keys(schema: &mut Value) {
+    const VOLATILE_KEYS: &str = "^volatile\\..+$";
+    let definitions = schema["$defs"].as_object_mut().into_iter().flatten();
+    for (_, keys) in definitions.filter(|(name, _)| name.starts_with(Instance::KIND)) {
+        keys["patternProperties"][VOLATILE_KEYS] = values::free();
+        for map in ["properties", "patternProperties"] {
+            keys[map].as_object_mut().into_iter().flat_map(Map::values_mut).for_each(values::allow_secret);
+        }
+    }
+    let of_profiles = &mut schema["properties"][Profile::WORDS.section]["items"]["properties"]["config"];
+    of_profiles["patternProperties"][VOLATILE_KEYS] =
+        json!({ "type": "null", "errorMessage": "Only instances have volatile keys." });
 }
 
 // An object of a list. Its keys depend on its driver or type.
@@ -72,18 +103,52 @@ fn entry(item: &mut Value, section: &KindSection, definitions: &mut Definitions)
     if has_members {
         bare(&mut item["properties"]["members"]);
     }
-    let branches = variants.values.iter().filter_map(|value| {
+    let mut branches = Vec::new();
+    let mut all_entities = Vec::new();
+    for value in &variants.values {
         let entities = kind.entities(&section::spec_of(variants.field, value));
-        let then = then(&entities, has_members, definitions)?;
-        let is_default = variants.default == Some(*value);
-        Some(json!({ "if": condition(variants.field, value, is_default), "then": then }))
-    });
-    item["allOf"] = branches.collect();
+        let Some(then) = then(&entities, has_members, definitions) else { continue };
+        let mut condition = condition(variants.field, value, variants.default == Some(*value));
+        if definitions.layer == Layer::Overlay {
+            condition["required"] = json!([variants.field]);
+        }
+        branches.push(json!({ "if": condition, "then": then }));
+        all_entities.extend(entities);
+    }
+    if definitions.layer == Layer::Overlay {
+        // Another layer may give the driver or the type.
+        let then = of_any_variant(section, &all_entities, has_members, definitions);
+        branches.push(json!({ "if": { "not": { "required": [variants.field] } }, "then": then }));
+    }
+    item["allOf"] = Value::Array(branches);
     if variants.default.is_none() {
         let field = &mut item["properties"][variants.field];
         *field = json!({ "description": field["description"], "type": "string", "enum": variants.values });
-        let required = item["required"].as_array_mut();
-        required.into_iter().for_each(|fields| fields.push(json!(variants.field)));
+        if let (Layer::Whole, Some(required)) = (definitions.layer, item["required"].as_array_mut()) {
+            required.push(json!(variants.field));
+        }
+    }
+}
+
+fn of_any_variant(
+    section: &KindSection,
+    entities: &[&'static str],
+    has_members: bool,
+    definitions: &mut Definitions,
+) -> Value {
+    let mut map = |side| definitions.define(&name_of_any(section.name, side), || keys::of_any(entities, side));
+    let mut schema = json!({ "properties": { "config": map(Side::Any) } });
+    if has_members {
+        schema["properties"]["members"] = json!({ "additionalProperties": map(Side::Member) });
+    }
+    schema
+}
+
+/// The name of the definition with the keys of all drivers or types of a section.
+fn name_of_any(section: &str, side: Side) -> String {
+    match side {
+        Side::Member => format!("members.any.{section}"),
+        Side::Any => format!("any.{section}"),
     }
 }
 

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::known::DocumentedKey;
 use super::text;
+use crate::schema::json_schema::allow_encrypted;
 use seedbed_kinds::tables::form::{Base, Form, Range};
 use seedbed_kinds::tables::key_table::KeyInfo;
 use seedbed_kinds::tables::meaning;
@@ -13,9 +14,64 @@ pub fn free() -> Value {
     json!({ "type": ["string", "number", "boolean", "null"] })
 }
 
-/// Whether a schema takes any text.
-pub fn is_free(schema: &Value) -> bool {
-    schema["type"] == free()["type"]
+/// Makes the schema of a scalar also accept the texts that match a pattern. Other schemas stay as they are.
+pub fn allow_text(schema: &mut Value, pattern: &str) {
+    let Some(keywords) = schema.as_object_mut() else { return };
+    let matching = json!({ "type": "string", "pattern": pattern });
+    if let Some(words) = keywords.remove("enum") {
+        keywords.insert("anyOf".to_owned(), json!([{ "enum": words }, matching]));
+    } else if let Some(Value::Array(branches)) = keywords.get_mut("anyOf") {
+        branches.push(matching);
+    } else if let Some(Value::String(own)) = keywords.get_mut("pattern") {
+        *own = format!("{own}|{pattern}");
+    } else if let Some(message) = wanted_without_text(keywords.get("type")) {
+        add_type(schema, "string");
+        schema["pattern"] = json!(pattern);
+        schema["patternErrorMessage"] = json!(message);
+    }
+}
+
+/// What to write where a schema of these types accepts a scalar, but no text.
+fn wanted_without_text(types: Option<&Value>) -> Option<&'static str> {
+    let types = types?;
+    let has = |name: &str| types == name || types.as_array().is_some_and(|all| all.iter().any(|one| one == name));
+    if has("string") {
+        None
+    } else if has("boolean") {
+        Some("write true or false")
+    } else if has("integer") {
+        Some("write a number")
+    } else {
+        None
+    }
+}
+
+fn add_type(schema: &mut Value, name: &str) {
+    match &mut schema["type"] {
+        Value::Array(types) => types.push(json!(name)),
+        one => *one = json!([one.take(), name]),
+    }
+}
+
+/// Lets the value of a key of an instance or a profile be a secret: `{sops: FILE}`, or a reference such as `env:NAME`.
+pub fn allow_secret(schema: &mut Value) {
+    allow_text(schema, "^(?:env:[A-Za-z_][A-Za-z0-9_]*$|file:/|exec:)");
+    if let Some(Value::Array(branches)) = schema.get_mut("anyOf") {
+        let mut encrypted = json!({});
+        allow_encrypted(&mut encrypted);
+        encrypted["type"] = json!("object");
+        branches.push(encrypted);
+        return;
+    }
+    let types = schema["type"].take();
+    allow_encrypted(schema);
+    schema["type"] = types;
+    add_type(schema, "object");
+}
+
+/// Whether two keys accept the same values.
+pub fn have_same_form(one: &KeyInfo, other: &KeyInfo) -> bool {
+    formed(one) == formed(other)
 }
 
 /// The valid values of the key, with its description.
