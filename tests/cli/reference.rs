@@ -156,6 +156,47 @@ fn the_reference_of_manifests_is_current() {
     assert_current("manifests", "Manifest fields", &body);
 }
 
+/// What the reference of sites says before its table.
+const SITES_INTRODUCTION: &str = r"`.seedbed.yaml` declares the sites of a repository. It has one field, `sites`, and is not a manifest.
+Its paths are relative to its directory, and cannot be absolute or contain `..`. A field without a value is an error.
+`seedbed schema --write` writes its schema as `sites.schema.json`, and [Limits](../limits.md) has its limits.
+
+```text
+sites:
+- name: staging
+  layers: [base, sites/staging]
+  env_file: sites/staging.env
+  product: incus
+  remote: staging
+  prune: true
+```
+
+";
+
+/// What it says after the table.
+const SITES_EXCLUSIONS: &str = r"## What never comes from this file
+
+Whoever can commit can change the file. So these fields of `sources` are errors (SB250), and the finding names the option to use instead:
+
+| What | Fields |
+|---|---|
+| the location of the repository | `git`, `ref`, `path`, `member` |
+| signers | `verify` |
+| grants | `raw`, `exec`, `env`, `secrets_dir` |
+| credentials | `config` |
+| gates | `windows`, `canary`, `max_failures`, `suspended_until` |
+| settings of the running loop | `interval`, `heal` |
+";
+
+#[test]
+fn the_reference_of_sites_is_current() {
+    let mut body = SITES_INTRODUCTION.to_owned();
+    fields("sites", &seedbed_manifest::sites::schema()["properties"]["sites"], &mut body);
+    assert!(body.contains("| `max_deletes` | number |"), "it lists the fields of a site");
+    body.push_str(SITES_EXCLUSIONS);
+    assert_current("sites", "Site fields", &body);
+}
+
 #[test]
 fn the_reference_of_routes_is_current() {
     let mut room = Room::new();
