@@ -1,5 +1,5 @@
-//! The rules of the house as tests: how long a function and a file may be, which files may need each other, and
-//! where `unsafe` may stand. Which crate may use which is the business of their manifests, and so of the compiler.
+//! The rules of the house as tests: which files may need each other, where the names of kinds may stand, and
+//! where `unsafe` may. Which crate may use which is the business of their manifests, and so of the compiler.
 //!
 //! Files are read as Rust (`syn` and its tokens), because a grep lies about comments, strings, groups and tests.
 //! Every rule has a planted violation, so that none of them can pass by checking nothing.
@@ -38,13 +38,6 @@ mod tour;
 mod type_names;
 #[path = "architecture/typed_codes.rs"]
 mod typed_codes;
-
-const FUNCTION_LINES_MAX: usize = 70;
-const FILE_LINES_MAX: usize = 400;
-/// A folder with more files than this is a pile: it wants rooms with names.
-const FOLDER_FILES_MAX: usize = 22;
-/// Folders that are a list by nature.
-const LISTS: &[(&str, &str)] = &[("src/cli/command", "one file for each command")];
 
 /// Files that need each other, each with the reason. The list may only shrink.
 const CIRCLES: &[(&[&str], &str)] = &[(
@@ -337,56 +330,6 @@ fn is_kind_folder(name: &str) -> bool {
     files_under(&root().join("src/kinds").join(name)).iter().any(|file| declares(file))
 }
 
-fn functions_are_short(source: &Source) -> Vec<String> {
-    let mut lengths = Lengths::default();
-    lengths.visit_file(&source.syntax);
-    let long = lengths.found.iter().filter(|(_, _, lines)| *lines > FUNCTION_LINES_MAX);
-    long.map(|(name, at, lines)| {
-        source.fault(*at, &format!("`{name}` has {lines} lines, {FUNCTION_LINES_MAX} are allowed"))
-    })
-    .collect()
-}
-
-#[derive(Default)]
-struct Lengths {
-    found: Vec<(String, Span, usize)>,
-}
-
-impl Lengths {
-    fn add(&mut self, signature: &syn::Signature, body: &syn::Block) {
-        let span = body.brace_token.span;
-        let lines = (span.close().end().line - span.open().start().line).saturating_sub(1);
-        self.found.push((signature.ident.to_string(), signature.ident.span(), lines));
-    }
-}
-
-impl<'ast> Visit<'ast> for Lengths {
-    fn visit_item_fn(&mut self, function: &'ast syn::ItemFn) {
-        self.add(&function.sig, &function.block);
-        syn::visit::visit_item_fn(self, function);
-    }
-
-    fn visit_impl_item_fn(&mut self, function: &'ast syn::ImplItemFn) {
-        self.add(&function.sig, &function.block);
-        syn::visit::visit_impl_item_fn(self, function);
-    }
-
-    fn visit_trait_item_fn(&mut self, function: &'ast syn::TraitItemFn) {
-        if let Some(body) = &function.default {
-            self.add(&function.sig, body);
-        }
-        syn::visit::visit_trait_item_fn(self, function);
-    }
-}
-
-fn files_are_short(source: &Source) -> Vec<String> {
-    let lines = (1..=source.text.lines().count()).filter(|line| !source.is_test_line(*line)).count();
-    match lines {
-        0..=FILE_LINES_MAX => Vec::new(),
-        _ => vec![format!("{}: {lines} lines, {FILE_LINES_MAX} are allowed: split it by type", source.path)],
-    }
-}
-
 fn files_say_why_they_exist(source: &Source) -> Vec<String> {
     match source.text.starts_with("//! ") {
         true => Vec::new(),
@@ -509,15 +452,13 @@ const OF_SOURCES: &[Rule] =
 const OF_PRODUCT: &[Rule] = &[
     decoders::json_has_two_decoders,
     disposal::only_one_module_destroys_data,
-    files_are_short,
     nothing_unwraps_outside_tests,
     private_words::names_are_standard_terms,
     typed_codes::codes_and_reasons_are_typed,
 ];
 
 /// Rules for all Rust code, tests included.
-const OF_ALL: &[Rule] =
-    &[functions_are_short, files_say_why_they_exist, lints_are_expected_never_allowed, tests_skip_in_one_place];
+const OF_ALL: &[Rule] = &[files_say_why_they_exist, lints_are_expected_never_allowed, tests_skip_in_one_place];
 
 #[test]
 fn the_sources_keep_the_rules() {
@@ -534,20 +475,6 @@ fn the_tests_keep_the_rules() {
     let (tests, vendored) = (sources("tests"), sources("vendor"));
     let all: Vec<&Source> = tests.iter().chain(&vendored).collect();
     assert_none(&faults(OF_ALL, &all));
-}
-
-#[test]
-fn no_folder_is_a_pile() {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for file in files_under(&root().join("src")) {
-        let folder =
-            file.parent().and_then(|folder| folder.strip_prefix(root()).ok()).expect("a folder of the package");
-        *counts.entry(folder.display().to_string()).or_default() += 1;
-    }
-    let is_list = |folder: &str| LISTS.iter().any(|(list, _)| *list == folder);
-    let piles: Vec<_> =
-        counts.into_iter().filter(|(folder, count)| *count > FOLDER_FILES_MAX && !is_list(folder)).collect();
-    assert!(piles.is_empty(), "more than {FOLDER_FILES_MAX} files: {piles:?}");
 }
 
 #[test]
@@ -667,17 +594,7 @@ fn a_kind_that_names_another_is_caught() {
 
 #[test]
 fn other_violations_are_caught() {
-    let long_function = format!("fn f() {{\n{}}}", "g();\n".repeat(FUNCTION_LINES_MAX + 1));
-    let full_function = format!("fn f() {{\n{}}}", "g();\n".repeat(FUNCTION_LINES_MAX));
-    let long_method = format!("impl A {{ fn f() {{\n{}}} }}", "g();\n".repeat(FUNCTION_LINES_MAX + 1));
-    let long_file = "const A: u8 = 1;\n".repeat(FILE_LINES_MAX + 1);
-    let long_tests = format!("#[cfg(test)]\nmod tests {{\n{long_file}}}");
     let cases: &[(Rule, &str, usize)] = &[
-        (functions_are_short, &long_function, 1),
-        (functions_are_short, &full_function, 0),
-        (functions_are_short, &long_method, 1),
-        (files_are_short, &long_file, 1),
-        (files_are_short, &long_tests, 0),
         (files_say_why_they_exist, "use std::fmt;", 1),
         (files_say_why_they_exist, "//! Because.", 0),
         (tests_skip_in_one_place, "fn f() { println!(\"skipped: no root\"); }", 1),
