@@ -6,7 +6,7 @@ use seedbed_backups::{BackupLoop, BackupService, DatabaseSource, TargetLoop};
 use seedbed_host::Clock;
 use seedbed_membership::state::{Membership, StartLoops};
 use seedbed_reconcile::background::LoopDriver;
-use seedbed_reconcile::{Activity, run_leader, run_member};
+use seedbed_reconcile::{Activity, run_leader_with_statuses, run_member};
 use seedbed_replication::ReplicationService;
 use seedbed_service::SystemRng;
 use seedbed_service::events::changes::ChangeEvents;
@@ -29,7 +29,8 @@ pub fn of_features(
         let activity = Activity { tally: server.tally.clone(), under_way: server.steps.clone() };
         let (clock, services) = (|| Arc::clone(&server.replica.clock) as Arc<dyn Clock>, server.services());
         driver.start_controller(|stop| run_member(store(), services, clock(), me, Box::new(SystemRng), activity, stop));
-        driver.start_controller(|stop| run_leader(store(), clock(), Box::new(SystemRng), stop));
+        let statuses = server.replica.loops.clone();
+        driver.start_controller(|stop| run_leader_with_statuses(store(), clock(), Box::new(SystemRng), statuses, stop));
         seedbed_membership::start_loops(membership, context, &mut driver);
         driver.start(ChangeEvents::new(context.clone()));
         driver.start(MemberEvents::new(context.clone()));

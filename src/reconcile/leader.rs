@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+use super::background::LoopStatuses;
 use super::holds;
 use super::leader_duty::{log_failure, server_config};
 use super::levels::Levels;
@@ -34,7 +35,18 @@ pub async fn run_leader(
     rng: Box<dyn Rng + Send>,
     shutdown: watch::Receiver<bool>,
 ) {
-    run_leader_with_timeout(store, clock, rng, pending_joins::JOIN_TIMEOUT, shutdown).await;
+    run_leader_with_statuses(store, clock, rng, LoopStatuses::default(), shutdown).await;
+}
+
+/// The same, and counts the rounds that judge open applies in `statuses`.
+pub async fn run_leader_with_statuses(
+    store: Store,
+    clock: Arc<dyn Clock>,
+    rng: Box<dyn Rng + Send>,
+    statuses: LoopStatuses,
+    shutdown: watch::Receiver<bool>,
+) {
+    run_leader_with_timeout(store, clock, rng, statuses, pending_joins::JOIN_TIMEOUT, shutdown).await;
 }
 
 /// The same with another timeout for joins.
@@ -42,10 +54,11 @@ pub(super) async fn run_leader_with_timeout(
     store: Store,
     clock: Arc<dyn Clock>,
     rng: Box<dyn Rng + Send>,
+    statuses: LoopStatuses,
     join_timeout: Duration,
     shutdown: watch::Receiver<bool>,
 ) {
-    let rollbacks = open_applies::run(store.clone(), Arc::clone(&clock), rng, shutdown.clone());
+    let rollbacks = open_applies::run(store.clone(), Arc::clone(&clock), rng, statuses, shutdown.clone());
     tokio::join!(rollbacks, run_duties(store, clock, join_timeout, shutdown));
 }
 

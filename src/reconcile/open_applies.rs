@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
+use super::background::LoopStatuses;
 use super::countdown::Countdown;
 use super::inherited::lacks_inherited;
 use super::leader_duty::{log_failure, server_config};
@@ -26,6 +27,8 @@ use seedbed_plan::lxd::Stamp;
 use seedbed_plan::{ApplyVerdict, Context, Mode, OpenApply, RecordedApply, RollbackInput};
 use seedbed_store::{Leadership, Store, StoreError, block_in_place};
 
+/// The name of this loop in the state of a member and in its metrics.
+const NAME: &str = "trials";
 /// How often the leader judges an open apply.
 const JUDGE_INTERVAL: Duration = Duration::from_millis(500);
 /// How often it checks otherwise.
@@ -51,8 +54,10 @@ pub(super) async fn run(
     store: Store,
     clock: Arc<dyn Clock>,
     rng: Box<dyn Rng + Send>,
+    statuses: LoopStatuses,
     mut shutdown: watch::Receiver<bool>,
 ) {
+    statuses.clear(NAME);
     let (mut leadership, mut records) =
         (store.leadership(), store.changes(&[&OpenApply::KINDS[..], &[SourceKind::KIND]].concat()));
     let mut judge = ApplyJudge {
@@ -71,6 +76,11 @@ pub(super) async fn run(
             _ = shutdown.changed() => continue,
         };
         let (wait, polls) = (*done.as_ref().unwrap_or(&POLL_INTERVAL), now.is_me || done.is_err());
+        if now.is_me {
+            statuses.count(NAME, done.as_ref().err().map(StoreError::to_string).as_deref());
+        } else {
+            statuses.clear(NAME);
+        }
         log_failure("end an open apply", done.map(drop));
         tokio::select! {
             Ok(()) = records.changed() => sleep(SETTLE).await,

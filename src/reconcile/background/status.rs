@@ -30,14 +30,14 @@ impl LoopStatuses {
     }
 
     /// Lists a loop that is not failing: it starts, or it waits for the lead.
-    pub(super) fn clear(&self, name: &'static str) {
+    pub(crate) fn clear(&self, name: &'static str) {
         let mut all = self.0.lock();
         let status = all.entry(name).or_default();
         (status.failures_in_a_row, status.error) = (0, String::new());
     }
 
     /// Counts a round, and returns the number of failures in a row.
-    pub(super) fn count(&self, name: &'static str, error: Option<&str>) -> u32 {
+    pub(crate) fn count(&self, name: &'static str, error: Option<&str>) -> u32 {
         let mut all = self.0.lock();
         let status = all.entry(name).or_default();
         *(if error.is_some() { &mut status.failed } else { &mut status.succeeded }) += 1;

@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use super::{me, pool_spec};
+use crate::background::LoopStatuses;
 use crate::leader::run_leader_with_timeout;
 use crate::{Activity, run_member};
 use seedbed_fake::FakeHost;
@@ -85,7 +86,14 @@ impl Alone {
                 activity.clone(),
                 stopped.clone(),
             )),
-            tokio::spawn(run_leader_with_timeout(store.clone(), clock, Box::new(Lowest), join_timeout, stopped)),
+            tokio::spawn(run_leader_with_timeout(
+                store.clone(),
+                clock,
+                Box::new(Lowest),
+                LoopStatuses::default(),
+                join_timeout,
+                stopped,
+            )),
         ];
         Self { machine, store, stop, loops, activity, _name: name, _dir: dir }
     }
@@ -290,8 +298,14 @@ async fn a_duty_that_always_fails_stops_neither_the_rollback_nor_the_duties_afte
     alone.write(pending(200_000_000, 300)).await;
     let (stop, stopped) = watch::channel(false);
     let (store, clock) = (alone.store.clone(), Arc::clone(&alone.machine.host().clock));
-    let leader =
-        tokio::spawn(run_leader_with_timeout(store, clock, Box::new(Lowest), Duration::from_secs(3600), stopped));
+    let leader = tokio::spawn(run_leader_with_timeout(
+        store,
+        clock,
+        Box::new(Lowest),
+        LoopStatuses::default(),
+        Duration::from_secs(3600),
+        stopped,
+    ));
     taken_back(&alone, 300).await;
     let mut applied = alone.store.applied();
     while alone.store.get(&Key::new("hold", "old")).expect("it can be read").is_some() {
@@ -314,7 +328,13 @@ async fn the_rollback_needs_none_of_the_leaders_other_duties() {
     alone.write(pending(0, 300)).await;
     let (stop, stopped) = watch::channel(false);
     let clock = Arc::clone(&alone.machine.host().clock);
-    let only = tokio::spawn(crate::open_applies::run(alone.store.clone(), clock, Box::new(Lowest), stopped));
+    let only = tokio::spawn(crate::open_applies::run(
+        alone.store.clone(),
+        clock,
+        Box::new(Lowest),
+        LoopStatuses::default(),
+        stopped,
+    ));
     taken_back(&alone, 300).await;
     stop.send_replace(true);
     only.await.expect("it ends when it is told to");

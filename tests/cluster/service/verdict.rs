@@ -1,8 +1,10 @@
 //! Every display has the same verdict, and a trial says what it has not tried.
 
+use serde_json::Value;
+
 use super::{answering, with_image};
 use crate::interplay::{apply, import_images, submit};
-use crate::lab::with;
+use crate::lab::{with, with_three};
 
 const METRICS: &str =
     "curl -s --unix-socket $SEEDBED_DIR/unix.socket localhost/1.0/metrics | grep ^seedbed_object_verdict";
@@ -90,5 +92,21 @@ instances: [{name: web, image: box, state: running, members: {node1: {}}, health
         lab.until("seedbed file push --create-dirs site.yaml web/ports/80");
         let ended = applying.wait_with_output().expect("its end");
         assert!(ended.status.success(), "{ended:?}");
+    });
+}
+
+#[test]
+fn every_member_reports_the_loop_that_judges_trials() {
+    with_three(|lab| {
+        lab.form();
+        let status_on = |member: &str| {
+            let shown = lab.nodes[0].run_ok(&["cluster", "info", member, "--format", "json"]);
+            serde_json::from_str::<Value>(&shown).expect("JSON")["state"]["loops"]["trials"].clone()
+        };
+        for member in ["node1", "node2", "node3"] {
+            assert!(status_on(member)["failed"].is_u64(), "{member}");
+        }
+        // The first member has led at least until the others joined.
+        assert!(status_on("node1")["succeeded"].as_u64() > Some(0));
     });
 }
