@@ -43,7 +43,7 @@ pub struct DriftReport {
     pub drift: Vec<DriftItem>,
     /// Pending work of members, which is no drift.
     pub pending: Vec<PendingItem>,
-    /// Members whose hosts could not be inspected.
+    /// Members whose hosts could not be inspected, or that could not compare an object with its declaration.
     pub unknown: Vec<UnknownMember>,
 }
 
@@ -117,6 +117,23 @@ pub struct HostFinding {
     /// The error of the inspection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
+}
+
+/// How the reason begins when the member has answered, and only one object could not be compared.
+const UNCOMPARED: &str = "cannot compare ";
+
+impl UnknownMember {
+    /// The entry for an object that `member` could not compare with its declaration.
+    #[doc(hidden)]
+    pub fn of_object(member: MemberName, key: &Key, cause: &str) -> Self {
+        Self { member, why: format!("{UNCOMPARED}{key} with its declaration: {cause}") }
+    }
+
+    /// Whether it is [such an entry](Self::of_object), which says nothing about the member's host.
+    #[doc(hidden)]
+    pub fn is_of_object(&self) -> bool {
+        self.why.starts_with(UNCOMPARED)
+    }
 }
 
 impl DriftReport {

@@ -3,8 +3,10 @@
 //!
 //! Since a plan is empty after an apply, every change in that plan was made later.
 
+use std::collections::BTreeMap;
+
 use super::change::PlannedChange;
-use super::compute::plan;
+use super::compute::{plan, preview};
 use super::context::Context;
 use super::diff::implied::stored_features;
 use super::diff::merge::is_of_members;
@@ -12,6 +14,16 @@ use super::diff::placement::DeclaredConfigs;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::{Rng, effective_key};
 use seedbed_model::{ClusterState, CollectMap as _, Declared, Desired, Key, Object, Phase, Policy};
+
+/// The result of comparing objects with their last applied declarations.
+#[derive(Default)]
+pub struct DriftComparison {
+    /// The changes that restore the declarations; their `before` is the current value. Those of an object in `refused` cannot
+    /// be applied.
+    pub changes: Vec<PlannedChange>,
+    /// The objects whose declaration cannot be planned any more, each with the first error. They may differ in further fields.
+    pub refused: BTreeMap<Key, String>,
+}
 
 /// The changes that restore the last applied declarations of these objects; their `before` is the current value.
 /// Undeclared objects have no drift, and neither have objects that are being removed.
@@ -21,17 +33,36 @@ pub fn drift<'a>(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Vec<PlannedChange> {
+    compare_with_declarations(objects, state, context, rng).changes
+}
+
+/// The same, with the objects for which no plan can be made.
+pub fn compare_with_declarations<'a>(
+    objects: impl Iterator<Item = &'a Object>,
+    state: &ClusterState,
+    context: &Context<'_>,
+    rng: &mut dyn Rng,
+) -> DriftComparison {
     let desired = last_desired(objects, state);
     if let Ok(plan) = plan(&desired, state, context, rng) {
-        return plan.changes;
+        return DriftComparison { changes: plan.changes, refused: BTreeMap::new() };
     }
-    // An object that can no longer be declared, such as one with keys of a member that has left, must not hide the
-    // drift of the others.
-    let one = |(key, declared): (Key, Declared)| {
-        let desired = Desired { objects: [(key, declared)].into() };
-        plan(&desired, state, context, rng).map(|plan| plan.changes).unwrap_or_default()
-    };
-    desired.objects.into_iter().flat_map(one).collect()
+    // An object that can no longer be declared must not hide the drift of the others, nor its own.
+    let mut comparison = DriftComparison::default();
+    for (key, declared) in desired.objects {
+        let alone = Desired { objects: [(key.clone(), declared)].into() };
+        let mut plan = preview(&alone, state, context, rng);
+        if let Some(error) = plan.barred.first() {
+            comparison.refused.insert(key, error.message.clone());
+            plan.changes.retain(has_differences);
+        }
+        comparison.changes.extend(plan.changes);
+    }
+    comparison
+}
+
+fn has_differences(change: &PlannedChange) -> bool {
+    !change.fields.is_empty() || change.members.iter().any(|row| !row.fields.is_empty())
 }
 
 /// The last applied declarations of these objects.

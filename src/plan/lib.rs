@@ -77,7 +77,7 @@ pub use diff::fields::OWNER;
 pub use diff::spelling::as_stored;
 pub use digest::seed_of;
 pub use drift::last_desired;
-pub use drift::{drift, last_desired_of};
+pub use drift::{DriftComparison, compare_with_declarations, drift, last_desired_of};
 pub use export::{ExportedManifest, export};
 pub use headline::some_of;
 pub use impact::consequence::{Consequence, ConsequenceKind};

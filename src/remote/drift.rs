@@ -21,6 +21,7 @@ use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{
     ApplyMode, ClusterState, CollectMap as _, Config, Declared, Key, MemberName, Object, Phase, Spec, decode, own_of,
+    printable,
 };
 use seedbed_plan::as_stored;
 
@@ -76,6 +77,10 @@ pub fn report(
                     compared.shared().into_iter().chain(compared.own(snapshot)).chain(compared.member(*declared)),
                 );
                 report.drift.extend(compared.files(files));
+                for path in compared.unreadable_files(files) {
+                    let cause = format!("the server cannot read its file {}", printable(path));
+                    report.unknown.push(UnknownMember::of_object(here.clone(), key, &cause));
+                }
             }
         }
     }
@@ -180,6 +185,13 @@ impl DriftComparison<'_> {
             Some(item(key, format!("{FILES}.{path}"), [Some("as applied"), now].map(|it| it.map(str::to_owned)), false))
         };
         self.digests.0.get(FILES).and_then(Value::as_object).into_iter().flatten().filter_map(drifted).collect()
+    }
+
+    /// The paths of the declared files that the server has not returned.
+    fn unreadable_files(&self, found: &GuestFiles) -> Vec<&String> {
+        let declared = self.digests.0.get(FILES).and_then(Value::as_object).into_iter().flatten();
+        let paths = declared.map(|(path, _)| path);
+        paths.filter(|path| found.get(&self.object.key, path) == Some(&GuestFile::Unreadable)).collect()
     }
 
     /// An instance that is on another member than the declared one. The inventory does not record which that is.

@@ -63,7 +63,7 @@ instances: [{{name: far, image: tiny, config: {{user.a: b}}, members: {{node{las
         for command in ["plan site.yaml", "export", "apply site.yaml --timeout 1s"] {
             assert_has(&server.seedbed(4, command), &[&format!("the state of the member node{last} is unknown")]);
         }
-        assert_has(&server.seedbed(4, "drift"), &["No drift", "gives no answer"]);
+        assert_has(&server.seedbed(4, "drift"), &["Drift is unknown", "gives no answer"]);
         assert_has(&server.seedbed(4, "status"), &[&format!("node{last}")]);
         server.write("profile.yaml", "profiles: [{name: meanwhile}]");
         server.seedbed(0, "apply profile.yaml");

@@ -127,12 +127,20 @@ fn summarize(report: &DriftReport, screen: Screen) {
         screen.say(&format!("{}{on} has not converged, which does not count as drift: {}", item.key, item.why));
     }
     for unknown in &report.unknown {
-        screen.say(&format!("{} gives no answer: {}; the state of its host is unknown", unknown.member, unknown.why));
+        if unknown.is_of_object() {
+            screen.say(&unknown.why);
+        } else {
+            screen
+                .say(&format!("{} gives no answer: {}; the state of its host is unknown", unknown.member, unknown.why));
+        }
     }
     let expected = report.drift.len() - report.unexpected().count();
     let objects = report.objects().len();
     let known = if expected > 0 { format!(", {expected} expected") } else { String::new() };
     screen.say(&match objects {
+        0 if !report.unknown.is_empty() => {
+            format!("Drift is unknown at revision {}{known}: not everything could be compared", report.revision)
+        }
         0 => format!("No drift at revision {}{known}", report.revision),
         _ => format!(
             "{} drifted at revision {}{known}. Nothing was changed.",

@@ -148,7 +148,11 @@ async fn drift(keys: &[Key], session: &Session) -> Result<Vec<DriftItem>, Failur
     if session.lxd().is_none() {
         return Ok(Vec::new());
     }
-    let mut items = session.target().drift(&DriftRequest::default()).await.map_err(failure)?.drift;
+    let report = session.target().drift(&DriftRequest::default()).await.map_err(failure)?;
+    for unknown in report.unknown.iter().filter(|unknown| unknown.is_of_object()) {
+        session.screen.say(&format!("note: {}", unknown.why));
+    }
+    let mut items = report.drift;
     items.retain(|item| keys.is_empty() || keys.contains(&item.key) || keys.contains(&item.key.unlocated()));
     Ok(items)
 }

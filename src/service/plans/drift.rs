@@ -15,7 +15,7 @@ use seedbed_model::{
     AuditedAction, ChainedEntry, ClusterState, CollectMap as _, ConditionState, Key, MemberName, Object, PartialState,
     Phase, Placement, PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy,
 };
-use seedbed_plan::{self as plan, Context, FieldChange, Mode, PlannedChange, read_set};
+use seedbed_plan::{self as plan, Context, DriftComparison, FieldChange, Mode, PlannedChange, read_set};
 use seedbed_store::{Store, StoreError};
 
 /// The limit for each member, which runs programs for each pool and bridge.
@@ -153,7 +153,7 @@ fn since<'a>(
     let owned = objects.clone().map(|object| object.key.clone()).collect();
     // Released objects, and those of another owner now, still exist and do not count as gone.
     let is_gone = |key: &Key| state.get(key).is_none_or(|object| object.phase == Phase::Deleting);
-    SinceSource { changes: edited(server, state, objects), owned, is_one_gone: known.iter().any(is_gone) }
+    SinceSource { changes: edited(server, state, objects).changes, owned, is_one_gone: known.iter().any(is_gone) }
 }
 
 /// The last applied declarations of the objects of a source.
@@ -163,15 +163,11 @@ pub fn last_of_source(server: &ServerCore, source: &str) -> Result<seedbed_model
     Ok(plan::last_desired(owned, &state))
 }
 
-fn edited<'a>(
-    server: &ServerCore,
-    state: &ClusterState,
-    objects: impl Iterator<Item = &'a Object>,
-) -> Vec<PlannedChange> {
+fn edited<'a>(server: &ServerCore, state: &ClusterState, objects: impl Iterator<Item = &'a Object>) -> DriftComparison {
     let node = server.replica.node();
     let liveness = server.replica.liveness();
     let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
-    plan::drift(objects, state, &context, &mut SystemRng)
+    plan::compare_with_declarations(objects, state, &context, &mut SystemRng)
 }
 
 /// Adds the changes that other clients have made in the store.
@@ -183,7 +179,11 @@ pub fn add_edits(
     report: &mut DriftReport,
 ) {
     let objects = state.objects.values().filter(|object| scope.covers(object));
-    for change in edited(server, state, objects) {
+    let DriftComparison { changes, refused } = edited(server, state, objects);
+    for (key, cause) in refused {
+        report.unknown.push(UnknownMember::of_object(server.replica.node().name.clone(), &key, &cause));
+    }
+    for change in changes {
         let PlannedChange { key, fields, members, .. } = change;
         let own = members.into_iter().flat_map(|row| {
             let at = format!("members.{}", row.member);
@@ -286,7 +286,8 @@ fn on_host(object: &Object, member: &MemberName, finding: HostFinding) -> DriftI
 
 /// Adds pending work of members. An offline member is reported once, not for each of its objects.
 pub fn add_pending(state: &ClusterState, scope: &DriftScope<'_>, report: &mut DriftReport) {
-    let away: BTreeSet<&MemberName> = report.unknown.iter().map(|it| &it.member).collect();
+    let silent = report.unknown.iter().filter(|unknown| !unknown.is_of_object());
+    let away: BTreeSet<&MemberName> = silent.map(|unknown| &unknown.member).collect();
     let drifted: BTreeMap<&Key, ()> = report.drift.iter().map(|item| (&item.key, ())).collect_map();
     let mut pending = Vec::new();
     for object in state.objects.values().filter(|object| scope.covers(object)) {

@@ -47,15 +47,24 @@ fn render(visit: &Visit, objects: &[Object], report: DriftReport) -> Page {
     drifted.order_by(|it| it.is_held);
     let drifted = Excerpt::paged(drifted, &visit.fields, OBJECTS_MAX);
     let holds: Excerpt<HoldSpec> = Excerpt::first(holds.into_values().collect(), ROWS_MAX);
+    let nothing_found = if report.unknown.is_empty() {
+        "No drift was found."
+    } else {
+        "Drift is unknown: not everything could be compared."
+    };
     let body = html! {
         div class="bar" data-pause-ms=(PAUSE_MS) { (heading("Drift", &lead)) (search(visit)) }
         section {
             @for unknown in &report.unknown {
-                p class="card note unknown" { "The host of " (unknown.member) " is unknown: " (unknown.why) }
+                @if unknown.is_of_object() {
+                    p class="card note unknown" { "Unknown: " (unknown.why) }
+                } @else {
+                    p class="card note unknown" { "The host of " (unknown.member) " is unknown: " (unknown.why) }
+                }
             }
         }
         section {
-            @if drifted.total == 0 { (empty(visit, "No drift was found.", "")) }
+            @if drifted.total == 0 { (empty(visit, nothing_found, "")) }
             @for one in &drifted.items { (card(visit, one)) }
             (drifted.pager(&visit.fields, "held ones last"))
         }

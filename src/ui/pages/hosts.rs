@@ -40,7 +40,7 @@ pub fn verdict(report: &Result<DriftReport, String>, member: &MemberName, is_mad
         Ok(report) => report,
         Err(why) => return vec![format!("not inspected: {why}")],
     };
-    if let Some(unknown) = report.unknown.iter().find(|unknown| unknown.member == *member) {
+    if let Some(unknown) = report.unknown.iter().find(|unknown| unknown.member == *member && !unknown.is_of_object()) {
         return vec![format!("unknown: {}", unknown.why)];
     }
     let field = format!("host@{member}");

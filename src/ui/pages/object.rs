@@ -100,6 +100,9 @@ fn render(
     let own = html! { @for member in &members.items { (member_row(visit, member)) } };
     let body = html! {
         div class="bar" { (heading(&key, &clipped(object.spec.text("description")))) (badge(instance.map_or(row.status(), |it| it.status(row)))) }
+        @for unknown in report.unknown.iter().filter(|unknown| unknown.is_of_object()) {
+            p class="card note unknown" { "Unknown: " (unknown.why) }
+        }
         div class="card" { (details(visit, object)) }
         @if let Some(instance) = instance { (instance.html(visit, object)) }
         @if members.total > 0 {

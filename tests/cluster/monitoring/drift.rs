@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::lab::{Node, wait_for, with_three};
+use crate::interplay::{apply, import_images};
+use crate::lab::{Node, wait_for, with_simulated, with_three};
 
 const TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -83,5 +84,37 @@ fn drift_is_told_with_who_and_since_when_and_nothing_is_changed_by_looking() {
         lab.nodes[2].kill9();
         let report = wait_exit(&lab.nodes[0], &[], 4);
         assert_eq!(report["unknown"][0]["member"], "node3", "{report}");
+    });
+}
+
+/// An instance with an interface on a network that no manifest declares.
+const ON_UNDECLARED_NETWORK: &str =
+    "instances: [{name: a, image: box, config: {limits.memory: 1GiB}, devices: {eth0: {type: nic, network: br1}}}]";
+
+#[test]
+fn a_declaration_that_cannot_be_planned_still_shows_its_drift() {
+    with_simulated(|lab| {
+        import_images(lab, &["box"]);
+        lab.sh(0, "seedbed network create br1", &[]);
+        apply(lab, ON_UNDECLARED_NETWORK, &[]);
+        lab.sh(0, "seedbed config set a limits.memory=8GiB; seedbed config device remove a eth0", &[]);
+        lab.sh(0, "seedbed network delete br1", &[]);
+        lab.sh(2, "seedbed drift", &["config.limits.memory", "cannot compare instance/a with its declaration", "br1"]);
+
+        lab.write("expected", "instance/a * a test\n");
+        assert!(!lab.sh(4, "seedbed drift --expect expected", &["Drift is unknown"]).contains("No drift"));
+    });
+}
+
+#[test]
+fn a_source_whose_repair_cannot_be_planned_says_so() {
+    with_simulated(|lab| {
+        import_images(lab, &["box"]);
+        lab.write("site.yaml", ON_UNDECLARED_NETWORK);
+        lab.sh(0, "seedbed network create br1; seedbed source add site --path site.yaml --interval 1h --heal off", &[]);
+        lab.sh(0, "seedbed source sync site; seedbed config device remove a eth0; seedbed network delete br1", &[]);
+        lab.sh(0, "seedbed source set site --heal on", &[]);
+        lab.until("seedbed source show site | grep br1");
+        lab.sh(4, "seedbed status", &[]);
     });
 }

@@ -107,7 +107,7 @@ network_acls: [{name: office}]\nnetworks: [{name: lan, config: {ipv4.address: no
 
     server.write("6.9.refuse", "/records /custom network-acls");
     let note = "the storage volumes of storage-pool/data cannot be listed (the list is out of order)";
-    run(server, "6.9", "drift", 4, &[note, "No drift"]);
+    run(server, "6.9", "drift", 4, &[note, "Drift is unknown"]);
     run(server, "6.9", "status", 0, &[note]);
     run(server, "6.9", "export --with-sources", 4, &[note, "name: old"]);
     run(server, "6.9", "export --with-sources profile", 0, &["name: old"]);
