@@ -16,6 +16,8 @@ PACKAGES += iptables ufw
 PACKAGES += vde-switch vde-wirefilter
 # What the daemon of LXD needs besides. It is unpacked, not installed.
 PACKAGES += libdqlite0 rsync
+# tests/remote/run-unit starts the unit of the controller.
+PACKAGES += systemd
 
 # A shell that has not been restarted since rustup ran does not know cargo; one that is not root's does not know `ip`.
 export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin

@@ -22,4 +22,5 @@ mod replaced_data;
 mod rollbacks;
 mod server;
 mod service;
+mod unit;
 mod versions;

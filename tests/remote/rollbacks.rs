@@ -52,6 +52,9 @@ fn a_client_warns_of_what_it_cannot_guarantee() {
             server.sh("SEEDBED_CONF=$PWD/elsewhere seedbed --remote local apply last.yaml --source site --prune 2>&1");
         assert_has(&shown, &["one history.key"]);
         assert!(!shown.contains("recreated by hand"), "{shown}");
+        server.write("last.yaml", &site("three"));
+        let shown = server.sh("SEEDBED_CONF=$PWD/last.yaml/below seedbed --remote local apply last.yaml --source site");
+        assert_has(&shown, &["cannot be rolled back later", "below/history.key"]);
         assert_has(&server.apply("config: {core.remote_token_expiry: 5m}", ""), &["`m` means months"]);
     });
 }

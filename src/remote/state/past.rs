@@ -50,8 +50,8 @@ pub fn since(
         let text = apply.undo.as_deref().ok_or_else(lost)?;
         let objects =
             key.and_then(|key| key.decrypt(apply.revision, text)).map(|it| PriorObjects { objects: it.objects });
-        let objects: PriorObjects =
-            objects.ok_or_else(|| failed("its record needs the file `history.key` of that client"))?;
+        let needs_key = "its record needs the file `history.key` of that client (for seedbed-watch@.service, set SEEDBED_CONF=/etc/seedbed)";
+        let objects: PriorObjects = objects.ok_or_else(|| failed(needs_key))?;
         let has_no_id = |it: &&Object| DataId::of(it).is_some_and(|id| !holders.contains_key(&id));
         without_id.extend(
             objects.objects.iter().filter_map(|it| it.object.as_ref()).filter(has_no_id).map(|it| it.key.clone()),

@@ -319,14 +319,28 @@ async fn write_steps(
     ))
 }
 
-/// The record for the rollback of an apply. A rollback needs one key for all later applies, so another one gets a warning.
+/// The record for the rollback of an apply. A rollback needs one key for all later applies, so another one gets a warning,
+/// and so does a missing one.
 fn encrypted(
     (link, control): (&ServerLink, &ApplyControl),
     inventory: &Inventory,
     revision: Revision,
     record: &undo::UndoRecord,
 ) -> Option<String> {
-    let key = HistoryKey::read_or_create(link.history_key.as_deref()?)?;
+    let Some(file) = link.history_key.as_deref() else {
+        control.report(
+            "warning: this apply cannot be rolled back later: name a directory for history.key in SEEDBED_CONF",
+        );
+        return None;
+    };
+    let Some(key) = HistoryKey::read_or_create(file) else {
+        control.report(&format!(
+            "warning: this apply cannot be rolled back later: {} can be neither read as a key nor created; name a writable \
+             directory in SEEDBED_CONF",
+            file.display()
+        ));
+        return None;
+    };
     let last = inventory.history.iter().find_map(|it| Some((it.revision, it.undo.as_ref()?)));
     if last.is_some_and(|(revision, text)| key.decrypt(revision, text).is_none()) {
         control.report(
