@@ -90,12 +90,28 @@ pub(crate) fn compute(
     rng: &mut dyn Rng,
 ) -> (Plan, PlanFindings) {
     let (mut plan, mut findings) = with_returning(&goal, &[], state, context, rng);
-    let (returning, remarks) = match goal.past {
+    let (mut returning, mut remarks) = match goal.past {
         Some(past) => (Returning::of_rollback(&plan, past, state), Vec::new()),
         None => Returning::of_manifest(&plan, goal.desired, state, context),
     };
     if !returning.is_empty() {
         (plan, findings) = with_returning(&goal, &returning, state, context, rng);
+    }
+    // Data that is only kept by default refuses no manifest. The objects that are refused with it begin empty, and if the plan
+    // is still refused, all such objects do.
+    for only_refused in [true, false] {
+        if goal.past.is_some() || !findings.has_error() {
+            break;
+        }
+        let is_given_up = |candidate: &mut Returning<'_>| {
+            let is_refused = findings.errors().any(|(subject, _)| subject == Some(&candidate.object.key));
+            candidate.is_kept_by_default() && (is_refused || !only_refused)
+        };
+        let given_up: Vec<Returning<'_>> = returning.extract_if(.., is_given_up).collect();
+        if !given_up.is_empty() {
+            remarks.extend(given_up.iter().filter_map(Returning::begins_empty));
+            (plan, findings) = with_returning(&goal, &returning, state, context, rng);
+        }
     }
     plan.notes.extend(remarks.iter().filter(|it| !it.is_error()).cloned());
     findings.all.extend(remarks);

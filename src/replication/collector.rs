@@ -88,6 +88,7 @@ impl BackgroundLoop for Collector {
             };
             outcome = outcome.and(advanced.await);
         }
+        outcome = outcome.and(commit(&server, begin_times(&state, &me, now)).await);
         let is_leader = store.leadership().borrow().is_me;
         let lost = KeptRecord::all(&state).filter(|it| is_leader && state.get(&Key::member(&it.kept.member)).is_none());
         let forgotten = lost.flat_map(|it| it.forget()).take(records::CHANGES_MAX).collect();
@@ -97,6 +98,14 @@ impl BackgroundLoop for Collector {
         Ok(expiry
             .map_or(NextRound::OnChange, |at| NextRound::After(Duration::from_millis(at.since_ms(now)).min(RECHECK))))
     }
+}
+
+/// The changes that begin the time of a member's data whose applies have ended. The clock that begins it also ends it.
+fn begin_times(state: &ClusterState, me: &MemberName, now: Timestamp) -> Vec<CheckedChange> {
+    let open = data::open_applies(state, None);
+    let own = KeptRecord::all(state).filter(|record| record.kept.member == *me);
+    let changes = own.filter_map(|record| Some(record.change_to(&record.kept.after_its_applies(now, &open)?)));
+    changes.take(records::CHANGES_MAX).collect()
 }
 
 /// The records of a member that need work, each with whether it has expired.

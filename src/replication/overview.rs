@@ -225,7 +225,7 @@ fn kept_status(kept: &KeptData, open_applies: &[String], has_lost_nothing: bool)
         cause: cause.to_owned(),
         retired_at: retirement.map(|_| rfc3339(kept.at)),
         until: retirement.and_then(|it| it.until).map(rfc3339),
-        held: retirement.is_some_and(|it| it.held_by.iter().any(|apply| open_applies.contains(apply))),
+        held: retirement.is_some_and(|retirement| retirement.is_held(open_applies)),
     }
 }
 

@@ -1,5 +1,7 @@
 //! The records of kept data: files that no object has any more, and that their member has set aside.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -57,6 +59,12 @@ pub struct Retirement {
     /// It also stays while one of these [applies is open](super::open_applies).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub held_by: Vec<String>,
+    /// How many milliseconds it stays once none of those is open. Its member then moves `until`, and clears this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after_apply_ms: Option<u64>,
+    /// Whether it has the [default time](super::DEFAULT_RETENTION), which nobody has asked for.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_default_time: bool,
     /// The names that the object had before its last one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_names: Vec<String>,
@@ -89,6 +97,11 @@ pub enum KeptStage {
 }
 
 impl Retirement {
+    /// Whether one of the open applies holds the data.
+    pub fn is_held(&self, open_applies: &[String]) -> bool {
+        self.held_by.iter().any(|apply| open_applies.contains(apply))
+    }
+
     /// Distinguishes the retirements of all data. It is short, because ZFS and LVM limit the length of names.
     fn tag(&self) -> String {
         let Version { uid, generation } = self.version;
@@ -146,9 +159,34 @@ impl KeptData {
 
     /// Whether its time is over, and no rollback can want it.
     pub fn is_expired(&self, now: Timestamp, open_applies: &[String]) -> bool {
-        self.retirement.as_ref().is_some_and(|it| {
-            it.until.is_some_and(|until| until <= now) && !it.held_by.iter().any(|apply| open_applies.contains(apply))
-        })
+        let Some(retirement) = &self.retirement else { return false };
+        let is_over = retirement.after_apply_ms.is_none() && retirement.until.is_some_and(|until| until <= now);
+        is_over && !retirement.is_held(open_applies)
+    }
+
+    /// The same with the time that begins `now`, because its applies have ended; `None` unless that time has yet to begin.
+    pub fn after_its_applies(&self, now: Timestamp, open_applies: &[String]) -> Option<Self> {
+        let retirement = self.retirement.as_ref()?;
+        let time = Duration::from_millis(retirement.after_apply_ms?);
+        if self.stage != KeptStage::Kept || retirement.is_held(open_applies) {
+            return None;
+        }
+        let until = retirement.until.map(|until| until.max(now.after(time)));
+        let retirement = Retirement { until, after_apply_ms: None, ..retirement.clone() };
+        Some(Self { retirement: Some(retirement), ..self.clone() })
+    }
+
+    /// Whether only the default time keeps it. Such data refuses nothing: it goes with its pool or its member, and another
+    /// object may take its name.
+    pub fn is_kept_by_default(&self) -> bool {
+        let Some(retirement) = &self.retirement else { return false };
+        let is_at_rest = matches!(self.stage, KeptStage::Kept | KeptStage::Deleting);
+        is_at_rest && retirement.has_default_time && retirement.after_apply_ms.is_none()
+    }
+
+    /// Whether it has files in the storage pool with this key.
+    pub fn is_in_pool(&self, pool: &Key) -> bool {
+        pool.kind.as_str() == StoragePool::KIND && self.parts.iter().any(|part| part.volume.id.pool == pool.name)
     }
 
     /// The same in another stage.
@@ -160,7 +198,8 @@ impl KeptData {
     /// The same, kept until a person deletes it.
     #[must_use]
     pub fn pinned(&self) -> Self {
-        Self { retirement: self.retirement.clone().map(|it| Retirement { until: None, ..it }), ..self.clone() }
+        let pin = |retirement| Retirement { until: None, after_apply_ms: None, has_default_time: false, ..retirement };
+        Self { retirement: self.retirement.clone().map(pin), ..self.clone() }
     }
 
     /// The stored form.
@@ -224,10 +263,10 @@ impl<'a> KeptRecord<'a> {
         Self::all(state).filter(is_meant).max_by_key(|it| it.record.uid)
     }
 
-    /// One of the records with files in a storage pool.
+    /// One of the records that keep a storage pool from being deleted.
     pub fn in_pool(pool: &Key, state: &'a ClusterState) -> Option<Self> {
         let mut all = (pool.kind.as_str() == StoragePool::KIND).then(|| Self::all(state))?;
-        all.find(|it| it.kept.parts.iter().any(|part| part.volume.id.pool == pool.name))
+        all.find(|record| record.kept.is_in_pool(pool) && !record.kept.is_kept_by_default())
     }
 
     /// See [`KeptData::id`].

@@ -10,17 +10,34 @@ use seedbed_model::{ClusterState, Key, Spec, read_duration};
 /// The server key with that time.
 pub const KEEP_DELETED: &str = "storage.keep_deleted";
 
+/// Without that key, how long the data that an open apply has held stays once the apply is final.
+pub const DEFAULT_RETENTION: Duration = Duration::from_secs(24 * 3600);
+
 const TIME: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(365 * 24 * 3600);
 
-/// Reads a value of [`KEEP_DELETED`].
+/// Reads a value of [`KEEP_DELETED`]. Zero needs no unit.
 pub fn read_retention(text: &str) -> Option<Duration> {
-    read_duration(text).filter(|time| TIME.contains(time))
+    if text == "0" {
+        return Some(Duration::ZERO);
+    }
+    read_duration(text).filter(|time| time.is_zero() || TIME.contains(time))
 }
 
-/// The longest time in these server configurations, with its text. An entry that changes the key has two.
+/// The longest time in these server configurations, with its text; `None` unless one is above zero. An entry that changes the
+/// key has two configurations.
 pub fn retention<'a>(servers: impl IntoIterator<Item = &'a Spec>) -> Option<(Duration, &'a str)> {
-    let values = servers.into_iter().filter_map(|spec| spec.0.get("config")?.get(KEEP_DELETED)?.as_str());
-    values.filter_map(|text| Some((read_retention(text)?, text))).max()
+    let values = servers.into_iter().filter_map(retention_text);
+    let longest = values.filter_map(|text| Some((read_retention(text)?, text))).max();
+    longest.filter(|(time, _)| !time.is_zero())
+}
+
+/// Whether a server configuration names a time of zero, which turns [`DEFAULT_RETENTION`] off.
+pub fn keeps_nothing(server: &Spec) -> bool {
+    retention_text(server).and_then(read_retention) == Some(Duration::ZERO)
+}
+
+fn retention_text(server: &Spec) -> Option<&str> {
+    server.0.get("config")?.get(KEEP_DELETED)?.as_str()
 }
 
 /// The applies that the cluster may still roll back by itself, by their names in the history. With a key, the trials that have not
@@ -41,7 +58,10 @@ mod tests {
         for (text, seconds) in [("7d", 604_800), ("12h", 43_200), ("30m", 1_800), ("1s", 1), ("365d", 31_536_000)] {
             assert_eq!(read_retention(text), Some(Duration::from_secs(seconds)), "{text}");
         }
-        for text in ["7", "d", "0s", "366d", "1w", "-1d", "99999999999999999999d"] {
+        for text in ["0", "0s", "0d"] {
+            assert_eq!(read_retention(text), Some(Duration::ZERO), "{text}");
+        }
+        for text in ["7", "d", "500ms", "366d", "1w", "-1d", "99999999999999999999d"] {
             assert_eq!(read_retention(text), None, "{text}");
         }
     }

@@ -114,7 +114,7 @@ pub fn value_problem(name: &str, value: &str, path: &[&str]) -> Option<Problem> 
             "write a duration such as 3H, 30M or 1d".to_owned()
         }
         KEEP_DELETED if data::read_retention(value).is_none() => {
-            "write a time from 1s to 365d, such as 7d or 12h".to_owned()
+            "write a time from 1s to 365d, such as 7d or 12h, or 0".to_owned()
         }
         _ => return None,
     };

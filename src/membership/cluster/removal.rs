@@ -16,7 +16,7 @@ use seedbed_kinds::replication::{MEMBERS, Replication, ReplicationPhase};
 use seedbed_model::{Change, Key, MemberId, MemberName, Object, OrderBy as _, PlacementPolicy, ReadSet, Spec};
 use seedbed_plan::AcceptedLosses;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::commit::commit_once_losing;
+use seedbed_service::commit::{commit_once_losing, default_retention};
 use seedbed_service::error::store_failed;
 use seedbed_service::failpoints::Failpoint;
 use seedbed_service::objects::records;
@@ -72,6 +72,9 @@ pub async fn remove(
     refuse_with_kept_data(&server.replica, name)?;
     let one_at_a_time = membership.removals.lock().await;
     require_quorum_without(server, name).await?;
+    if force == Force::No {
+        default_retention::give_up(server, &caller.audit(), &|kept| kept.member == *name).await?;
+    }
     demote_if_even(&server.replica.store(), id_of(&record)).await?;
     let address = record.spec.text("address").to_owned();
     let state = server.replica.store().part(&|_| placed()).map_err(store_failed)?;
@@ -104,11 +107,12 @@ fn unreachable_member(replica: &Replica, name: &MemberName) -> ApiError {
     })
 }
 
-/// Only `seedbed kept delete` gives up the data that a member keeps.
+/// Only `seedbed kept delete` gives up the data that a member keeps, unless it is only kept by default.
 fn refuse_with_kept_data(replica: &Replica, name: &MemberName) -> Result<(), ApiError> {
     let records = replica.store().list(KeptData::KIND).map_err(store_failed)?;
     let mut all = records.iter().filter_map(|record| Some((&record.key.name, KeptData::of(record)?)));
-    let Some((id, kept)) = all.find(|(_, it)| it.member == *name && it.stage != KeptStage::Deleting) else {
+    let is_wanted = |kept: &KeptData| kept.stage != KeptStage::Deleting && !kept.is_kept_by_default();
+    let Some((id, kept)) = all.find(|(_, kept)| kept.member == *name && is_wanted(kept)) else {
         return Ok(());
     };
     Err(ApiError::conflict(format!(

@@ -10,7 +10,7 @@ use crate::change::{Action, FieldChange, PlannedChange};
 use crate::overlay::Overlay;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::data::{LossCause, holds_data};
+use seedbed_kinds::data::{KeptRecord, LossCause, holds_data};
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
 use seedbed_kinds::instance::expanded;
 use seedbed_kinds::instance::power::is_up;
@@ -39,7 +39,7 @@ pub struct Consequence {
     /// The id of the data that is given up, on a Seedbed cluster. The commit refuses the loss of any other data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_id: Option<String>,
-    /// How long that data is kept, in milliseconds. With 0 it is kept only during a trial or a confirmation.
+    /// How long that data is kept, in milliseconds. With 0 it is kept only if a trial or a confirmation holds it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept_ms: Option<u64>,
 }
@@ -130,6 +130,11 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) 
     let loss = change.loss(state).map(|(_, cause)| cause);
     if loss == Some(LossCause::Deleted) {
         return vec![new(ConsequenceKind::DataDeleted, format!("deletes its files and snapshots on {members}"))];
+    }
+    if change.action == Action::Delete {
+        let in_pool = KeptRecord::available(state).filter(|record| record.kept.is_in_pool(&change.key));
+        let message = |record: KeptRecord<'_>| format!("deletes {} ({})", record.kept.description(), record.id());
+        return in_pool.map(|record| new(ConsequenceKind::DataDeleted, message(record))).collect();
     }
     if change.action != Action::Update {
         return Vec::new();

@@ -10,6 +10,7 @@ use crate::report::Plan;
 use crate::rules::effective;
 use crate::rules::references::{add_references, users};
 use seedbed_kinds as kinds;
+use seedbed_kinds::data::KeptData;
 use seedbed_kinds::profile::is_heritable;
 use seedbed_model::{Change, ClusterState, Key, PartialState, ReadSet};
 
@@ -66,6 +67,9 @@ impl Plan {
             add_references(&mut reads, key, spec);
         }
         reads.keys.extend(keys);
+        if self.changes.iter().any(|change| change.action == Action::Delete) {
+            reads.kinds.insert(KeptData::KIND.into());
+        }
         left_behind::read(&mut reads, self);
         super::lost_files::read(&mut reads, &self.changes);
         reads

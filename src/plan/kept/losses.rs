@@ -123,6 +123,7 @@ impl Plan {
     pub fn show_retention(&mut self, state: &ClusterState) {
         let is_loss =
             |it: &&mut Consequence| matches!(it.kind, ConsequenceKind::DataDeleted | ConsequenceKind::RootReplaced);
+        let keeps_nothing = state.get(&Key::server()).is_some_and(|server| data::keeps_nothing(&server.spec));
         for consequence in self.consequences.iter_mut().filter(is_loss) {
             let change = self.changes.iter().find(|it| it.key == consequence.key);
             let is_there = |it: &&PlannedChange| state.get(&it.stored_key()).is_some_and(|it| !it.is_lost());
@@ -132,7 +133,8 @@ impl Plan {
             consequence.kept_ms = Some(retention.map_or(0, |(time, _)| millis(time)));
             consequence.message += &match retention {
                 Some((_, time)) => format!("; they are kept for {time}"),
-                None => "; they are not kept once the apply is final".to_owned(),
+                None if keeps_nothing => "; they are not kept once the apply is final".to_owned(),
+                None => "; they are not kept, except for a day after --rollback or --confirm".to_owned(),
             };
         }
     }

@@ -18,7 +18,7 @@ use seedbed_kinds::tables::level::RETIRING;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{
     Assignment, Change, ClusterState, Expect, Key, Level, MemberName, PartialState, PlacementPolicy, ReadSet,
-    Timestamp, Write,
+    Timestamp, Write, millis,
 };
 
 /// Whether [`admit`] has anything to do with these changes.
@@ -111,13 +111,18 @@ impl RetirementTerms<'_> {
             return None;
         }
         let held_by = if is_planned { data::open_applies(self.after.state(), Some(&object.key)) } else { Vec::new() };
-        let servers =
-            self.before.get(&Key::server()).map(|it| &it.spec).into_iter().chain(self.after.spec(&Key::server()));
-        let until = match data::retention(servers).map(|(time, _)| time).max(self.accepted.promised_time(&loss.id)) {
+        let servers = [self.before.get(&Key::server()).map(|server| &server.spec), self.after.spec(&Key::server())];
+        let of_key = data::retention(servers.into_iter().flatten()).map(|(time, _)| time);
+        let named_time = of_key.max(self.accepted.promised_time(&loss.id));
+        let keeps_nothing = servers.into_iter().all(|server| server.is_some_and(data::keeps_nothing));
+        let is_held = !held_by.is_empty();
+        let has_default_time = is_held && named_time.is_none() && !keeps_nothing;
+        let time = if has_default_time { Some(data::DEFAULT_RETENTION) } else { named_time };
+        let until = match time {
             Some(time) => Some(self.at.after(time)),
             None if matches!(self.accepted, AcceptedLosses::Exchanged(_)) => None,
-            None if held_by.is_empty() => return None,
-            None => Some(self.at),
+            None if is_held => Some(self.at),
+            None => return None,
         };
         let mut members = object.placements.iter().filter(|(_, it)| it.assignment != Assignment::Lost);
         let (member, _) = members.find(|(member, _)| has_only_copy(member, object))?;
@@ -136,6 +141,8 @@ impl RetirementTerms<'_> {
                 version: object.version(),
                 until,
                 held_by,
+                after_apply_ms: time.filter(|_| is_held).map(millis),
+                has_default_time,
                 earlier_names: data::predecessors(object).into_iter().map(|it| it.key.name).collect(),
             }),
         })

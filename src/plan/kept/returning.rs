@@ -68,17 +68,20 @@ fn last_word(name: &str) -> Option<&str> {
 }
 
 /// The finding for a new object whose name kept data has had, in another pool or before a rename. It is a warning if the object
-/// `is_meant_empty`, and an error otherwise.
+/// `is_meant_empty` or the data is only kept by default, and an error otherwise.
 fn begins_empty(key: &Key, record: &KeptRecord<'_>, is_meant_empty: bool) -> Option<Finding> {
     let (earlier, id) = (&record.kept.object, record.id());
     let mut names = record.kept.retirement.as_ref()?.earlier_names.iter().chain([&earlier.name]);
     let is_alike = (&key.kind, &key.project) == (&earlier.kind, &earlier.project)
         && names.any(|name| last_word(name) == last_word(&key.name));
     let warning = format!("{key} begins empty, without the kept data {id} of {earlier}; see: seedbed kept list");
-    is_alike.then(|| match is_meant_empty {
-        true => Code::LikelyRename.warning(warning),
-        false => refusal(key, id, &format!("it was {earlier}")),
-    })
+    if !is_alike {
+        return None;
+    }
+    if is_meant_empty || record.kept.is_kept_by_default() {
+        return Some(Code::LikelyRename.warning(warning));
+    }
+    Some(refusal(key, id, &format!("it was {earlier}")))
 }
 
 fn refusal(key: &Key, id: &str, why: &str) -> Finding {
@@ -136,6 +139,10 @@ impl<'a> Returning<'a> {
                 continue;
             };
             let obstacle = it.obstacle(key, declared, context);
+            if obstacle.is_some() && it.is_kept_by_default() {
+                findings.extend(begins_empty(key, &it.record, true).map(|warning| warning.at(declared.at.clone())));
+                continue;
+            }
             findings.extend(obstacle.as_ref().map(|why| refusal(key, it.record.id(), why).at(declared.at.clone())));
             all.extend(obstacle.is_none().then_some(it));
         }
@@ -151,6 +158,16 @@ impl<'a> Returning<'a> {
         }
         let is_foreign = context.source().is_some() && context.source() != owner;
         is_foreign.then(|| "it belonged to another source".to_owned())
+    }
+
+    /// Whether its data is only kept by default, and so must not refuse a manifest.
+    pub fn is_kept_by_default(&self) -> bool {
+        self.record.kept.is_kept_by_default()
+    }
+
+    /// The warning that the object begins without its data.
+    pub fn begins_empty(&self) -> Option<Finding> {
+        begins_empty(&self.object.key, &self.record, true)
     }
 
     /// The object to compare the declaration with. Whoever declares it becomes its owner.

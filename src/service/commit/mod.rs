@@ -8,6 +8,7 @@
 
 pub(crate) mod ciphertext_check;
 mod decide;
+pub mod default_retention;
 mod entry;
 pub mod host_check;
 mod instance_check;

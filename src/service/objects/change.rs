@@ -12,6 +12,7 @@ use super::path::ObjectPath;
 use super::users::wait_for_users;
 use super::view;
 use crate::access::caller::Caller;
+use crate::commit::default_retention;
 use crate::commit::removal_check::{self, undelete_hint};
 use crate::commit::{self, Decision, Progress, progress, progress_on, stamp};
 use crate::error::store_failed;
@@ -263,7 +264,11 @@ pub type Removed = (Key, Option<Revision>);
 /// Begins to remove an object, without waiting for the members.
 pub async fn begin_delete(server: &ServerCore, caller: &Caller, path: &ObjectPath) -> Result<Removed, ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_removal(key, known);
-    removal_check::check(server, &removal_candidates(server, path).await?).boxed().await?;
+    let candidates = removal_candidates(server, path).await?;
+    for object in &candidates {
+        default_retention::give_up(server, &caller.audit(), &|kept| kept.is_in_pool(&object.key)).boxed().await?;
+    }
+    removal_check::check(server, &candidates).boxed().await?;
     let mut uid = None;
     let decide = |request: &ApiRequest<'_>| {
         uid = request.state.get(request.key).map(|object| object.uid);

@@ -11,6 +11,7 @@ use super::trial::{self, TrialTerms};
 use super::{adoption, confirm, large, manual_apply, moves};
 use crate::blocking;
 use crate::cluster::listen::MovedPorts;
+use crate::commit::default_retention;
 use crate::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
 use crate::error::store_failed;
 use crate::objects::retirements::retires;
@@ -192,6 +193,7 @@ pub(super) async fn plan_envelope(
             format!("--confirm cannot roll back the rename, move or rebuild of {}: apply that without it", change.key);
         return Err(ApiError::bad_request(text));
     }
+    default_retention::give_up_in_plan(server, options.by, plan, state).await?;
     removal_check::check_plan(server, plan, state).await?;
     moves::require_space(server, plan, state).await?;
     let stamp = stamp(&server.replica, options.by);

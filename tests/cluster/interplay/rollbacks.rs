@@ -159,7 +159,7 @@ fn a_rollback_says_that_a_deleted_volume_returns_without_its_data() {
         let (command, kept) = ("apply --source site --prune", "profiles: [{name: kept}]");
         submit(lab, (0, command), &format!("{kept}\nstorage_volumes: [{{name: a, pool: data, delete: allow}}]"), &[]);
         let back = format!("seedbed apply --revision {}", super::revision(lab));
-        submit(lab, (0, &format!("{command} --confirm 1h")), kept, &["not kept once the apply is final"]);
+        submit(lab, (0, &format!("{command} --confirm 1h")), kept, &["except for a day after --rollback or --confirm"]);
         lab.until("! seedbed storage volume show data a");
         lab.until("seedbed kept list | grep Kept");
         lab.sh(0, "seedbed kept delete --yes $(seedbed kept list -f csv | cut -d, -f1)", &[]);

@@ -42,8 +42,50 @@ fn until_kept(lab: &Lab, count: usize) {
 }
 
 #[test]
-fn a_commit_prunes_for_good_only_when_it_passes_its_trial() {
+fn the_data_of_a_passed_trial_stays_for_a_day_and_returns_by_a_revert() {
     with_image(|lab| {
+        follow(lab);
+        push(lab, 204, false);
+        until_kept(lab, 2);
+        lab.sh(1, "seedbed info db", &["not found"]);
+        let until = lab.sh(0, "date +%s -d $(seedbed kept list -f csv | grep ,instance/db, | cut -d, -f9)", &[]);
+        let seconds_left = until.trim().parse::<i64>().expect("a time") - jiff::Timestamp::now().as_second();
+        assert!((23 * 3600..=24 * 3600).contains(&seconds_left), "{seconds_left}");
+        push(lab, 200, true);
+        assert_is_back(lab);
+    });
+}
+
+#[test]
+fn the_data_of_a_confirmed_apply_stays_and_goes_with_its_pool() {
+    with_image(|lab| {
+        lab.sh(0, "mkdir site; seedbed source add site --path $PWD/site; seedbed source suspend site --for 1h", &[]);
+        let command = "apply --source site --prune";
+        let pools = "storage_pools: [{name: one, driver: dir}, {name: two, driver: dir, delete: allow}]";
+        let volumes = "storage_volumes: [{name: a, pool: one, delete: allow}, {name: b, pool: two, delete: allow}]";
+        submit(lab, (0, command), &format!("{pools}\n{volumes}"), &[]);
+        submit(lab, (0, &format!("{command} --confirm 1h")), pools, &[]);
+        until_kept(lab, 2);
+        lab.sh(5, "seedbed storage delete one", &["seedbed kept delete a-"]);
+        lab.sh(0, "seedbed confirm", &[]);
+
+        lab.until("seedbed storage delete one");
+        until_kept(lab, 1);
+        submit(
+            lab,
+            (0, command),
+            "profiles: [{name: last}]",
+            &["deletes the kept files of storage-volume/two/custom/b"],
+        );
+        until_kept(lab, 0);
+        lab.sh(1, "seedbed storage show two", &["not found"]);
+    });
+}
+
+#[test]
+fn with_a_time_of_zero_a_commit_prunes_for_good_when_it_passes_its_trial() {
+    with_image(|lab| {
+        lab.sh(0, "seedbed config set storage.keep_deleted=0", &[]);
         follow(lab);
         push(lab, 500, false);
         assert_is_back(lab);

@@ -30,7 +30,7 @@ fn an_apply_that_fails_its_first_wave_is_rolled_back() {
             lab,
             (2, "plan --rollback"),
             &site(204).replace("box", "crate"),
-            &["they are not kept once the apply is final"],
+            &["they are not kept, except for a day after --rollback or --confirm"],
         );
     });
 }

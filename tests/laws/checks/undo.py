@@ -84,7 +84,7 @@ def losses_are_kept(before, after, promise):
     found = after.hosts.witnesses().union(*(it.witnesses for it in after.hosts.kept))
     for store in before.hosts.stores:
         for kind in kept_kinds(store.witnesses - found) if promise.covers(promise.retired, store.key) else []:
-            yield broken(f"a {kind} of {store.key} is not kept, despite storage.keep_deleted")
+            yield broken(f"a {kind} of {store.key} is not kept, despite a trial or storage.keep_deleted")
 
 
 def is_kept(key, view):

@@ -9,11 +9,12 @@ from ..promise import Promise
 from ..site import Site
 from . import routes, ways
 from .editing import accept
-from .failovers import instance
+from .failovers import instance, succeed
 from .judge import judge
 from .kept import settle
 from .meanwhile import VERBS
 from .ownership import resume_all
+from .world import World
 
 
 @dataclass
@@ -63,6 +64,8 @@ def detour(world, opening, ending, edits, sentinel, by_hand):
     if not it.stays and ending != "restore kept":
         world.eventually(lambda: undo.declarations_return(it.before, world.look(), it.undeclared, it.undeletable))
     declare(world, it)
+    if world.has_default_retention:
+        give_up_held_data(world, it)
     world.latest = it.before
     if it.stays:
         accept(world, it.owner, it.target, it.plan)
@@ -131,6 +134,18 @@ def declare(world, it):
     resume_all(world)
     if it.owner == "hand":
         world.report(dead_end.is_refused("the site after a detour", ways.send(world, "hand")))
+
+
+def give_up_held_data(world: World, ended: Detour) -> None:
+    """What a passed or confirmed apply has held must still be kept. It is then deleted, since no history takes a day."""
+    if ended.ending in ("pass", "confirm"):
+        promise = Promise()
+        promise.add(ended.plan)
+        world.eventually(lambda: undo.losses_are_kept(ended.before, world.look(), promise))
+    world.eventually(lambda: converged.kept_data_rests(world.look().kept))
+    for record in world.latest.kept:
+        if record.get("retired_at") and record.get("until"):
+            succeed(world, f"seedbed kept delete {record['id']} --yes")
 
 
 def allow_interruptions(promise, plan):

@@ -49,6 +49,11 @@ class World:
         return (self.site.body("server") or {}).get("config", {}).get(KEEP_DELETED) == LONG_RETENTION
 
     @property
+    def has_default_retention(self):
+        """Whether only the data that a trial or a confirmation has held stays, for a day."""
+        return KEEP_DELETED not in (self.site.body("server") or {}).get("config", {})
+
+    @property
     def client(self):
         """The program for acts by hand."""
         return "lxc" if self.is_remote else "seedbed"

@@ -2,6 +2,7 @@
 //! `SEEDBED_SIM_SEEDS` choose others.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use seedbed_kinds::Rng;
 use seedbed_kinds::data::{self, DataId, KeptRecord, KeptStage};
@@ -15,6 +16,8 @@ use super::acts;
 use super::site::Site;
 use crate::applies::{stamp, typed};
 use crate::world::Lcg;
+
+const HOUR: Duration = Duration::from_secs(3600);
 
 /// An instance and a volume on one member, each under one of two names, or not at all. The instance may attach the volume.
 fn draw(site: &mut Site) -> String {
@@ -126,7 +129,14 @@ fn assert_accounted_for(site: &Site, keeps: bool) {
 fn play(seed: u64) -> u64 {
     println!("seed {seed}");
     let (keeps, mut complete) = (seed.is_multiple_of(2), 0);
-    let server = if keeps { "storage.keep_deleted: 7d" } else { "user.note: none" };
+    let has_default_time = seed % 4 == 3;
+    let server = if keeps {
+        "storage.keep_deleted: 7d"
+    } else if has_default_time {
+        "user.note: none"
+    } else {
+        "storage.keep_deleted: 0s"
+    };
     let mut site = Site::with_members(if seed.is_multiple_of(3) { 1 } else { 2 }, seed, server);
     for round in 0..4 {
         let (before, seen, mut tried) = (site.witnesses(), views(&site), Tried::default());
@@ -150,12 +160,13 @@ fn play(seed: u64) -> u64 {
         site.settle();
         let (after, now) = (site.witnesses(), views(&site));
         for (place, witness) in &before {
-            assert!(!(keeps || fails) || after.values().any(|it| it == witness), "{witness} is lost: {after:?}");
+            let must_survive = keeps || has_default_time || fails;
+            assert!(!must_survive || after.values().any(|it| it == witness), "{witness} is lost: {after:?}");
             let is_back = after.get(place) == Some(witness) || place.1.name.starts_with("kept.");
             assert!(!is_complete || is_displaced || is_back, "{witness} is not back in {place:?}: {after:?}");
         }
         assert!(!is_complete || seen.iter().all(|(id, view)| now.get(id) == Some(view)), "{seen:?} became {now:?}");
-        assert_accounted_for(&site, keeps);
+        assert_accounted_for(&site, keeps || has_default_time);
         if let Some(id) = protected.as_ref().and_then(DataId::of) {
             let holder = data::holders(site.world.state())[&id].clone();
             assert!(holder.management.protect, "{} has lost its protection", holder.key);
@@ -204,4 +215,49 @@ fn after_a_rollback_every_witness_is_where_it_was_and_no_kept_data_is_lost_or_le
     let (first, count): (u64, u64) = (number("SEEDBED_FIRST_SEED", 0), number("SEEDBED_SIM_SEEDS", 200));
     let complete: u64 = (first..first + count).map(play).sum();
     assert!(complete >= count / 4, "only {complete} complete rollbacks");
+}
+
+/// A site in which a trial has pruned the instance `a`, and has passed after two days.
+fn after_a_long_trial(server: &str) -> Site {
+    let mut site = Site::new(0, server);
+    site.apply(&format!("instances: [{{name: a, delete: allow, image: '{}'}}]", site.images[0]));
+    Tried::default().apply(&mut site, "");
+    assert_eq!(kept_after(&mut site, 48 * HOUR), 1, "the open trial holds the data");
+    let verdict = vec![Change::Forget { key: Trial::key("") }];
+    site.commit((Vec::new(), verdict), &AcceptedLosses::Nothing).expect("a verdict");
+    site.settle();
+    site
+}
+
+/// Lets time pass, and counts the records of kept data.
+fn kept_after(site: &mut Site, time: Duration) -> usize {
+    site.world.liveness.at = site.world.liveness.at.after(time);
+    site.settle();
+    KeptRecord::all(site.world.state()).count()
+}
+
+#[test]
+fn the_time_of_held_data_begins_with_the_verdict() {
+    for (server, hours) in [("user.note: none", 24), ("storage.keep_deleted: 2h", 2)] {
+        let mut site = after_a_long_trial(server);
+        assert_eq!(kept_after(&mut site, (hours - 1) * HOUR), 1, "{server}");
+        assert_eq!(kept_after(&mut site, HOUR), 0, "{server}");
+        assert!(site.witnesses().is_empty(), "{server}");
+    }
+    assert!(after_a_long_trial("storage.keep_deleted: 0s").witnesses().is_empty());
+}
+
+#[test]
+fn data_that_is_kept_by_default_returns_to_its_declaration_and_refuses_no_other() {
+    let declared = |site: &Site, image: usize| format!("instances: [{{name: a, image: '{}'}}]", site.images[image]);
+    let mut site = after_a_long_trial("user.note: none");
+    let mut notes_of = |image: usize| {
+        let plan = site.plan(&declared(&site, image)).expect("a plan");
+        plan.notes.into_iter().map(|note| note.message).collect::<String>()
+    };
+    assert!(notes_of(0).contains("gets the kept data"));
+    assert!(notes_of(1).contains("begins empty"));
+
+    let mut site = after_a_long_trial("storage.keep_deleted: 7d");
+    assert!(site.plan(&declared(&site, 1)).is_none());
 }

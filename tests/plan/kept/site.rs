@@ -185,7 +185,12 @@ impl Site {
     fn collect(&mut self) -> bool {
         let (state, mut changes) = (self.world.state(), Vec::new());
         for record in KeptRecord::all(state) {
-            let is_expired = record.kept.is_expired(self.world.liveness.at, &data::open_applies(state, None));
+            let open = data::open_applies(state, None);
+            if let Some(next) = record.kept.after_its_applies(self.world.liveness.at, &open) {
+                changes.push(record.change_to(&next));
+                continue;
+            }
+            let is_expired = record.kept.is_expired(self.world.liveness.at, &open);
             let step =
                 seedbed_replication::collect(&self.services.hosts[&record.kept.member], &record, is_expired, state);
             changes.extend(self.runtime.block_on(step).expect("a step"));
