@@ -240,6 +240,7 @@ test-upgrade: packages toolchain
 	tests/fixtures/build-release a5b9871b
 	tests/fixtures/build-release 47866fb4
 	tests/fixtures/build-release 6b3c8e9a
+	tests/fixtures/build-release 0e951351
 	SEEDBED_REQUIRE_ROOT=1 tests/cargo test --test cluster releases::programs -- --ignored --test-threads 1
 
 # Sends backups and an image to a real LXD, takes its backups in, and validates against it. Less than a minute.

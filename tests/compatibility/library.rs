@@ -26,6 +26,7 @@ macro_rules! associated {
     };
 }
 
+include!("../fixtures/0e951351/library.txt");
 include!("../fixtures/47866fb4/library.txt");
 include!("../fixtures/6b3c8e9a/library.txt");
 include!("../fixtures/a5b9871b/library.txt");

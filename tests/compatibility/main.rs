@@ -43,6 +43,11 @@ fn scripts_for_6b3c8e9a_keep_working() {
 }
 
 #[test]
+fn scripts_for_0e951351_keep_working() {
+    assert_interface_of("0e951351");
+}
+
+#[test]
 fn released_migrations_golden_files_and_fixtures_are_unchanged() {
     assert_succeeds(Command::new("sha256sum").args([
         "--check",

@@ -2,6 +2,7 @@
 
 #![expect(dead_code, clippy::all, reason = "the code is generated, and only compiled")]
 
+include!("../fixtures/0e951351/programs.txt");
 include!("../fixtures/47866fb4/programs.txt");
 include!("../fixtures/6b3c8e9a/programs.txt");
 include!("../fixtures/a5b9871b/programs.txt");

@@ -109,19 +109,28 @@ fn with_applies(release: &str, test: impl FnOnce(&Server)) {
 
 #[test]
 fn the_failures_rollbacks_journal_and_files_of_6b3c8e9a_are_used() {
-    with_applies("6b3c8e9a", |server| {
-        load_inventory(server, "6b3c8e9a/inventory-*.json");
+    assert_uses_the_records_of("6b3c8e9a");
+}
+
+#[test]
+fn the_failures_rollbacks_journal_and_files_of_0e951351_are_used() {
+    assert_uses_the_records_of("0e951351");
+}
+
+fn assert_uses_the_records_of(release: &str) {
+    with_applies(release, |server| {
+        load_inventory(server, &format!("{release}/inventory-*.json"));
         assert_has(&server.seedbed(4, "status"), &["instance/refused", "the last apply has failed"]);
         server.seedbed(0, "apply --revision 2");
         let config = &server.get("/1.0/profiles/web?project=shop")["config"];
         assert_eq!(*config, json!({"limits.cpu": "1", "user.licence": "expired"}));
 
-        load_inventory(server, "6b3c8e9a/journal-*.json");
+        load_inventory(server, &format!("{release}/journal-*.json"));
         assert_has(&server.seedbed(0, "history"), &["unfinished"]);
         assert_has(&server.seedbed(5, "apply site.yaml --only instance/released"), &["instance/released belongs to"]);
         server.apply(&server.read("site.yaml"), "--source site");
 
-        load_inventory(server, "6b3c8e9a/inventory-*.json");
+        load_inventory(server, &format!("{release}/inventory-*.json"));
         server.sh("lxc exec released -- test -e /etc/extra");
         assert_manages(server, &site_with("name: released"));
         server.sh("lxc exec released -- test ! -e /etc/extra");

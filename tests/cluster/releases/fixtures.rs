@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::lab::{Lab, Node, wait_for, with};
 
-const RELEASES: [&str; 4] = [FORMAT_0, "a5b9871b", "47866fb4", "6b3c8e9a"];
+const RELEASES: [&str; 5] = [FORMAT_0, "a5b9871b", "47866fb4", "6b3c8e9a", "0e951351"];
 /// The release without instances, volumes and backups.
 const FORMAT_0: &str = "bc97785";
 const SECRET_VARIABLE: &str = "environment.DB_PASSWORD";

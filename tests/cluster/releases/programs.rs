@@ -80,6 +80,12 @@ fn three_members_with_running_containers_roll_from_6b3c8e9a_and_back_under_load(
 
 #[test]
 #[ignore = "make test-upgrade"]
+fn three_members_with_running_containers_roll_from_0e951351_and_back_under_load() {
+    roll_both_ways("0e951351", "0.3.0", 3);
+}
+
+#[test]
+#[ignore = "make test-upgrade"]
 fn the_data_and_the_history_of_6b3c8e9a_have_their_ids_at_level_3() {
     let old = release("6b3c8e9a");
     with(&THREE, |lab| {

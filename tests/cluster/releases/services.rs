@@ -1,11 +1,23 @@
-//! The replicas, kept data, restic repositories and open trials of 6b3c8e9a are still of use: see tests/fixtures/record.
+//! The replicas, kept data, restic repositories and open trials of the releases are still of use: see tests/fixtures/record.
 
 use serde_json::{Value, json};
 
 use super::fixtures::{TIMEOUT, assert_has_objects, assert_has_past, fixture, keeps, start_on, stored, unpack};
 use crate::lab::{Lab, wait_for, with};
 
-const RELEASE: &str = "6b3c8e9a";
+const RELEASES: [&str; 2] = ["6b3c8e9a", "0e951351"];
+
+/// Runs a test on the unpacked archive of each release, with what was recorded in it and the name of the release.
+fn with_each_release(addresses: &[&str], archive: &str, test: impl Fn(&mut Lab, Value)) {
+    for release in RELEASES {
+        println!("{archive} of {release}");
+        with(addresses, |lab| {
+            let mut recorded = unpack(lab, &fixture(release, archive));
+            recorded["release"] = json!(release);
+            test(lab, recorded);
+        });
+    }
+}
 
 /// Starts the first member, which is the only voter, and compares all that it has stored.
 fn open(lab: &mut Lab, host: &str, recorded: &Value) {
@@ -50,9 +62,8 @@ fn assert_kept_has(lab: &Lab, id: &str, notes: &str) {
     }
 }
 
-fn with_replicas(test: impl FnOnce(&mut Lab, &Value)) {
-    with(&["10.93.0.1", "10.93.0.2"], |lab| {
-        let recorded = unpack(lab, &fixture(RELEASE, "replicas.tar.xz"));
+fn with_replicas(test: impl Fn(&mut Lab, &Value)) {
+    with_each_release(&["10.93.0.1", "10.93.0.2"], "replicas.tar.xz", |lab, recorded| {
         // A kernel mounts only one btrfs with a given UUID, and another test may have its copy mounted.
         lab.sh(0, "for disk in node?/disks/data.img; do btrfstune -f -u $disk; done", &[]);
         open(lab, "linux", &recorded);
@@ -67,7 +78,9 @@ fn a_replica_is_promoted_as_the_release_has_left_it() {
         // node2 is off, so no round can replace the replica first.
         lab.until("seedbed failover list -f csv | grep 'instance/db.* old'");
         lab.sh(0, "seedbed failover db --yes", &["node2 keeps its data aside"]);
-        assert_db_has(lab, "replicated");
+        // Since 0e951351, a daemon that stops gives its standby one more round.
+        let notes = if recorded["release"] == "6b3c8e9a" { "replicated" } else { "after the last round" };
+        assert_db_has(lab, notes);
         lab.sh(0, "seedbed restore db first; seedbed file pull db/notes -", &["in the snapshot"]);
 
         let id = lab.sh(0, "seedbed kept list -f csv | grep ,Pending, | cut -d, -f1", &[]);
@@ -97,8 +110,7 @@ fn replication_goes_on_and_kept_data_is_read_and_deleted() {
 
 #[test]
 fn backups_are_listed_verified_restored_and_continued() {
-    with(&["10.93.0.1"], |lab| {
-        let recorded = unpack(lab, &fixture(RELEASE, "backups.tar.xz"));
+    with_each_release(&["10.93.0.1"], "backups.tar.xz", |lab, recorded| {
         open(lab, "linux", &recorded);
         assert_prints(lab, &recorded, "backup status", &[]);
         let backups = assert_prints(lab, &recorded, "backup list db", &[]);
@@ -113,8 +125,7 @@ fn backups_are_listed_verified_restored_and_continued() {
 
 #[test]
 fn an_empty_server_restores_from_the_repositories_alone() {
-    with(&["10.93.0.1"], |lab| {
-        let recorded = unpack(lab, &fixture(RELEASE, "backups.tar.xz"));
+    with_each_release(&["10.93.0.1"], "backups.tar.xz", |lab, recorded| {
         lab.sh(0, "mv node1 lost; mkdir node1; mv lost/restic node1", &[]);
         start_on("linux", &mut lab.nodes[0], &recorded);
         lab.nodes[0].wait_ready();
@@ -139,8 +150,7 @@ fn verdict(lab: &Lab, trial: &str) -> Value {
 fn an_open_trial_passes_with_a_healthy_instance_and_is_rolled_back_at_its_deadline() {
     let (of_user, of_source) = (("applied", "apply"), ("followed", "source-site"));
     for ((healthy, passing), (unhealthy, failing)) in [(of_user, of_source), (of_source, of_user)] {
-        with(&["10.93.0.1"], |lab| {
-            let recorded = unpack(lab, &fixture(RELEASE, "trials.tar.xz"));
+        with_each_release(&["10.93.0.1"], "trials.tar.xz", |lab, recorded| {
             open(lab, "fake", &recorded);
             lab.until(&format!("echo open >port; seedbed file push port {healthy}/ports/81"));
             wait_for("a passed trial", TIMEOUT, || verdict(lab, passing) == "passed");
@@ -156,4 +166,17 @@ fn an_open_trial_passes_with_a_healthy_instance_and_is_rolled_back_at_its_deadli
             }
         });
     }
+}
+
+#[test]
+fn pruned_data_returns_by_a_command_and_by_the_rollback_of_an_unconfirmed_apply() {
+    with(&["10.93.0.1"], |lab| {
+        let recorded = unpack(lab, &fixture("0e951351", "kept.tar.xz"));
+        open(lab, "linux", &recorded);
+        assert_eq!(assert_prints(lab, &recorded, "kept list", &[]).len(), 2);
+        lab.sh(0, "seedbed confirm --revert", &[]);
+        lab.until("seedbed file pull db/notes -");
+        lab.sh(0, "seedbed kept restore $(seedbed kept list -f csv | grep custom/home | cut -d, -f1)", &[]);
+        assert_db_has(lab, "pruned");
+    });
 }
