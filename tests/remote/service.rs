@@ -211,6 +211,7 @@ instances: [{{name: svc-lost, image: tiny, state: running, files: {{/etc/app/con
     };
     server.apply(&site("one"), "");
     server.sh("lxc file pull svc-lost/etc/app/conf -; rm node1/run/svc-lost/forkfile.sock");
+    assert_has(&server.seedbed(4, "drift"), &["cannot read its file /etc/app/conf", "Drift is unknown"]);
     assert_has(&server.apply(&site("two"), ""), &["the server cannot read /etc/app/conf", "to release the root"]);
     assert_eq!(server.sh("lxc exec svc-lost -- cat /etc/app/conf"), "two");
 }

@@ -2,7 +2,7 @@
 
 use super::{answering, with_image};
 use crate::interplay::{apply, submit};
-use crate::lab::Lab;
+use crate::lab::{Lab, with_three};
 
 const VOLUME: &str = "storage_volumes: [{name: orders, pool: data, delete: allow}]";
 const DB: &str =
@@ -79,6 +79,26 @@ fn the_data_of_a_confirmed_apply_stays_and_goes_with_its_pool() {
         );
         until_kept(lab, 0);
         lab.sh(1, "seedbed storage show two", &["not found"]);
+    });
+}
+
+#[test]
+fn the_data_of_a_confirmed_apply_goes_with_its_member() {
+    with_three(|lab| {
+        lab.form();
+        lab.sh(0, "mkdir site; seedbed source add site --path $PWD/site; seedbed source suspend site --for 1h", &[]);
+        let command = "apply --source site --prune";
+        let pool = "storage_pools: [{name: data, driver: dir}]";
+        let volume = "storage_volumes: [{name: a, pool: data, delete: allow, members: {node3: {}}}]";
+        submit(lab, (0, command), &format!("{pool}\n{volume}"), &[]);
+        submit(lab, (0, &format!("{command} --confirm 1h")), pool, &[]);
+        until_kept(lab, 1);
+        lab.sh(5, "seedbed cluster remove node3 --yes", &["seedbed kept delete a-"]);
+        lab.sh(0, "seedbed confirm; find node3/storage-pools", &["kept."]);
+
+        lab.until("seedbed cluster remove node3 --yes");
+        until_kept(lab, 0);
+        assert!(!lab.sh(0, "find node3", &[]).contains("kept."));
     });
 }
 
