@@ -21,7 +21,7 @@
 //! | `plan` | desired and stored state to a plan, or to findings; pure |
 //! | `status` | what the terminal and the web page say of objects, so that both say the same |
 //! | `client` | the typed HTTP client |
-//! | `sync` | `trait Target`; directories, git checkouts, and the round that applies them |
+//! | `sync` | `trait Target`; sites, directories, git checkouts, and the one loop that applies them |
 //! | `remote` | an existing LXD or Incus as a `Target`, through its REST API |
 //! | `lite` | the commands for manifests, from `validate` to `watch`. **The program `seedbed-lite` needs nothing below this row** |
 //! | `linux` | the real host |

@@ -38,7 +38,7 @@ pub struct Cli {
 #[derive(Subcommand, Debug)]
 pub enum Verb {
     #[command(flatten)]
-    Manifests(ManifestVerb),
+    Manifests(Box<ManifestVerb>),
     /// Cancel the deletion of objects while it is in progress
     Undelete(undelete::UndeleteArgs),
     /// Watch objects, members and instances in a full-screen view

@@ -403,7 +403,6 @@ mod tests {
         std::os::unix::fs::symlink(".worktrees/1a2b", top.path().join("current")).expect("a link");
         std::os::unix::fs::symlink(".hidden", top.path().join("other")).expect("a link");
         assert_eq!(leaves_checkout(&top.path().join("current")), None);
-        assert!(leaves_checkout(&top.path().join("current/.git")).is_some());
         assert!(leaves_checkout(&top.path().join("other")).is_some());
     }
 

@@ -28,9 +28,10 @@ use tokio::time::timeout;
 use super::unread::{Unread, Why};
 use seedbed_linux::{Bounds, User};
 use seedbed_manifest::sites::DeclaredSites;
-use seedbed_sync::child_protocol::{Header, LoadedSet, OutlineLine, OutlinedSet, ReplyLine, SitesLine};
+use seedbed_model::Finding;
+use seedbed_sync::child_protocol::{ChildTask, Header, LoadedSet, OutlineLine, OutlinedSet, ReplyLine, TaskAnswer};
 use seedbed_sync::git::{is_open_to_all, needs_no_files};
-use seedbed_sync::site::{LocalSitesParser, SitesParser};
+use seedbed_sync::site::SitesParser;
 use seedbed_sync::{FileOutlines, OmittedObjects, ParserFailure, RawSource, Recipe, RunAs, Tree};
 
 /// The running program, even if its file was replaced, and readable for every user.
@@ -117,6 +118,26 @@ impl Loader {
         }
     }
 
+    /// Moves the findings of a plan to the lines of their values in these files. They stay as they are if that fails.
+    pub(crate) async fn locate(&self, findings: &mut Vec<Finding>, tree: Tree, recipe: Recipe) {
+        if let Ok(TaskAnswer::Located(located)) =
+            self.run(ChildTask::Locate(findings.clone()), tree.roots, recipe).await
+        {
+            *findings = located;
+        }
+    }
+
+    async fn run(&self, task: ChildTask, roots: Vec<Vec<RawSource>>, recipe: Recipe) -> Result<TaskAnswer, Unread> {
+        let Self::ChildProcess { process, .. } = self else {
+            let work = tokio::task::spawn_blocking(move || task.run(roots, &recipe));
+            return work.await.map_err(|cause| Unread::at_all(Why::Crashed(cause.to_string())));
+        };
+        match process.request(Header::of(&roots, &recipe).for_task(task), roots).await? {
+            ChildAnswer::Task(answer) => Ok(answer),
+            ChildAnswer::Set(_) => Err(unexpected_answer()),
+        }
+    }
+
     /// Parses a tree, and returns what it declares.
     ///
     /// # Errors
@@ -145,17 +166,19 @@ impl Loader {
 
 impl SitesParser for Loader {
     fn parse_sites(&self, file: RawSource) -> BoxFuture<'_, Result<DeclaredSites, ParserFailure>> {
-        match self {
-            Self::Here => LocalSitesParser.parse_sites(file),
-            Self::ChildProcess { process, .. } => Box::pin(async move { Ok(process.load_sites(file).await?) }),
-        }
+        Box::pin(async move {
+            match self.run(ChildTask::ParseSites, vec![vec![file]], Recipe::default()).await? {
+                TaskAnswer::Sites(sites) => Ok(sites),
+                TaskAnswer::Located(_) => Err(unexpected_answer().into()),
+            }
+        })
     }
 }
 
 /// The answer of a child.
 enum ChildAnswer {
     Set(OutlinedSet),
-    Sites(DeclaredSites),
+    Task(TaskAnswer),
 }
 
 fn unexpected_answer() -> Unread {
@@ -211,15 +234,7 @@ impl ChildProcess {
     ) -> Result<OutlinedSet, Unread> {
         match self.request(Header::of(&roots, recipe).omitting(omitted), roots).await? {
             ChildAnswer::Set(set) => Ok(set),
-            ChildAnswer::Sites(_) => Err(unexpected_answer()),
-        }
-    }
-
-    async fn load_sites(&self, file: RawSource) -> Result<DeclaredSites, Unread> {
-        let roots = vec![vec![file]];
-        match self.request(Header::of(&roots, &Recipe::default()).of_sites(), roots).await? {
-            ChildAnswer::Sites(sites) => Ok(sites),
-            ChildAnswer::Set(_) => Err(unexpected_answer()),
+            ChildAnswer::Task(_) => Err(unexpected_answer()),
         }
     }
 
@@ -313,8 +328,7 @@ async fn listen(from: Option<impl AsyncRead + Unpin>) -> (Option<usize>, Result<
             Err(cause) => match serde_json::from_slice::<OutlineLine>(&line) {
                 Ok(line) => outlines = line.outlines,
                 Err(_) => {
-                    let sites = serde_json::from_slice::<SitesLine>(&line);
-                    let answer = sites.map(|line| Some(ChildAnswer::Sites(line.declared)));
+                    let answer = serde_json::from_slice(&line).map(|answer| Some(ChildAnswer::Task(answer)));
                     return (at, answer.map_err(|_| Why::Garbled(cause.to_string())));
                 }
             },

@@ -31,8 +31,8 @@ use seedbed_model::{Declared, Desired, Finding, Generation, Key, Object, Revisio
 use seedbed_service::plans::trial;
 use seedbed_service::{ServerCore, last_of_source, store_failed};
 use seedbed_sync::round::{
-    ApplyOutcome, FetchedCommit, HostObjection, HostSignal, KnownFiles, LoopEvent, LoopHost, LoopPosition,
-    LoopSettings, ParsedSet, RepairOrder, RepairReport, RoundLoop, RoundState, SourceSet, StoredRounds, TriedSet,
+    SetApplyOutcome, FetchedCommit, HostObjection, HostSignal, KnownFiles, LoopEvent, LoopHost, LoopPosition,
+    LoopSettings, ParsedSet, RepairOrder, RepairReport, SyncLoop, RoundState, SourceSet, StoredRounds, TriedSet,
 };
 use seedbed_sync::site::{SetDefinition, SetFiles, SitesParser};
 use seedbed_sync::{
@@ -76,6 +76,8 @@ pub struct SetOutline {
     loaded: Option<KnownFiles>,
     /// `None` if the next round needs the whole set.
     applied: Option<AppliedFiles>,
+    /// The files of a set with overlays, until the apply has ended. An object is declared in the base, and its error may be above.
+    layers: Option<(Tree, Recipe)>,
 }
 
 impl Reader {
@@ -119,7 +121,7 @@ impl Reader {
             interval: Duration::from_millis(self.spec.interval_ms()),
             position: LoopPosition::Member,
         };
-        RoundLoop::new(self, settings).run().await;
+        SyncLoop::new(self, settings).run().await;
     }
 
     /// Reports that it is unknown which member has the directory, instead of reading it.
@@ -236,7 +238,7 @@ impl LoopHost for Reader {
         &*self.loader
     }
 
-    async fn admit(&mut self, files: &mut SetFiles, _: &str, _: &mut FileStamps) -> Result<(), HostObjection> {
+    async fn admit(&mut self, files: &mut SetFiles, _: &mut FileStamps) -> Result<(), HostObjection> {
         self.top = files.loader.roots.top.clone().unwrap_or_default();
         match files.site.as_ref().and_then(|site| site.product) {
             None | Some(SiteProduct::Seedbed) => Ok(()),
@@ -261,14 +263,19 @@ impl LoopHost for Reader {
     ) -> Result<ParsedSet<SetOutline>, ParserFailure> {
         // The variables of a site can change while its manifests do not.
         if recipe.overlays > 0 || rules.merge || self.spec.follows_site() {
+            let layers = (recipe.overlays > 0).then(|| (tree.clone(), recipe.clone()));
             let set = self.loader.load(tree, recipe).await?;
-            return Ok(ParsedSet { set, is_part: false, details: SetOutline::default() });
+            return Ok(ParsedSet { set, is_part: false, details: SetOutline { layers, ..SetOutline::default() } });
         }
         let store = self.server.replica.store();
         let files = tree.roots.into_iter().flatten().collect();
         let last = last.and_then(|outline| outline.applied.as_ref());
         let (set, extent) = edits::load((&self.loader, recipe), files, last, (&self.name, &store)).await?;
-        Ok(ParsedSet { set, is_part: extent.is_part, details: SetOutline { loaded: extent.files, applied: None } })
+        Ok(ParsedSet {
+            set,
+            is_part: extent.is_part,
+            details: SetOutline { loaded: extent.files, ..SetOutline::default() },
+        })
     }
 
     fn resolver(&self, top: &Path) -> Resolver<'_> {
@@ -286,8 +293,8 @@ impl LoopHost for Reader {
         self.place_member_keys(desired)
     }
 
-    async fn apply(&mut self, desired: Desired, set: &mut SourceSet<SetOutline>) -> ApplyOutcome {
-        ApplyOutcome { changes: Vec::new(), result: self.hand_over(desired, set).await }
+    async fn apply(&mut self, desired: Desired, set: &mut SourceSet<SetOutline>) -> SetApplyOutcome {
+        SetApplyOutcome { changes: Vec::new(), result: self.hand_over(desired, set).await }
     }
 
     async fn repair(

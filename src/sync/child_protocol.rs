@@ -3,7 +3,7 @@
 //! Request: the length of a header (8 bytes, little endian), the header as JSON, and the bytes of all files in its
 //! order.
 //! Reply: a line of JSON for each file that the child starts to parse, a line with the outlines if the header
-//! requests them, and a last line with the loaded set. The reply for a file of sites is one line.
+//! requests them, and a last line with the loaded set. The reply to a [`ChildTask`] is one line.
 
 use std::collections::HashMap;
 use std::io::{self, BufWriter, Read, Write};
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::set::{Recipe, load_outlined, load_with_progress};
 use super::tree::RawSource;
 use seedbed_manifest::sites::{self, DeclaredSites};
-use seedbed_manifest::{FileOutlines, Loaded, OmittedObjects};
+use seedbed_manifest::{FileOutlines, Loaded, OmittedObjects, Source, decode, locate_with_variables};
 use seedbed_model::{Desired, Finding};
 
 /// Limit for the findings of a reply. A status shows fewer; the rest is only counted.
@@ -31,17 +31,47 @@ pub struct Header {
     /// The objects of the set that are in none of these files. It also requests the outlines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     omitted: Option<OmittedObjects>,
-    /// Whether the only file is one of sites, and no manifest.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_of_sites: bool,
+    /// What the child does with the files, if it does not load them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    task: Option<ChildTask>,
 }
 
-/// The only line of the reply for a file of sites.
+/// A request other than the load of a set.
 #[derive(Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct SitesLine {
-    /// What the file declares.
-    pub declared: DeclaredSites,
+#[serde(rename_all = "snake_case")]
+pub enum ChildTask {
+    /// The only file is one of sites.
+    ParseSites,
+    /// These findings of a plan are moved to the lines of their values.
+    Locate(Vec<Finding>),
+}
+
+/// The only line of the reply to a [`ChildTask`].
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum TaskAnswer {
+    /// What the file of sites declares.
+    Sites(DeclaredSites),
+    /// The findings with their new places.
+    Located(Vec<Finding>),
+}
+
+impl ChildTask {
+    /// Does it in this process.
+    pub fn run(self, roots: Vec<Vec<RawSource>>, recipe: &Recipe) -> TaskAnswer {
+        let mut files = roots.into_iter().flatten();
+        match self {
+            Self::ParseSites => {
+                TaskAnswer::Sites(files.next().map(|file| sites::read(&file.path, file.bytes)).unwrap_or_default())
+            }
+            Self::Locate(mut findings) => {
+                let text = |file: RawSource| Some(Source::new(&file.path, decode(&file.path, file.bytes).ok()?));
+                let sources: Vec<Source> = files.filter_map(text).collect();
+                locate_with_variables(&mut findings, &sources, recipe.variables.as_ref());
+                TaskAnswer::Located(findings)
+            }
+        }
+    }
 }
 
 /// The line of a reply with the outlines.
@@ -106,14 +136,14 @@ impl Header {
     pub fn of(roots: &[Vec<RawSource>], recipe: &Recipe) -> Self {
         let entry = |file: &RawSource| (file.path.clone(), file.bytes.len());
         let roots = roots.iter().map(|root| root.iter().map(entry).collect()).collect();
-        Self { recipe: recipe.clone(), roots, omitted: None, is_of_sites: false }
+        Self { recipe: recipe.clone(), roots, omitted: None, task: None }
     }
 
-    /// The same header, whose only file is one of sites.
+    /// The same header for another task.
     #[doc(hidden)]
     #[must_use]
-    pub fn of_sites(self) -> Self {
-        Self { is_of_sites: true, ..self }
+    pub fn for_task(self, task: ChildTask) -> Self {
+        Self { task: Some(task), ..self }
     }
 
     /// The same header for a set that also has the `omitted` objects.
@@ -169,7 +199,7 @@ impl From<Loaded> for LoadedSet {
 /// # Errors
 /// When the request is malformed or ends early, or the reply cannot be written.
 pub fn serve(input: &mut impl Read, output: impl Write + Send) -> io::Result<()> {
-    let Header { recipe, roots: names, omitted, is_of_sites } = Header::read(input)?;
+    let Header { recipe, roots: names, omitted, task } = Header::read(input)?;
     let mut roots = Vec::with_capacity(names.len());
     let (mut numbers, mut number) = (HashMap::new(), 0);
     for root in names {
@@ -183,9 +213,8 @@ pub fn serve(input: &mut impl Read, output: impl Write + Send) -> io::Result<()>
         }
         roots.push(files);
     }
-    if is_of_sites {
-        let file = roots.into_iter().flatten().next().ok_or_else(|| io::Error::other("it has no file of sites"))?;
-        return send(&mut BufWriter::new(output), &SitesLine { declared: sites::read(&file.path, file.bytes) });
+    if let Some(task) = task {
+        return send(&mut BufWriter::new(output), &task.run(roots, &recipe));
     }
     let output = Mutex::new(BufWriter::new(output));
     // An error here means that the daemon is gone; the last line reports it.

@@ -3,7 +3,7 @@
 //! | part | what it decides |
 //! |---|---|
 //! | `feed` | which set is the newest: in a directory, or in a repository |
-//! | `driver` | when a round or a repair runs: [`RoundLoop`] |
+//! | `driver` | when a round or a repair runs: [`SyncLoop`] |
 //! | `take` | one round: load, resolve the secrets, apply or repair |
 //! | `state` | which set is in force, what a repair may change, and when a failure is tried again |
 //! | `outcome` | the status of the source |
@@ -27,9 +27,9 @@ mod tests;
 mod tried;
 
 pub use backoff::retry_delay;
-pub use driver::RoundLoop;
+pub use driver::SyncLoop;
 pub use host::{
-    ApplyOutcome, CommittedSet, FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, LoopPosition,
+    SetApplyOutcome, CommittedSet, FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, LoopPosition,
     LoopSettings, ParsedSet, RepairOrder, StoredRounds,
 };
 pub use outcome::names_unhealed;

@@ -73,7 +73,7 @@ pub enum DefinitionFailure {
     /// They cannot be read.
     Files(ScanFailure),
     /// The parser of the sites did not finish.
-    Parser(ParserFailure),
+    Parser(Box<ParserFailure>),
     /// The file of sites or of variables has errors, or lacks the site.
     Invalid {
         /// The errors.
@@ -160,7 +160,7 @@ impl SitesFile {
     ) -> Result<Self, DefinitionFailure> {
         let file = take_file(&mut tree, SITES_FILE)?;
         let DeclaredSites { sites, findings } =
-            parser.parse_sites(file.clone()).await.map_err(DefinitionFailure::Parser)?;
+            parser.parse_sites(file.clone()).await.map_err(|failure| DefinitionFailure::Parser(Box::new(failure)))?;
         if findings.iter().any(Finding::is_error) {
             return Err(DefinitionFailure::Invalid { findings, file });
         }

@@ -1,6 +1,7 @@
 //! Tests of the follower with real files, links and editors. Polling is off where notifications must be enough.
 
 use std::fs;
+use std::io::Write as _;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -223,6 +224,45 @@ async fn a_checkout_is_not_loaded_while_git_holds_its_lock() {
     fixture.write("repo/site/a.yaml", "whole");
     fs::remove_file(fixture.path("repo/.git/index.lock")).expect("removed");
     assert_eq!(loaded(&mut follower).await, "a.yaml=whole");
+}
+
+#[tokio::test]
+async fn a_checkout_is_not_loaded_while_an_operation_of_git_is_open_and_stalls_after_the_limit() {
+    for marker in
+        ["rebase-merge", "rebase-apply", "MERGE_HEAD", "CHERRY_PICK_HEAD", "REVERT_HEAD", "sequencer", "BISECT_START"]
+    {
+        let fixture = Fixture::new();
+        fixture.write("repo/site/a.yaml", "half");
+        let marker = format!("repo/.git/{marker}");
+        fixture.write(&marker, "");
+        let mut follower = fixture.follow("repo/site");
+        nothing_comes(&mut follower).await;
+
+        let file = fs::File::open(fixture.path(&marker)).expect("the marker");
+        file.set_modified(std::time::UNIX_EPOCH).expect("a time");
+        let FollowerEvent::Nothing(why) = next(&mut follower).await else { panic!("{marker} does not stall") };
+        assert!(why.contains("has been open for more than 60 s") && follower.is_unsettled(), "{why}");
+
+        fs::remove_file(fixture.path(&marker)).expect("removed");
+        fixture.write("repo/site/a.yaml", "whole");
+        assert_eq!(loaded(&mut follower).await, "a.yaml=whole");
+    }
+}
+
+#[tokio::test]
+async fn a_file_is_not_loaded_while_it_is_open_for_writing() {
+    let fixture = Fixture::new();
+    fixture.write("site/a.yaml", "");
+    let mut follower = fixture.follow("site");
+    // The first is opened before the directory is watched, and the second afterwards.
+    for text in ["first", "second"] {
+        let mut file = fs::File::create(fixture.path("site/a.yaml")).expect("a file");
+        file.write_all(text.as_bytes()).expect("written");
+        nothing_comes(&mut follower).await;
+        file.write_all(b" whole").expect("written");
+        drop(file);
+        assert_eq!(loaded(&mut follower).await, format!("a.yaml={text} whole"));
+    }
 }
 
 #[tokio::test]

@@ -6,12 +6,15 @@ use clap::Args;
 
 use super::secrets::resolved;
 use crate::session::Session;
+use crate::site::siblings::moved_data;
 use seedbed_api::PlanRequest;
 use seedbed_kinds::source::DELETES_MAX;
-use seedbed_manifest::Source;
+use seedbed_manifest::{Source, Variables, locate_with_variables};
 use seedbed_model::{Canary, Desired, Finding, Revision, Selection, SyncPolicy};
+use seedbed_plan::Plan;
+use seedbed_sync::site::SiteRoot;
 use seedbed_sync::target::SecretsInPlan;
-use seedbed_sync::{reference_notes, withhold_references};
+use seedbed_sync::{TargetError, reference_notes, withhold_references};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::usage::Switch as _;
 
@@ -103,6 +106,10 @@ pub struct Invocation {
     pub shows_secrets: bool,
     /// How long to wait for a member of an LXD or Incus without which there is no plan.
     pub member_timeout: Duration,
+    /// Where its site is declared, if it applies one.
+    pub site_root: Option<SiteRoot>,
+    /// The variables of the manifests, with which findings are located.
+    pub variables: Option<Variables>,
 }
 
 impl Invocation {
@@ -124,6 +131,8 @@ impl Invocation {
             reason: String::new(),
             shows_secrets: how.show_secrets,
             member_timeout: Duration::ZERO,
+            site_root: None,
+            variables: None,
         }
     }
 
@@ -148,6 +157,29 @@ impl Invocation {
     /// Whether its plan shows secrets.
     pub fn secrets(&self) -> SecretsInPlan {
         if self.shows_secrets { SecretsInPlan::Shown } else { SecretsInPlan::Masked }
+    }
+
+    /// Requests its plan. With `whole`, that includes blocked changes. The findings of an error point at the exact values.
+    ///
+    /// # Errors
+    /// An error of the target.
+    pub async fn plan(&self, whole: bool, session: &Session) -> Result<Plan, TargetError> {
+        let request = PlanRequest { whole, ..self.request() };
+        let mut plan = session.target().plan(request, self.secrets()).await.map_err(|error| self.located(error))?;
+        if let Some((root, name)) = self.site_root.as_ref().zip(self.sync_policy.source.as_deref()) {
+            let errors = moved_data(root, name, &self.desired, &plan, session).await?;
+            plan.barred.extend(errors);
+        }
+        if !whole && !plan.barred.is_empty() {
+            return Err(self.located(TargetError::barred(plan.barred)));
+        }
+        Ok(plan)
+    }
+
+    /// The error with its findings at the lines of their values, in the layer that has them.
+    pub fn located(&self, mut error: TargetError) -> TargetError {
+        locate_with_variables(&mut error.findings, &self.sources, self.variables.as_ref());
+        error
     }
 
     /// The request for a plan.

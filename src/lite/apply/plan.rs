@@ -38,7 +38,7 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
     let (begun, mut has_reported, screen) = (Instant::now(), false, session.screen);
     session.lxd().into_iter().for_each(|lxd| lxd.on_wait(move |line| screen.say(line)));
     loop {
-        match session.target().plan(invocation.request(), invocation.secrets()).await {
+        match invocation.plan(true, session).await {
             Err(TargetError { message, findings, .. })
                 if findings.iter().any(|it| it.code == Code::MemberStateUnknown)
                     && begun.elapsed() < invocation.member_timeout =>
@@ -77,7 +77,7 @@ pub fn barred(plan: &Plan, invocation: &Invocation) -> Option<Failure> {
     if let Some(revision) = invocation.back_to {
         error.message = format!("cannot roll back to revision {revision}: nothing was changed");
     }
-    Some(refused(error, &invocation.sources))
+    Some(refused(invocation.located(error), &invocation.sources))
 }
 
 /// Renders a plan for people.

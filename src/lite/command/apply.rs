@@ -198,7 +198,7 @@ impl ApplyArgs {
             let origin = SourceSpec { path: path.to_string_lossy().into_owned(), ..SourceSpec::default() };
             server::add_owner(name, &origin, session).await?;
         }
-        Ok(invocation)
+        Ok(Invocation { site_root: Some(sites.root()), ..invocation })
     }
 
     async fn of_input(
@@ -213,7 +213,7 @@ impl ApplyArgs {
         }
         let not_in_force = apply::not_in_force::findings(&input.loaded, session).await;
         let plain = Invocation::new(input.loaded.desired, input.sources, title, how);
-        Invocation { not_in_force, ..plain }.of(&self.part).resolved(session).await
+        Invocation { not_in_force, variables: input.reading.variables, ..plain }.of(&self.part).resolved(session).await
     }
 
     fn reason(&self) -> &str {

@@ -14,6 +14,7 @@ use crate::session::Session;
 use crate::{duration, overwrite, site};
 use seedbed_model::{Finding, Severity};
 use seedbed_plan::{Action, Plan};
+use seedbed_sync::site::SiteRoot;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -125,7 +126,12 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
             .say(&format!("warning: no summary is written, because the manifests may name {}", file.display()));
         return input.map(|_| Exit::Failed);
     }
-    let subject = PlanSubject { title: args.paths.clone(), arguments: args.paths.clone(), how: args.how.clone() };
+    let subject = PlanSubject {
+        title: args.paths.clone(),
+        arguments: args.paths.clone(),
+        how: args.how.clone(),
+        site_root: None,
+    };
     let shown = async { show(args, &subject, input?, session, &mut summary).await }.await;
     with_summary(args, shown, summary)
 }
@@ -143,6 +149,8 @@ struct PlanSubject {
     /// The arguments with which `seedbed validate` checks the same.
     arguments: Vec<String>,
     how: apply::How,
+    /// Where the site is declared, if the plan is for its server.
+    site_root: Option<SiteRoot>,
 }
 
 impl PlanSubject {
@@ -167,7 +175,14 @@ impl PlanSubject {
 
     fn invocation(&self, args: &PlanArgs, input: Input, not_in_force: Vec<Finding>) -> apply::Invocation {
         let invocation = apply::Invocation::new(input.loaded.desired, input.sources, &self.title, &self.how);
-        apply::Invocation { rollback: args.rollback.time(), not_in_force, ..invocation }.of(&args.part)
+        apply::Invocation {
+            rollback: args.rollback.time(),
+            not_in_force,
+            site_root: self.site_root.clone(),
+            variables: input.reading.variables,
+            ..invocation
+        }
+        .of(&args.part)
     }
 }
 

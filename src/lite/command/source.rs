@@ -6,7 +6,7 @@ pub(crate) mod stored;
 mod sync;
 
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use hyper::Method;
@@ -19,12 +19,15 @@ use crate::session::Session;
 use crate::site::server::stored_source;
 use seedbed_api::paths;
 use seedbed_kinds::source::access::AGE_KEY;
-use seedbed_kinds::source::{ROLLBACK, Reason, SITES_FILE, STRICT_SYNC};
+use seedbed_kinds::source::{READER, ROLLBACK, Reason, SITES_FILE, STRICT_SYNC};
 use seedbed_model::CollectMap as _;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::variable;
 use seedbed_terminal::usage::Switch as _;
+
+const TAKEOVER_LIMIT: Duration = Duration::from_secs(10);
+const TAKEOVER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The arguments of `seedbed source`.
 #[derive(Args, Debug)]
@@ -315,7 +318,10 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
         set("verify", json!(text));
     }
     if args.site.is_some() && is_unattended(name, session).await? {
+        // A PUT without `config` keeps the stored keys.
+        spec.entry("config").or_insert(Value::Null)[READER] = json!("");
         session.change(Method::PUT, &path(name), &Value::Object(spec), None).await?;
+        await_reader(name, session).await?;
     } else {
         session.change(Method::POST, SOURCES, &Value::Object(spec), None).await?;
     }
@@ -330,6 +336,17 @@ async fn is_unattended(name: &str, session: &Session) -> Result<bool, Failure> {
         return Ok(false);
     }
     Ok(SourceStore::Cluster(session).one(name).await?.status.reason == Reason::ReaderLost)
+}
+
+/// Gives a member some seconds to replace the status that a controller has left, which `source sync` would take for the present one.
+async fn await_reader(name: &str, session: &Session) -> Result<(), Failure> {
+    let deadline = Instant::now() + TAKEOVER_LIMIT;
+    while SourceStore::Cluster(session).one(name).await?.status.reason == Reason::ReaderLost
+        && Instant::now() < deadline
+    {
+        tokio::time::sleep(TAKEOVER_POLL_INTERVAL).await;
+    }
+    Ok(())
 }
 
 /// The name of the member that this command talks to.

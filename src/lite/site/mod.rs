@@ -2,6 +2,7 @@
 
 mod merged;
 pub mod server;
+pub mod siblings;
 
 use std::path::{Path, PathBuf};
 
@@ -82,6 +83,11 @@ impl LocalSites {
     /// The site with this name. Shows the error if there is none.
     pub fn site(&self, name: &str, screen: Screen) -> Result<&Site, Failure> {
         self.file.site(name).map_err(|failure| refusal(failure, screen))
+    }
+
+    /// Where they are declared.
+    pub fn root(&self) -> SiteRoot {
+        SiteRoot { dir: self.dir.clone(), is_commit: false }
     }
 
     /// The paths and options that name the same files as a site, to keep outputs from overwriting them.

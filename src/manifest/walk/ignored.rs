@@ -39,6 +39,11 @@ impl IgnoreFile {
             return Ok(None);
         }
         let real = resolve(&file).map_err(|lost| lost.cause)?.real;
+        let has_own_name = real.file_name().is_some_and(|name| name == IGNORE_FILE);
+        let stray = stray(bound, &real);
+        if let Some(why) = stray.as_ref().filter(|_| !real.starts_with(bound)) {
+            return Err(io::Error::other(why.clone()));
+        }
         let bytes = read_at_most(open_regular_below(bound, &real)?, BYTES_MAX)?;
         let bytes = bytes.ok_or_else(|| io::Error::other(format!("it is larger than {} MiB", BYTES_MAX >> 20)))?;
         let text = String::from_utf8(bytes).map_err(|_| io::Error::other("it is not UTF-8 text"))?;
@@ -51,8 +56,7 @@ impl IgnoreFile {
             }
         }
         let patterns = builder.build().map_err(|_| io::Error::other("its patterns cannot be used"))?;
-        let has_own_name = real.file_name().is_some_and(|name| name == IGNORE_FILE);
-        let stray = if has_own_name { None } else { stray(bound, &real) };
+        let stray = if has_own_name { None } else { stray };
         Ok(Some(Self { patterns, real, stray, invalid_line }))
     }
 

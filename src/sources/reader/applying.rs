@@ -54,7 +54,16 @@ impl Reader {
         let committed =
             request_origin::within(self.origin(set.revision()), self.commit(desired, rules, set.name())).await;
         let loaded = set.details.loaded.take();
-        let committed = committed?;
+        let layers = set.details.layers.take();
+        let committed = match committed {
+            Ok(committed) => committed,
+            Err(mut error) => {
+                if let Some((tree, recipe)) = layers.filter(|_| !error.findings.is_empty()) {
+                    self.loader.locate(&mut error.findings, tree, recipe).await;
+                }
+                return Err(error);
+            }
+        };
         if committed.notes.is_empty() {
             set.details.applied = loaded.map(|files| AppliedFiles::new(files, self.begun, committed.revision));
         }

@@ -23,7 +23,7 @@ use seedbed_model::Heal;
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Follows the sets of one source: a source of a cluster, or a `seedbed watch`.
-pub struct RoundLoop<H: LoopHost> {
+pub struct SyncLoop<H: LoopHost> {
     /// Its surroundings.
     pub host: H,
     /// How it runs. A change takes effect with the next [`Self::run`].
@@ -51,11 +51,11 @@ pub struct RoundLoop<H: LoopHost> {
 /// What has ended a wait of the loop.
 enum LoopWake {
     Host(HostSignal),
-    Feed(Option<FeedWake>),
+    Feed(Option<Box<FeedWake>>),
     Tick,
 }
 
-impl<H: LoopHost> RoundLoop<H> {
+impl<H: LoopHost> SyncLoop<H> {
     /// A loop that has done nothing yet.
     pub fn new(host: H, settings: LoopSettings) -> Self {
         Self {
@@ -85,6 +85,17 @@ impl<H: LoopHost> RoundLoop<H> {
         self.status = stored.status.clone();
         self.tried.clone_from(&stored.tried);
         self.feed = None;
+        // Only a controller leaves this reason behind.
+        if self.status.reason == Reason::ReaderLost {
+            let message = "a member has taken it over from its controller";
+            self.write(self.status.clone().state(
+                SourceState::Reconciling,
+                Reason::Progressing,
+                message,
+                self.host.now(),
+            ))
+            .await;
+        }
         if !self.wait_while_suspended().await {
             return;
         }
@@ -101,7 +112,7 @@ impl<H: LoopHost> RoundLoop<H> {
             let wake = tokio::select! {
                 biased;
                 signal = self.host.signal(self.rounds.due()) => LoopWake::Host(signal),
-                wake = feed.wait() => LoopWake::Feed(wake),
+                wake = feed.wait() => LoopWake::Feed(wake.map(Box::new)),
                 _ = tick.tick() => LoopWake::Tick,
             };
             match wake {
@@ -112,7 +123,7 @@ impl<H: LoopHost> RoundLoop<H> {
                     feed.request_newest();
                 }
                 LoopWake::Host(HostSignal::Drift) | LoopWake::Tick => self.check().await,
-                LoopWake::Feed(Some(wake)) => self.follow(wake).await,
+                LoopWake::Feed(Some(wake)) => self.follow(*wake).await,
             }
         }
     }

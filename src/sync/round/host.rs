@@ -1,4 +1,4 @@
-//! What a [`RoundLoop`](super::RoundLoop) needs of the place where it runs: a member of a cluster, or `seedbed watch`.
+//! What a [`SyncLoop`](super::SyncLoop) needs of the place where it runs: a member of a cluster, or `seedbed watch`.
 //!
 //! A host has the parser, the credentials, the target and the store of the status. It takes none of the loop's decisions.
 
@@ -87,7 +87,7 @@ pub struct HostObjection {
 }
 
 /// The result of an apply.
-pub struct ApplyOutcome {
+pub struct SetApplyOutcome {
     /// The changes of its plan, if one was made beforehand.
     pub changes: Vec<PlannedChange>,
     /// What the target has answered.
@@ -208,7 +208,6 @@ pub trait LoopHost {
     fn admit(
         &mut self,
         files: &mut SetFiles,
-        commit: &str,
         stamps: &mut FileStamps,
     ) -> impl Future<Output = Result<(), HostObjection>>;
 
@@ -231,7 +230,7 @@ pub trait LoopHost {
     fn place(&self, desired: &mut Desired) -> Result<(), Vec<Finding>>;
 
     /// Applies a set.
-    fn apply(&mut self, desired: Desired, set: &mut SourceSet<Self::Details>) -> impl Future<Output = ApplyOutcome>;
+    fn apply(&mut self, desired: Desired, set: &mut SourceSet<Self::Details>) -> impl Future<Output = SetApplyOutcome>;
 
     /// Makes a repair.
     fn repair(

@@ -6,7 +6,7 @@ use std::path::Path;
 use tokio::time::Instant;
 
 use super::host::{
-    ApplyOutcome, HostObjection, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet, RepairOrder,
+    SetApplyOutcome, HostObjection, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet, RepairOrder,
 };
 use super::outcome::{self, AcceptedSet, refused, with_findings};
 use super::ready_set::{ReadySet, prepare};
@@ -133,7 +133,7 @@ impl<H: LoopHost> Round<'_, H> {
 
         files.loader.is_strict |= self.settings.spec.is_strict();
         let mut host_stamps = FileStamps::default();
-        let prepared = match self.host.admit(&mut files, commit, &mut host_stamps).await {
+        let prepared = match self.host.admit(&mut files, &mut host_stamps).await {
             Ok(()) => self.prepare(files, commit, is_routine).await.map_err(|rejection| self.reject(rejection)),
             Err(HostObjection { verdict, message }) => {
                 let status = self.status().state(SourceState::Stalled, Reason::Invalid, &message, self.host.now());
@@ -297,6 +297,14 @@ impl<H: LoopHost> Round<'_, H> {
             *self.tried = Some(TriedSet::new(&trial, secret_digest));
             return RoundResult::unhealed(Verdict::Bad, with_findings(status, left));
         }
+        // An LXD or Incus decides which keys exist, so there only the plan finds what validation finds elsewhere.
+        let has_unknown_key = error.findings.iter().any(|finding| finding.code == Code::UnknownKey);
+        if self.is_client() && has_unknown_key && error.verdict() == Verdict::Bad {
+            let errors = error.findings.iter().filter(|finding| finding.is_error()).count();
+            let message = format!("{name} has {}", plural(errors, "error"));
+            let status = self.status().state(SourceState::Stalled, Reason::Invalid, &message, now);
+            return RoundResult::unhealed(Verdict::Bad, with_findings(status, error.findings));
+        }
         let (verdict, status) = refused(self.status(), error, now);
         RoundResult::unhealed(verdict, status)
     }
@@ -312,7 +320,7 @@ impl<H: LoopHost> Round<'_, H> {
                 self.host.store(&with_findings(status, Vec::new()), self.tried.as_ref()).await;
             }
         }
-        let ApplyOutcome { changes, result } = self.host.apply(desired, &mut set).await;
+        let SetApplyOutcome { changes, result } = self.host.apply(desired, &mut set).await;
         let notes = result.as_ref().map(|committed| committed.notes.as_slice());
         self.rounds.applied(set, &changes, notes, Instant::now());
         result.map(|committed| AcceptedSet {

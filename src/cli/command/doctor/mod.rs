@@ -38,7 +38,7 @@ pub async fn run(session: &Session) -> Result<Exit, Failure> {
             None => of_seedbed(session).await,
         },
         Some(Err(Failure { message, hints, .. })) => {
-            vec![CheckSeverity::Error.of("server", &message, hints.first().map_or("", String::as_str))]
+            vec![CheckSeverity::Error.of("daemon", &message, hints.first().map_or("", String::as_str))]
         }
         None => of_seedbed(session).await,
     };

@@ -52,7 +52,7 @@ async fn on_server(args: &PlanArgs, sites: &LocalSites, site: &Site, session: &S
     args.check_outputs(&input)?;
     let mut summary = None;
     let shown = async {
-        let mut subject = subject_of(args, site);
+        let mut subject = PlanSubject { site_root: Some(sites.root()), ..subject_of(args, site) };
         // Until its first apply, a cluster has no source for the site, and so nothing to prune.
         if !server::has_owner(&site.name, session).await? {
             if args.keep.is_requested() {
@@ -76,6 +76,7 @@ fn subject_of(args: &PlanArgs, site: &Site) -> PlanSubject {
         title: vec![site::title(site)],
         arguments: site::arguments(site, &args.paths),
         how: site::how(site, &args.how),
+        site_root: None,
     }
 }
 

@@ -9,31 +9,31 @@ use crate::duration;
 use crate::follow::Ended;
 use crate::session::{cause_of, failure_in};
 use crate::status_view::DisplayTime;
-use seedbed_api::PlanRequest;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_model::{Code, Desired};
 use seedbed_plan::Plan;
-use seedbed_sync::round::{ApplyOutcome, CommittedSet, LoopHost as _, SourceSet};
+use seedbed_sync::round::{SetApplyOutcome, CommittedSet, LoopHost as _, SourceSet};
 use seedbed_sync::{TargetError, Verdict};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
 
 impl WatchHost<'_> {
-    pub(super) async fn apply_set(&mut self, desired: Desired, set: &SourceSet<SetTexts>) -> ApplyOutcome {
+    pub(super) async fn apply_set(&mut self, desired: Desired, set: &SourceSet<SetTexts>) -> SetApplyOutcome {
         let session = self.session;
         let invocation = Invocation {
             reason: set.name(),
             not_in_force: set.details.not_in_force.clone(),
             rollback: self.args.rollback.time(),
+            site_root: self.round.site_root.clone(),
+            variables: set.details.variables.clone(),
             ..Invocation::new(desired, set.details.sources.clone(), &self.title(), &self.how(set.rules))
         };
-        let request = PlanRequest { whole: false, ..invocation.request() };
-        let mut plan = match session.target().plan(request, invocation.secrets()).await {
+        let mut plan = match invocation.plan(false, session).await {
             Ok(plan) => plan,
             Err(error) => {
                 self.show_failure(error.verdict(), &failure_in(error.clone(), &invocation.sources));
-                return ApplyOutcome { changes: Vec::new(), result: Err(error) };
+                return SetApplyOutcome { changes: Vec::new(), result: Err(error) };
             }
         };
         plan.notes.extend_from_slice(&invocation.not_in_force);
@@ -43,7 +43,7 @@ impl WatchHost<'_> {
         let changes = plan.changes.clone();
         if self.args.dry_run {
             self.report_dry_run(set, &plan);
-            return ApplyOutcome { changes, result: Ok(CommittedSet { revision: None, notes: plan.notes }) };
+            return SetApplyOutcome { changes, result: Ok(CommittedSet { revision: None, notes: plan.notes }) };
         }
         let result = match apply::commit(plan, &invocation, self.args.timeout, session).await {
             Ok(done) => {
@@ -56,10 +56,10 @@ impl WatchHost<'_> {
                 let error = cause_of(&failure).cloned().unwrap_or_else(|| TargetError::not_ready(&failure.message));
                 self.note_rollback(&error, &invocation);
                 self.show_failure(error.verdict(), &failure);
-                Err(error)
+                Err(invocation.located(error))
             }
         };
-        ApplyOutcome { changes, result }
+        SetApplyOutcome { changes, result }
     }
 
     /// Keeps the verdict, if an error is that of a trial.

@@ -7,7 +7,6 @@ use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::Notify;
 
-use super::host::SetTexts;
 use super::subject::WatchSubject;
 use super::webhook::WebhookSender;
 use crate::session::Session;
@@ -55,7 +54,7 @@ pub struct BoardFacts {
     /// The objects that the last repair has left out, or has failed to change.
     pub unrepaired: Vec<Key>,
     /// The newest first.
-    pub changes: VecDeque<PastChange>,
+    pub changes: VecDeque<BoardChange>,
     /// Whether the last status that was Ready or Stalled was the latter.
     was_stalled: bool,
 }
@@ -68,7 +67,7 @@ pub enum ChangeCause {
 
 /// An apply or a repair.
 #[derive(Clone)]
-pub struct PastChange {
+pub struct BoardChange {
     pub at: Timestamp,
     pub cause: ChangeCause,
     /// The name of its set.
@@ -186,12 +185,12 @@ impl SourceBoard {
     }
 
     /// Takes note of a plan that was committed.
-    pub fn record(&self, cause: ChangeCause, set: &SourceSet<SetTexts>, plan: &Plan, revision: Option<Revision>) {
+    pub fn record<T>(&self, cause: ChangeCause, set: &SourceSet<T>, plan: &Plan, revision: Option<Revision>) {
         if plan.changes.is_empty() {
             return;
         }
         let objects = plan.changes.iter().take(OBJECTS_MAX).map(|change| (change.action, change.key.clone())).collect();
-        let change = PastChange { at: now(), cause, set: set.name(), objects, count: plan.changes.len() };
+        let change = BoardChange { at: now(), cause, set: set.name(), objects, count: plan.changes.len() };
         if let Some(webhook) = &self.webhook {
             let objects: Vec<String> = change.objects.iter().map(|(_, key)| key.to_string()).collect();
             let data = json!({

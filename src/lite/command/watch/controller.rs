@@ -17,7 +17,7 @@ use crate::session::{Session, failure};
 use crate::site::server;
 use seedbed_sync::TargetError;
 use seedbed_sync::controller::ControllerOrders;
-use seedbed_sync::round::{LoopPosition, LoopSettings, RoundLoop};
+use seedbed_sync::round::{LoopPosition, LoopSettings, SyncLoop};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
@@ -27,7 +27,7 @@ const CLAIM_INTERVAL: Duration = Duration::from_secs(2);
 /// The pause before a server that has not answered is asked again for the source.
 const PREPARATION_PAUSE: Duration = Duration::from_millis(500);
 
-type WatchLoop<'a> = RoundLoop<WatchHost<'a>>;
+type WatchLoop<'a> = SyncLoop<WatchHost<'a>>;
 
 /// Follows a subject until Ctrl-C or SIGTERM, or with `--once` for one round.
 pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) -> Result<Exit, Failure> {
@@ -46,7 +46,7 @@ pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) 
         interval: args.interval(),
         position: LoopPosition::Client,
     };
-    let mut rounds = RoundLoop::new(WatchHost::new(args, subject, session, board)?, settings);
+    let mut rounds = SyncLoop::new(WatchHost::new(args, subject, session, board)?, settings);
     let mut seat = ControllerSeat::new(subject, session);
 
     let work = async {

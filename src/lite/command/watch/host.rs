@@ -21,13 +21,13 @@ use crate::site::{self, server};
 use crate::status_view::DisplayTime;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
-use seedbed_manifest::Source;
+use seedbed_manifest::{Source, Variables};
 use seedbed_model::{Code, Desired, Finding, Key, Revision, Timestamp};
 use seedbed_remote::ServerChange;
 use seedbed_sync::controller::{ControllerOrders, ControllerReport};
 use seedbed_sync::git::GitError;
 use seedbed_sync::round::{
-    ApplyOutcome, FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, ParsedSet, RepairOrder, RepairReport,
+    SetApplyOutcome, FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, ParsedSet, RepairOrder, RepairReport,
     RoundState, SourceSet, StoredRounds, TriedSet,
 };
 use seedbed_sync::site::{LocalSitesParser, SetDefinition, SetFiles, SiteRoot, SitesParser};
@@ -51,6 +51,8 @@ pub struct SetTexts {
     pub sources: Vec<Source>,
     /// The findings for the parts of the manifests that the target does not get.
     pub not_in_force: Vec<Finding>,
+    /// The variables of the manifests.
+    pub variables: Option<Variables>,
 }
 
 /// The round that is running.
@@ -62,6 +64,8 @@ pub struct RunningRound {
     digest: Option<Digest>,
     /// The digest of the plan that an earlier attempt with this set has shown, with its findings.
     pub shown_plan: Option<String>,
+    /// Where its site is declared.
+    pub site_root: Option<SiteRoot>,
     /// Its exit code, for `--once`.
     pub exit: Option<Exit>,
 }
@@ -403,7 +407,7 @@ impl LoopHost for WatchHost<'_> {
         &LocalSitesParser
     }
 
-    async fn admit(&mut self, files: &mut SetFiles, _: &str, stamps: &mut FileStamps) -> Result<(), HostObjection> {
+    async fn admit(&mut self, files: &mut SetFiles, stamps: &mut FileStamps) -> Result<(), HostObjection> {
         if let Some(why) = files.site.as_ref().and_then(|site| self.subject.other_server(site, self.session)) {
             self.log.fail(&Failure::new(Exit::Failed, &why).untouched("The last applied set stays in force."));
             return Err(HostObjection { verdict: Verdict::Bad, message: why });
@@ -425,8 +429,10 @@ impl LoopHost for WatchHost<'_> {
         if shown_plan.is_none() {
             self.log.forget();
         }
+        let dir = files.loader.roots.top.clone().filter(|_| files.site.is_some());
+        let site_root = dir.map(|dir| SiteRoot { dir, is_commit: files.loader.is_commit });
         let texts = files.tree.roots.iter().flat_map(|root| as_source::texts(root)).collect();
-        self.round = RunningRound { texts, digest, shown_plan, exit: None };
+        self.round = RunningRound { texts, digest, shown_plan, site_root, exit: None };
         Ok(())
     }
 
@@ -440,7 +446,11 @@ impl LoopHost for WatchHost<'_> {
         let mut input = as_source::parse_with(tree, &recipe, &|input| self.session.adapt(input));
         let not_in_force = apply::not_in_force::findings(&input.loaded, self.session).await;
         let set = take_set(&mut input.loaded);
-        Ok(ParsedSet { set, is_part: false, details: SetTexts { sources: input.sources, not_in_force } })
+        Ok(ParsedSet {
+            set,
+            is_part: false,
+            details: SetTexts { sources: input.sources, not_in_force, variables: recipe.variables },
+        })
     }
 
     fn resolver(&self, _: &Path) -> Resolver<'_> {
@@ -456,7 +466,7 @@ impl LoopHost for WatchHost<'_> {
         Ok(())
     }
 
-    async fn apply(&mut self, desired: Desired, set: &mut SourceSet<SetTexts>) -> ApplyOutcome {
+    async fn apply(&mut self, desired: Desired, set: &mut SourceSet<SetTexts>) -> SetApplyOutcome {
         self.apply_set(desired, set).await
     }
 

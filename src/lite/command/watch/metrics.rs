@@ -59,7 +59,7 @@ impl Scrape {
         self.registry.register(name, help, family);
     }
 
-    /// The status has the name and the labels of that of a cluster's sources, so that one alert covers both.
+    /// The status has the name and the labels of that of a cluster's sources, so that one panel shows both.
     fn sources(&mut self) {
         let statuses = Family::<MetricLabels, Gauge>::default();
         let sets = Family::<MetricLabels, Gauge>::default();

@@ -42,7 +42,7 @@ use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
 use seedbed_terminal::usage::Switch as _;
 use subject::WatchSubject;
-use webhook::{WebhookArgs, WebhookSender};
+use webhook::{WatchWebhookArgs, WebhookSender};
 
 /// The shortest `--interval`.
 const INTERVAL_MIN: Duration = Duration::from_millis(500);
@@ -106,7 +106,7 @@ pub struct WatchArgs {
     #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
     timeout: Duration,
     #[command(flatten)]
-    webhook: WebhookArgs,
+    webhook: WatchWebhookArgs,
     #[command(flatten)]
     access: RepositoryAccess,
 }

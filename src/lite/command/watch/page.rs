@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::board::{BoardFacts, ChangeCause, PastChange, SourceBoard};
+use super::board::{BoardFacts, ChangeCause, BoardChange, SourceBoard};
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_kinds::source::{Reason, SourceState};
 use seedbed_model::{Timestamp, plural};
@@ -147,7 +147,7 @@ fn section(name: &str, facts: &BoardFacts) -> Markup {
     }
 }
 
-fn change_row(change: &PastChange) -> Markup {
+fn change_row(change: &BoardChange) -> Markup {
     let what = if change.cause == ChangeCause::Apply { "Applied " } else { "Repaired drift from " };
     html! {
         tr {

@@ -35,7 +35,7 @@ const DRAIN_LIMIT: Duration = Duration::from_secs(5);
 /// The options.
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Webhook")]
-pub struct WebhookArgs {
+pub struct WatchWebhookArgs {
     /// Post a message to this URL after each apply and repair, and when the source stalls or is ready again
     #[arg(
         long = "webhook",
@@ -87,7 +87,7 @@ fn now() -> Timestamp {
 
 impl WebhookSender {
     /// Starts the delivery; `None` without `--webhook`.
-    pub fn start(args: &WebhookArgs, screen: Screen) -> Result<Option<Self>, Failure> {
+    pub fn start(args: &WatchWebhookArgs, screen: Screen) -> Result<Option<Self>, Failure> {
         let Some((url, secret_file)) = args.url.as_ref().zip(args.webhook_secret_file.as_ref()) else {
             return Ok(None);
         };
