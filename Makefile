@@ -86,6 +86,7 @@ lint-scripts: packages
 
 include tests/machine/targets.mk
 include tests/laws/targets.mk
+include tests/sites/targets.mk
 include tests/preseeds/targets.mk
 include tests/backups/targets.mk
 include tests/failover/targets.mk

@@ -19,10 +19,7 @@ default:
 validate:
   stage: validate
   script:
-  - >-
-    seedbed validate --strict base --overlay sites/production
-    --report text --report gitlab=gl-code-quality.json --report junit=junit.xml
-  - seedbed validate --strict base --overlay sites/staging
+  - seedbed validate --strict --report text --report gitlab=gl-code-quality.json --report junit=junit.xml
   artifacts:
     when: always
     reports: {codequality: gl-code-quality.json, junit: junit.xml}
@@ -35,7 +32,7 @@ review:
   # Exit code 2 says that there are changes.
   - >-
     CLIENT_CERT="$PLAN_CERT" CLIENT_KEY="$PLAN_KEY"
-    ci/remote plan base --overlay sites/production --canary --summary plan.md || [ $? = 2 ]
+    ci/remote plan --site production --canary --summary plan.md || [ $? = 2 ]
   # A refused plan is posted too.
   after_script:
   - >-
@@ -48,7 +45,7 @@ plan:
   - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
   script:
   # Exit code 2 says that there are changes. Without any, no plan is saved.
-  - ci/remote plan base --overlay sites/production --canary --out site.plan --expires 24h || [ $? = 2 ]
+  - ci/remote plan --site production --canary --out site.plan --expires 24h || [ $? = 2 ]
   artifacts: {paths: [site.plan], expire_in: 1 day}
 
 apply:

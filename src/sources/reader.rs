@@ -31,8 +31,8 @@ use seedbed_model::{Declared, Desired, Finding, Generation, Key, Object, Revisio
 use seedbed_service::plans::trial;
 use seedbed_service::{ServerCore, last_of_source, store_failed};
 use seedbed_sync::round::{
-    SetApplyOutcome, FetchedCommit, HostObjection, HostSignal, KnownFiles, LoopEvent, LoopHost, LoopPosition,
-    LoopSettings, ParsedSet, RepairOrder, RepairReport, SyncLoop, RoundState, SourceSet, StoredRounds, TriedSet,
+    FetchedCommit, HostObjection, HostSignal, KnownFiles, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet,
+    RepairOrder, RepairReport, RoundState, SetApplyOutcome, SourceSet, StoredRounds, SyncLoop, TriedSet,
 };
 use seedbed_sync::site::{SetDefinition, SetFiles, SitesParser};
 use seedbed_sync::{

@@ -29,8 +29,8 @@ mod tried;
 pub use backoff::retry_delay;
 pub use driver::SyncLoop;
 pub use host::{
-    SetApplyOutcome, CommittedSet, FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, LoopPosition,
-    LoopSettings, ParsedSet, RepairOrder, StoredRounds,
+    CommittedSet, FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet,
+    RepairOrder, SetApplyOutcome, StoredRounds,
 };
 pub use outcome::names_unhealed;
 pub use reach::{FileDigests, KnownFiles, ReachedFiles, StoredChanges, is_read_by_plans};

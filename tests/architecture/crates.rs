@@ -14,7 +14,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("clap", &["cli", "lite", "terminal"]),
     ("granit-parser", &["manifest"]),
     ("lzma-rust2", &["host"]),
-    ("maud", &["ui"]),
+    ("maud", &["lite", "ui"]),
     ("minijinja", &["kinds"]),
     ("openraft", &["store"]),
     ("rtnetlink", &["linux"]),

@@ -125,6 +125,22 @@ fn a_repository_is_read_over_https_with_a_token_also_through_a_proxy() {
 }
 
 #[test]
+fn watch_reads_a_repository_with_a_token_and_does_not_show_it() {
+    with_server(|lab| {
+        let ca = serve_https(lab);
+        let watch = ["watch", ".", "--once", "--git", "https://10.93.0.1/repo/.git", "--git-ca", &ca];
+        let refusal = lab.nodes[0].run(&watch);
+        assert!(!refusal.status.success());
+        assert_eq!(lab.nodes[0].get("/1.0/profiles/web"), None);
+
+        let token = format!("file:{}", lab.write("token", &format!("{TOKEN}\n")));
+        let said = lab.nodes[0].run_ok(&[watch.as_slice(), &["--token", &token]].concat());
+        wait_cpus(lab, "1");
+        assert!(!said.contains(TOKEN) && !said.contains(CREDENTIALS), "{said}");
+    });
+}
+
+#[test]
 fn a_repository_is_read_over_ssh_from_a_known_host_only() {
     with_server(|lab| {
         let (node, dir) = (&lab.nodes[0], lab.dir.path().display());

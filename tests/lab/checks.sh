@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# What scripted tests share. Each runs in a laboratory of lab.sh, with real containers.
-export PROGRAM=${PROGRAM:-target/debug/seedbed} HOST=linux DRIVER=${DRIVER:-btrfs}
+# What scripted tests share. Each runs in a laboratory of lab.sh, with real containers. LAB_HOST=lxd or incus makes its members such servers.
+export PROGRAM=${PROGRAM:-target/debug/seedbed} HOST=${LAB_HOST:-linux} DRIVER=${DRIVER:-btrfs}
 self=$(realpath "$0")
 # shellcheck source=tests/lab/lab.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lab.sh" && enter bash "$self" "$@"

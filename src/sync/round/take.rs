@@ -6,7 +6,7 @@ use std::path::Path;
 use tokio::time::Instant;
 
 use super::host::{
-    SetApplyOutcome, HostObjection, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet, RepairOrder,
+    HostObjection, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet, RepairOrder, SetApplyOutcome,
 };
 use super::outcome::{self, AcceptedSet, refused, with_findings};
 use super::ready_set::{ReadySet, prepare};

@@ -120,6 +120,14 @@ fn the_cluster_follows_the_example_repository() {
 }
 
 #[test]
+fn a_site_is_checked_and_applied_by_its_name() {
+    with_cluster(1, "fake", |lab| {
+        follow(lab, Page::read("docs/sites.md"));
+        assert_eq!(lab.nodes[0].get("/1.0/profiles/web").expect("applied")["config"]["limits.cpu"], "1");
+    });
+}
+
+#[test]
 fn drift_is_shown_and_others_are_told() {
     with_cluster(1, "fake", |lab| {
         follow(lab, Page::read("docs/drift.md"));

@@ -71,9 +71,11 @@ fn prometheus_takes_the_examples_answers_every_panel_and_raises_alerts() {
         prepare(lab);
         let [config, _, tests] = ["prometheus.yml", "rules.yml", "rules-test.yml"]
             .map(|name| lab.write(name, &read(&format!("examples/monitoring/{name}")).replace("15s", "2s")));
+        let [_, controller_tests] = ["controller-rules.yml", "controller-rules-test.yml"]
+            .map(|name| lab.write(name, &read(&format!("examples/monitoring/{name}"))));
         let node = &lab.nodes[0];
-        let checked =
-            node.shell(&format!("promtool check config {config} && promtool test rules {tests} && echo valid!"));
+        let checks = format!("promtool check config {config} && promtool test rules {tests} {controller_tests}");
+        let checked = node.shell(&format!("{checks} && echo valid!"));
         assert!(checked.contains("valid!"), "{checked}");
         let options = [format!("--config.file={config}"), format!("--storage.tsdb.path={config}.data")];
         let mut prometheus = node.spawn_program(&["prometheus", &options[0], &options[1]]);

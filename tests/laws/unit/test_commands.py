@@ -62,6 +62,12 @@ def lines_in(source):
             yield text_of(node)
 
 
+def commands_in_script(source):
+    """A script of the sites, with each command on one line, and under the name of the program."""
+    joined = re.sub(r"(?m)^#.*|\\\n", "", source)
+    return re.sub(r'"\$PROGRAM"|\bin_checkout\b', "seedbed", joined)
+
+
 def not_run(commands, lines):
     """Yields the commands that no line has, and the other flags of those that one has."""
     used = {}
@@ -83,6 +89,7 @@ class Commands(unittest.TestCase):
         cls.commands = offered(subprocess.check_output([program, "completions", "bash"], text=True))
         cls.lines = [line for file in LAWS.glob("drive/*.py") for line in lines_in(file.read_text())] + COMPOSED
         cls.lines += [re.sub(r"(?m)^#.*", "", (LAWS / it).read_text()) for it in ("lab.sh", "../lab/cluster.sh")]
+        cls.lines += [commands_in_script(file.read_text()) for file in LAWS.glob("../sites/*.sh")]
 
     def missing(self, commands):
         return [it for it in not_run(commands, self.lines) if not any(covers(pattern, it) for pattern in PATTERNS)]

@@ -23,9 +23,8 @@ jobs:
     - uses: actions/checkout@v4
     - run: ci/install-seedbed "$RUNNER_TEMP/bin" && echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
     - run: >-
-        seedbed validate --strict base --overlay sites/production
+        seedbed validate --strict
         --report github --report sarif=seedbed.sarif --no-sarif-allowed --summary "$GITHUB_STEP_SUMMARY"
-    - run: seedbed validate --strict base --overlay sites/staging --report github
     # Optional: a private repository needs GitHub Code Security for this step.
     - uses: github/codeql-action/upload-sarif@v4
       continue-on-error: true
@@ -43,7 +42,7 @@ jobs:
     # Exit code 2 says that there are changes.
     - run: >-
         CLIENT_CERT="$PLAN_CERT" CLIENT_KEY="$PLAN_KEY"
-        ci/remote plan base --overlay sites/production --canary --summary plan.md || [ $? = 2 ]
+        ci/remote plan --site production --canary --summary plan.md || [ $? = 2 ]
       env: {PLAN_CERT: "${{ vars.PLAN_CERT }}", PLAN_KEY: "${{ secrets.PLAN_KEY }}"}
     # A refused plan is posted too.
     - if: always() && hashFiles('plan.md') != ''
@@ -58,7 +57,7 @@ jobs:
     - uses: actions/checkout@v4
     - run: ci/install-seedbed "$RUNNER_TEMP/bin" && echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
     # Exit code 2 says that there are changes. Without any, no plan is saved.
-    - run: ci/remote plan base --overlay sites/production --canary --out site.plan --expires 24h || [ $? = 2 ]
+    - run: ci/remote plan --site production --canary --out site.plan --expires 24h || [ $? = 2 ]
       env: {CLIENT_KEY: "${{ secrets.CLIENT_KEY }}"}
     - uses: actions/upload-artifact@v4
       with: {name: plan, path: site.plan, if-no-files-found: ignore}

@@ -12,7 +12,7 @@ use crate::status_view::DisplayTime;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_model::{Code, Desired};
 use seedbed_plan::Plan;
-use seedbed_sync::round::{SetApplyOutcome, CommittedSet, LoopHost as _, SourceSet};
+use seedbed_sync::round::{CommittedSet, LoopHost as _, SetApplyOutcome, SourceSet};
 use seedbed_sync::{TargetError, Verdict};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;

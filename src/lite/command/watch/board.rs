@@ -185,7 +185,7 @@ impl SourceBoard {
     }
 
     /// Takes note of a plan that was committed.
-    pub fn record<T>(&self, cause: ChangeCause, set: &SourceSet<T>, plan: &Plan, revision: Option<Revision>) {
+    pub fn record<T: Default>(&self, cause: ChangeCause, set: &SourceSet<T>, plan: &Plan, revision: Option<Revision>) {
         if plan.changes.is_empty() {
             return;
         }

@@ -27,8 +27,8 @@ use seedbed_remote::ServerChange;
 use seedbed_sync::controller::{ControllerOrders, ControllerReport};
 use seedbed_sync::git::GitError;
 use seedbed_sync::round::{
-    SetApplyOutcome, FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, ParsedSet, RepairOrder, RepairReport,
-    RoundState, SourceSet, StoredRounds, TriedSet,
+    FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, ParsedSet, RepairOrder, RepairReport, RoundState,
+    SetApplyOutcome, SourceSet, StoredRounds, TriedSet,
 };
 use seedbed_sync::site::{LocalSitesParser, SetDefinition, SetFiles, SiteRoot, SitesParser};
 use seedbed_sync::{

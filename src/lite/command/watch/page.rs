@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::board::{BoardFacts, ChangeCause, BoardChange, SourceBoard};
+use super::board::{BoardChange, BoardFacts, ChangeCause, SourceBoard};
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_kinds::source::{Reason, SourceState};
 use seedbed_model::{Timestamp, plural};

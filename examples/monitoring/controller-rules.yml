@@ -1,0 +1,40 @@
+# Alerts for `seedbed watch --listen`, scraped over plain HTTP by a job whose name starts with seedbed-watch. They need no
+# site: `name` is the source, which has the name of its site.
+groups:
+- name: seedbed-watch
+  rules:
+  - alert: SeedbedControllerDown
+    expr: max by (job) (up{job=~"seedbed-watch.*"}) == 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: "No controller of {{ $labels.job }} runs: commits are not applied, and drift is not repaired"
+      description: "On its machine: journalctl --unit 'seedbed-watch@*'"
+  - alert: SeedbedControllerStalled
+    expr: max by (job, name) (seedbed_source_status{job=~"seedbed-watch.*", status="stalled"}) == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "The manifests of {{ $labels.name }} are not applied"
+      description: "seedbed source show {{ $labels.name }} --remote REMOTE"
+  - alert: SeedbedControllerSuspended
+    expr: max by (job, name) (seedbed_source_status{job=~"seedbed-watch.*", status="suspended"}) == 1
+    for: 1d
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.name }} has been suspended for a day"
+      description: "seedbed source resume {{ $labels.name }} --remote REMOTE"
+  - alert: SeedbedControllerFailing
+    expr: max by (job, site) (seedbed_watch_failing) == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "The rounds of {{ or $labels.site $labels.job }} keep failing"
+      description: "seedbed doctor --remote REMOTE"
+  - alert: SeedbedControllerDrift
+    expr: max by (job, site) (seedbed_watch_unrepaired_objects) > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ or $labels.site $labels.job }} has drift that is not repaired"
+      description: "seedbed drift --remote REMOTE"
