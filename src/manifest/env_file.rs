@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::yaml::encoding::decode;
 use crate::yaml::substitute::Variables;
+use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_model::dotenv::{self, VariableLine};
 use seedbed_model::{Code, CollectMap as _, Finding, Place, ciphertext};
 
@@ -18,7 +19,7 @@ pub struct FileVariables {
 /// Reads the `env_file` of a site.
 ///
 /// # Errors
-/// When it is no text, is encrypted, or has a line that is no variable.
+/// When it is no text, is encrypted, has a line that is no variable, or a variable with the name of a secret.
 pub fn read(path: &str, bytes: Vec<u8>) -> Result<FileVariables, Box<Finding>> {
     let text = decode(path, bytes)?;
     if is_encrypted(&text) {
@@ -28,10 +29,23 @@ pub fn read(path: &str, bytes: Vec<u8>) -> Result<FileVariables, Box<Finding>> {
         return Err(Box::new(error.at(Place::of_file(path)).helping(help)));
     }
     let lines = dotenv::read(&text).map_err(|(line, why)| {
-        let place = Place { line: u32::try_from(line).unwrap_or(u32::MAX), column: 1, ..Place::of_file(path) };
-        Box::new(Code::InvalidSite.error(format!("this line is no variable: {why}")).at(place))
+        Box::new(Code::InvalidSite.error(format!("this line is no variable: {why}")).at(place_of(path, line)))
     })?;
+    if let Some((line, (name, _))) = lines.iter().find(|(_, (name, _))| is_secret_key(name)) {
+        return Err(Box::new(secret_variable(name).at(place_of(path, *line))));
+    }
     Ok(last_values(path, lines))
+}
+
+/// The error for a variable of a site that has the name of a secret. Its value could end up in any key.
+pub(crate) fn secret_variable(name: &str) -> Finding {
+    Code::InvalidSite
+        .error(format!("the variable `{name}` would be stored and shown as it is written"))
+        .helping("give the secret by reference where it is used: env:NAME, file:/path or {sops: FILE}")
+}
+
+fn place_of(path: &str, line: usize) -> Place {
+    Place { line: u32::try_from(line).unwrap_or(u32::MAX), column: 1, ..Place::of_file(path) }
 }
 
 /// Whether a file has values that SOPS has encrypted.

@@ -112,7 +112,7 @@ fn outer_ignore_file(working_dir: &Path, into: &mut Sources) -> Option<IgnoreFil
     let written = std::path::absolute(working_dir).ok()?;
     match IgnoreFile::read(&real, &written, &real) {
         Ok(file) => {
-            let fault = file.as_ref().and_then(IgnoreFile::pattern_error);
+            let fault = file.as_ref().and_then(IgnoreFile::quoted_pattern_error);
             into.findings.extend(fault.map(|cause| unusable(&path, &cause)));
             file
         }
@@ -200,8 +200,7 @@ impl Sources {
 
 // Without its patterns, files would be read that should be excluded.
 fn unusable(file: &Path, cause: &io::Error) -> Finding {
-    let finding =
-        Code::InvalidIgnoreFile.error(format!("the ignore file `{}` cannot be used: {cause}", file.display()));
+    let finding = Code::InvalidIgnoreFile.error(format!("an ignore file cannot be used: {}: {cause}", file.display()));
     finding.helping("its lines are patterns as in .gitignore")
 }
 

@@ -69,7 +69,7 @@ pub fn without_controller(status: SourceStatus, heard: Timestamp) -> SourceStatu
         return status;
     }
     let mut message = format!(
-        "no controller has answered since {}: start `seedbed watch` again",
+        "no controller has answered since {}: start it again",
         seedbed_status::rfc3339(Timestamp(heard.0 - heard.0.rem_euclid(1000)))
     );
     if !status.message.is_empty() {

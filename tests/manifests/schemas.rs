@@ -71,7 +71,9 @@ fn documents(text: &str) -> Result<Vec<Value>, String> {
 #[test]
 fn every_valid_manifest_and_example_fits_both_schemas() {
     let twins = twins();
-    for path in [yaml_files("tests/manifests/valid"), yaml_files("examples")].concat() {
+    let mut paths = [yaml_files("tests/manifests/valid"), yaml_files("examples")].concat();
+    paths.retain(|path| !path.ends_with(".seedbed.yaml"));
+    for path in paths {
         let text = fs::read_to_string(&path).expect("a manifest");
         // A schema knows nothing of comments that allow a finding.
         if !load(&[Source::new("m.yaml", text.clone())], &Options::default()).allowed.is_empty() {
@@ -138,7 +140,9 @@ struct Example {
 /// The documents that are valid by themselves, also when they are written as JSON.
 fn examples() -> Vec<Example> {
     let mut examples = Vec::new();
-    for path in [yaml_files("tests/manifests/valid"), yaml_files("examples")].concat() {
+    let mut paths = [yaml_files("tests/manifests/valid"), yaml_files("examples")].concat();
+    paths.retain(|path| !path.ends_with(".seedbed.yaml"));
+    for path in paths {
         let text = fs::read_to_string(&path).expect("a manifest");
         for document in documents(&text).expect("YAML").into_iter().filter(Value::is_object) {
             if load(&[Source::new("m.yaml", document.to_string())], &Options::default()).is_usable() {

@@ -47,6 +47,11 @@ same "$(values)" 'home-1 old-1 new-1'
 expect 0 '' seedbed status
 expect 1 'has .product: incus., and its server is LXD' in_checkout apply --site new --remote lxd
 
+section a saved plan leaves the site to its controller
+release 1b
+expect 2 '' in_checkout plan --site home --out ../home.plan
+expect 0 Converged seedbed apply home.plan
+
 section a finding in a shared file is shown once
 echo 'profiles: [{name: vm, config: {security.devlxd: true, limits.cpus: 1}}]' >fleet/base/bad.yaml
 expect 1 'security.devlxd.*\(site new\)' in_checkout validate
@@ -67,6 +72,7 @@ expect 0 'seedbed_source_status\{name="away",status="stalled"\} 1' curl -s $list
 mapfile -t asked < <(grep -ohE 'seedbed_[a-z_]+' "$here"/../../{examples/monitoring/controller-rules.yml,docs/controllers.md})
 for metric in "${asked[@]}"; do grep -q "^$metric{" said || fail "the examples name $metric, which is not served"; done
 expect 0 '^away: ' curl -s $listener/healthz
+expect 0 Ready seedbed source sync home
 eventually "source new: Ready" seedbed doctor --remote incus
 
 section push hooks
@@ -120,4 +126,13 @@ expect 0 added seedbed source add --site home --git "$repository"
 expect 0 Ready seedbed source sync home
 same "$(values)" 'home-6 old-5 new-4'
 expect 5 'follows the source home by itself' seedbed watch --site home --git "$repository"
+
+section the cluster takes over a site that was applied from a checkout
+mkdir fleet/more
+echo 'profiles: [{name: more}]' >fleet/more/more.yaml
+echo '- {name: more, layers: [more]}' >>fleet/.seedbed.yaml
+commit more
+expect 0 Converged in_checkout apply --site more
+expect 0 added seedbed source add --site more --git "$repository"
+expect 0 "Ready: commit $(short_commit)" seedbed source sync more
 echo "one repository has driven three products in $SECONDS s"

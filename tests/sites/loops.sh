@@ -111,6 +111,7 @@ applies=$(seedbed history -f csv | wc -l)
 restart_loop
 reports Stalled Refused "$good" 4 1
 same "$(seedbed history -f csv | wc -l)" "$applies"
+[ "$loop" = source ] || eventually 'drift is not repaired until' seedbed source show shop
 lxc exec "$instance" -- sh -c ': >/srv/mended'
 expect 0 Ready seedbed source retry shop
 good=$(head_commit)
@@ -133,10 +134,10 @@ within "$PATIENCE" has_cpus 3 2>/dev/null
 
 section a suspension
 expect 0 suspended seedbed source suspend shop --for 1h
+lxc profile set web limits.cpu=9
 reports Suspended Suspended "$good" 0 5
 echo CPUS=4 >shop/shop.env
 commit later
-lxc profile set web limits.cpu=9
 sleep 3
 same "$(cpus)" 9
 expect 0 resumed seedbed source resume shop

@@ -14,7 +14,6 @@ use crate::duration;
 use crate::session::Session;
 use crate::site::{self, LocalSites, server};
 use seedbed_kinds::records::history::checked_reason;
-use seedbed_kinds::source::SourceSpec;
 use seedbed_model::Revision;
 use seedbed_sync::open_git_operation;
 use seedbed_terminal::exit::Exit;
@@ -179,25 +178,12 @@ impl ApplyArgs {
     async fn of_site(&self, name: &str, session: &Session) -> Result<Invocation, Failure> {
         let sites = LocalSites::open(&self.paths, session.screen).await?;
         let site = sites.site(name, session.screen)?;
-        let dir = Path::new(".").join(&sites.dir);
-        if let Some(operation) = open_git_operation(&dir) {
-            return Err(Failure::new(
-                Exit::Refused,
-                format!("git is in the middle of {}, so the site is unfinished", operation.name),
-            )
-            .untouched("Nothing was sent to the cluster.")
-            .hint("finish or abort it first; to see how: git status"));
-        }
+        sites.check_finished()?;
         server::check_product(site, session)?;
         let input = sites.input(site, &|input| session.adapt(input)).await;
         let input = input.checked(&site::arguments(site, &self.paths), session.screen)?;
         let invocation = self.of_input(input, &[site::title(site)], &site::how(site, &self.how), session).await?;
-        if !server::has_owner(name, session).await? {
-            let path =
-                dir.canonicalize().map_err(|cause| Failure::because("find the directory of the site", &cause))?;
-            let origin = SourceSpec { path: path.to_string_lossy().into_owned(), ..SourceSpec::default() };
-            server::add_owner(name, &origin, session).await?;
-        }
+        server::provide_owner(name, &sites.dir, session).await?;
         Ok(Invocation { site_root: Some(sites.root()), ..invocation })
     }
 

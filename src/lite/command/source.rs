@@ -273,6 +273,7 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
         SourceVerb::Suspend { name, time } => {
             let until = session.skew().await.display_time().after(*time);
             store.suspend(name, Some(until)).await?;
+            sync::await_suspension(name, &store, session).await?;
             session.screen.say(&format!("Source {name} is suspended; to end it: seedbed source resume {name}"));
         }
         SourceVerb::Resume { name } => {
@@ -318,10 +319,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
         set("verify", json!(text));
     }
     if args.site.is_some() && is_unattended(name, session).await? {
-        // A PUT without `config` keeps the stored keys.
-        spec.entry("config").or_insert(Value::Null)[READER] = json!("");
-        session.change(Method::PUT, &path(name), &Value::Object(spec), None).await?;
-        await_reader(name, session).await?;
+        take_over(name, spec, session).await?;
     } else {
         session.change(Method::POST, SOURCES, &Value::Object(spec), None).await?;
     }
@@ -338,8 +336,17 @@ async fn is_unattended(name: &str, session: &Session) -> Result<bool, Failure> {
     Ok(SourceStore::Cluster(session).one(name).await?.status.reason == Reason::ReaderLost)
 }
 
-/// Gives a member some seconds to replace the status that a controller has left, which `source sync` would take for the present one.
-async fn await_reader(name: &str, session: &Session) -> Result<(), Failure> {
+/// Makes the cluster the reader of a site's source. Its grants stay.
+async fn take_over(name: &str, mut spec: Map<String, Value>, session: &Session) -> Result<(), Failure> {
+    // A PUT keeps the stored fields that it lacks, and these were the client's.
+    for field in ["path", "git", "ref"] {
+        spec.entry(field).or_insert(json!(""));
+    }
+    spec.entry("windows").or_insert(json!([]));
+    spec.entry("config").or_insert(Value::Null)[READER] = json!("");
+    session.change(Method::PUT, &path(name), &Value::Object(spec), None).await?;
+
+    // `source sync` would take the status that a controller has left for the present one.
     let deadline = Instant::now() + TAKEOVER_LIMIT;
     while SourceStore::Cluster(session).one(name).await?.status.reason == Reason::ReaderLost
         && Instant::now() < deadline

@@ -15,7 +15,7 @@ use seedbed_model::{Code, Finding, Place};
 use seedbed_remote::product::apply_product_rules;
 use seedbed_sync::git::leave_out_submodules;
 use seedbed_sync::site::{DefinitionFailure, LocalSitesParser, SetFiles, SiteRoot, SitesFile};
-use seedbed_sync::{GitLock, RawSource};
+use seedbed_sync::{GitLock, RawSource, open_git_operation};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -49,7 +49,11 @@ pub fn find_dir() -> Option<PathBuf> {
 /// # Errors
 /// When there are several paths, or no file of sites.
 pub fn dir_of(paths: &[String]) -> Result<PathBuf, Failure> {
-    let hint = "declare the site there: sites: [{name: NAME, layers: [DIRECTORY]}]";
+    let hint = if Path::new(".seedbed.yml").exists() {
+        "it has to end with .yaml: mv .seedbed.yml .seedbed.yaml"
+    } else {
+        "declare the site there: sites: [{name: NAME, layers: [DIRECTORY]}]"
+    };
     match paths {
         [] => find_dir().ok_or_else(|| {
             let message = format!("there is no {SITES_FILE} in the working directory, or above it in its checkout");
@@ -83,6 +87,17 @@ impl LocalSites {
     /// The site with this name. Shows the error if there is none.
     pub fn site(&self, name: &str, screen: Screen) -> Result<&Site, Failure> {
         self.file.site(name).map_err(|failure| refusal(failure, screen))
+    }
+
+    /// Refuses the files of a work tree in which git has stopped halfway.
+    pub fn check_finished(&self) -> Result<(), Failure> {
+        let Some(operation) = open_git_operation(&Path::new(".").join(&self.dir)) else { return Ok(()) };
+        Err(Failure::new(
+            Exit::Refused,
+            format!("git is in the middle of {}, so the site is unfinished", operation.name),
+        )
+        .untouched("Nothing was sent to the cluster.")
+        .hint("finish or abort it first; to see how: git status"))
     }
 
     /// Where they are declared.

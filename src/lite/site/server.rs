@@ -1,5 +1,7 @@
 //! The server of a site, and the source that owns the site's objects there.
 
+use std::path::Path;
+
 use hyper::Method;
 use serde_json::json;
 
@@ -56,6 +58,19 @@ pub async fn stored_source(name: &str, session: &Session) -> Result<Option<Sourc
 /// Whether a plan can name the site's source. An LXD or Incus needs no record of an owner.
 pub async fn has_owner(name: &str, session: &Session) -> Result<bool, Failure> {
     Ok(session.lxd().is_some() || stored_source(name, session).await?.is_some())
+}
+
+/// Adds the source for a site that is declared in `dir`, unless the server has it or needs none.
+pub async fn provide_owner(name: &str, dir: &Path, session: &Session) -> Result<(), Failure> {
+    if has_owner(name, session).await? {
+        return Ok(());
+    }
+    let path = Path::new(".")
+        .join(dir)
+        .canonicalize()
+        .map_err(|cause| Failure::because("find the directory of the site", &cause))?;
+    let origin = SourceSpec { path: path.to_string_lossy().into_owned(), ..SourceSpec::default() };
+    add_owner(name, &origin, session).await
 }
 
 /// Gives a Seedbed cluster a source for a site, which no member reads. `origin` has its `path` or its `git`.

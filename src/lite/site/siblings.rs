@@ -8,7 +8,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::SourceKind;
 use seedbed_manifest::sites::Site;
 use seedbed_model::{Code, Desired, Finding, Key, Object};
-use seedbed_plan::{Action, Plan};
+use seedbed_plan::{Action, ConsequenceKind, Plan};
 use seedbed_sync::site::{LocalSitesParser, SiteRoot, SitesFile};
 use seedbed_sync::{GitLock, TargetError, load};
 
@@ -55,6 +55,25 @@ pub async fn moved_data(
     Ok(errors)
 }
 
+/// The warnings of a plan without a server: for the data that it deletes, and that a site with the same `remote` declares.
+pub async fn moves_against_base(file: &SitesFile, own: &Site, plan: &Plan) -> Vec<Finding> {
+    let is_pruned =
+        |key: &&Key| plan.changes.iter().any(|change| change.action == Action::Delete && change.key == **key);
+    let losses = plan.consequences.iter().filter(|consequence| consequence.kind == ConsequenceKind::DataDeleted);
+    let deleted: BTreeSet<Key> = losses.map(|loss| &loss.key).filter(is_pruned).map(Key::unlocated).collect();
+    let is_neighbour = |other: &&Site| !deleted.is_empty() && other.name != own.name && other.remote == own.remote;
+    let mut warnings = Vec::new();
+    for other in file.sites.iter().filter(is_neighbour) {
+        let declared = keys_of(file, other).await.unwrap_or_default();
+        let warning = |key: &Key| {
+            let message = format!("the site `{}` declares {key}: on the same server, this plan is refused", other.name);
+            Code::OtherSource.warning(message).helping(handover(&other.name))
+        };
+        warnings.extend(deleted.iter().filter(|key| declared.contains(key)).map(warning));
+    }
+    warnings
+}
+
 /// Whether another site is on the same server. Sites without a `remote` may each be for another machine.
 fn is_beside(other: &Site, own: &Site, server: &ObjectsReply) -> bool {
     let is_of_other = |object: &Object| {
@@ -86,7 +105,11 @@ fn unlocated(desired: &Desired) -> BTreeSet<Key> {
 fn declared_by(key: &Key, other: &str) -> Finding {
     Code::OtherSource
         .error(format!("{key} would be deleted with its data, but the site `{other}` declares it"))
-        .helping(format!("to hand it over: seedbed apply --site {other} --take-over"))
+        .helping(handover(other))
+}
+
+fn handover(other: &str) -> String {
+    format!("to hand it over: seedbed apply --site {other} --take-over")
 }
 
 fn maybe_declared_by(key: &Key, other: &str) -> Finding {

@@ -248,9 +248,7 @@ impl Reader<'_> {
                 let help = "write `NAME: VALUE`; a name has letters, digits and `_`, and does not begin with a digit";
                 self.report_at_key(&field, finding.helping(help));
             } else if key_table::is_secret_key(name) {
-                let message = format!("the variable `{name}` would be stored and shown as it is written");
-                let help = "give the secret by reference where it is used: env:NAME, file:/path or {sops: FILE}";
-                self.report_at_key(&field, Code::InvalidSite.error(message).helping(help));
+                self.report_at_key(&field, crate::env_file::secret_variable(name));
             } else if let Some(value) = self.text(&field) {
                 variables.insert(name.to_owned(), value.to_owned());
             }

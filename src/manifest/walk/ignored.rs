@@ -24,7 +24,14 @@ pub struct IgnoreFile {
     /// Why it is a link that loops do not follow, if it is one.
     pub stray: Option<String>,
     /// The first line that is not a pattern. The other lines hold.
-    pub invalid_line: Option<usize>,
+    invalid_line: Option<InvalidLine>,
+}
+
+#[derive(Clone)]
+struct InvalidLine {
+    number: usize,
+    /// It quotes the line.
+    cause: ignore::Error,
 }
 
 impl IgnoreFile {
@@ -51,8 +58,8 @@ impl IgnoreFile {
         let mut builder = GitignoreBuilder::new(written);
         let mut invalid_line = None;
         for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
-            if builder.add_line(None, line).is_err() {
-                invalid_line.get_or_insert(number);
+            if let Err(cause) = builder.add_line(None, line) {
+                invalid_line.get_or_insert(InvalidLine { number, cause });
             }
         }
         let patterns = builder.build().map_err(|_| io::Error::other("its patterns cannot be used"))?;
@@ -60,9 +67,15 @@ impl IgnoreFile {
         Ok(Some(Self { patterns, real, stray, invalid_line }))
     }
 
-    /// The error for [`Self::invalid_line`]. It does not quote the line: the file may be something else, and private.
+    /// The error for the first line that is not a pattern. It does not quote the line, because a loop stores its errors, and
+    /// the file may be something else, and private.
     pub fn pattern_error(&self) -> Option<io::Error> {
-        self.invalid_line.map(|number| io::Error::other(format!("line {number} is not a pattern")))
+        self.invalid_line.as_ref().map(|line| io::Error::other(format!("line {} is not a pattern", line.number)))
+    }
+
+    /// The same with the line and what is wrong with it, for a user who can read the file.
+    pub(crate) fn quoted_pattern_error(&self) -> Option<io::Error> {
+        self.invalid_line.as_ref().map(|line| io::Error::other(format!("line {}: {}", line.number, line.cause)))
     }
 }
 

@@ -154,7 +154,8 @@ impl Walker<'_> {
             }
             self.found.may_be_unusual = true;
         }
-        if let Some(cause) = file.pattern_error() {
+        let pattern_error = if self.is_usual() { file.pattern_error() } else { file.quoted_pattern_error() };
+        if let Some(cause) = pattern_error {
             self.fail(&below.join(IGNORE_FILE), FaultSubject::IgnoreFile, cause);
         }
         self.found.ignore_files.insert(file.real.clone());

@@ -16,8 +16,8 @@ pub fn add(replica: &Replica, plan: &Plan, state: &ClusterState, write: &mut Wri
     let is_round = request_origin::now().is_some_and(|origin| !origin.source.is_empty());
     let Some(name) = plan.redeclared_source(state).filter(|_| !is_round) else { return Ok(()) };
     // A controller applies as a person does, and repairs from its own copy of the set.
-    let source = state.get(&SourceKind::key(name)).and_then(|source| source.spec.read::<SourceSpec>().ok());
-    if source.is_some_and(|spec| spec.is_read_by_client()) {
+    let source = replica.store().get(&SourceKind::key(name)).map_err(store_failed)?;
+    if source.and_then(|source| source.spec.read::<SourceSpec>().ok()).is_some_and(|spec| spec.is_read_by_client()) {
         return Ok(());
     }
     let key = SourceStatus::key(name);

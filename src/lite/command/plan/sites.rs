@@ -9,9 +9,10 @@ use crate::base::{OpenedBase, for_product};
 use crate::output::append;
 use crate::overwrite;
 use crate::session::Session;
-use crate::site::{self, LocalSites, server};
+use crate::site::{self, LocalSites, server, siblings};
 use seedbed_manifest::Dialect;
 use seedbed_manifest::sites::Site;
+use seedbed_model::Finding;
 use seedbed_plan::Plan;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -47,21 +48,21 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
 }
 
 async fn on_server(args: &PlanArgs, sites: &LocalSites, site: &Site, session: &Session) -> Result<Exit, Failure> {
+    if args.keep.is_requested() {
+        sites.check_finished()?;
+    }
     server::check_product(site, session)?;
     let input = sites.input(site, &|input| session.adapt(input)).await;
     args.check_outputs(&input)?;
     let mut summary = None;
     let shown = async {
         let mut subject = PlanSubject { site_root: Some(sites.root()), ..subject_of(args, site) };
+        if args.keep.is_requested() && !input.loaded.findings.iter().any(Finding::is_error) {
+            // A saved plan names the source.
+            server::provide_owner(&site.name, &sites.dir, session).await?;
+        }
         // Until its first apply, a cluster has no source for the site, and so nothing to prune.
         if !server::has_owner(&site.name, session).await? {
-            if args.keep.is_requested() {
-                return Err(Failure::new(
-                    Exit::Failed,
-                    format!("the cluster has no source {} yet, which a saved plan needs", site.name),
-                )
-                .hint(format!("the first apply adds it: seedbed apply --site {}", site.name)));
-            }
             subject.how.source = None;
             subject.how.prune = false;
         }
@@ -99,7 +100,8 @@ impl SiteComparison<'_> {
         let mut invocation = subject.invocation(self.args, input, Vec::new());
         let earlier = self.base.set_of(&self.earlier, site).await;
         let is_for_lxd = matches!(site.dialect(), Dialect::Of(_));
-        let plan = self.base.plan(&mut invocation, earlier, is_for_lxd, self.session).await?;
+        let mut plan = self.base.plan(&mut invocation, earlier, is_for_lxd, self.session).await?;
+        plan.notes.extend(siblings::moves_against_base(&self.sites.file, site, &plan).await);
         Ok((plan, invocation))
     }
 

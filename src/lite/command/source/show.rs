@@ -87,6 +87,10 @@ pub async fn one(source: &StoredSource, session: &Session) -> Result<(), Failure
     }
     match status.last_success {
         Some(_) if status.digest.is_empty() => lines.push("  in force: what `apply --source` has applied".to_owned()),
+        // Its first round has found all objects as declared.
+        Some(at) if status.applied == Default::default() => {
+            lines.push(format!("  in force: {}, {}", in_force(status), rfc3339(at)))
+        }
         Some(at) => {
             lines.push(format!("  in force: {} at revision {}, {}", in_force(status), status.applied, rfc3339(at)))
         }

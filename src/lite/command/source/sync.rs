@@ -81,6 +81,31 @@ async fn is_suspended(source: &StoredSource, session: &Session) -> bool {
     source.spec.suspended_until.is_some_and(|until| until > now)
 }
 
+/// Waits until the controller of a source has seen its suspension. The server cannot refuse its writes, as a cluster does for
+/// its own readers.
+pub async fn await_suspension(name: &str, store: &SourceStore<'_>, session: &Session) -> Result<(), Failure> {
+    let start = Instant::now();
+    loop {
+        let source = store.one(name).await?;
+        let has_stopped = matches!(source.status.reason, Reason::Suspended | Reason::ReaderLost);
+        if has_stopped || !has_controller(&source, session) {
+            return Ok(());
+        }
+        if start.elapsed() >= USUAL_LIMIT {
+            let limit = USUAL_LIMIT.as_secs();
+            let message = format!("the controller of source {name} has not finished its round within {limit} s");
+            return Err(Failure::new(Exit::Timeout, message)
+                .detail("the suspension is stored, and begins after that round")
+                .hint(format!("to see when it has begun: seedbed source show {name}")));
+        }
+        tokio::time::sleep(poll_interval(session)).await;
+    }
+}
+
+fn poll_interval(session: &Session) -> Duration {
+    if session.lxd().is_some() { LXD_POLL_INTERVAL } else { POLL_INTERVAL }
+}
+
 /// Sends the request, and waits.
 pub async fn run(
     request: RoundRequest,
@@ -119,6 +144,6 @@ pub async fn run(
                 .detail(format!("its state is {:?}: {}", status.state, status.message))
                 .hint(format!("it continues; to see its status: seedbed source show {name}")));
         }
-        tokio::time::sleep(if session.lxd().is_some() { LXD_POLL_INTERVAL } else { POLL_INTERVAL }).await;
+        tokio::time::sleep(poll_interval(session)).await;
     }
 }

@@ -314,6 +314,17 @@ impl<'a> WatchHost<'a> {
         }
     }
 
+    /// The status for the server. A controller that starts while the newest set cannot be applied has none to repair from.
+    fn reported(&self, status: &SourceStatus) -> SourceStatus {
+        const NO_REPAIRS: &str = "; drift is not repaired until this controller has applied a set";
+        let mut status = status.clone();
+        let is_blocked = status.state == SourceState::Stalled || status.reason == Reason::FetchFailed;
+        if is_blocked && !self.has_set && !status.message.ends_with(NO_REPAIRS) {
+            status.message.push_str(NO_REPAIRS);
+        }
+        status
+    }
+
     /// The signal for new orders.
     fn obey(&mut self) -> HostSignal {
         let Some(orders) = self.orders.as_ref().map(|orders| orders.borrow().clone()) else {
@@ -342,7 +353,9 @@ impl LoopHost for WatchHost<'_> {
             LoopEvent::NoSet { status, file } => self.show_missing(status, file),
             LoopEvent::Restored(digest) => {
                 self.log.forget_state();
-                self.log.line(&format!("{} is back, unchanged", digest.short()));
+                // The digest of a site's set covers more than that of its files.
+                let name = if self.subject.site.is_some() { "the site".to_owned() } else { digest.short().to_owned() };
+                self.log.line(&format!("{name} is back, unchanged"));
             }
             LoopEvent::Loaded(findings) if self.round.shown_plan.is_none() => {
                 self.log.findings(findings, &self.round.texts)
@@ -524,7 +537,8 @@ impl LoopHost for WatchHost<'_> {
             self.log.state(&format!("suspended; to resume it: seedbed source resume {}", self.subject.name));
         }
         self.board.set_status(status);
-        let report = Some(ControllerReport { status: status.clone(), trial: self.trial(), tried: tried.cloned() });
+        let report =
+            Some(ControllerReport { status: self.reported(status), trial: self.trial(), tried: tried.cloned() });
         self.reports.send_if_modified(|last| std::mem::replace(last, report.clone()) != report);
     }
 }
