@@ -23,6 +23,7 @@ SITES = [f"site{number}" for number in range(10)]
 ROUNDS = int(os.environ.get("ROUNDS", "5"))
 SECRET = "0123456789abcdef0123456789abcdef"
 LISTENER = "127.0.0.1:9100"
+MEMORY = {"Rss": "resident", "Pss_Anon": "private", "Pss": "proportional, with the program counted once"}
 GIT = ["git", "-c", "user.name=ops", "-c", "user.email=ops@example.org"]
 
 
@@ -77,14 +78,14 @@ def mebibytes(processes: list[subprocess.Popen[str]], field: str) -> float:
 
 
 def memory(repository: Repository, choices: list[list[str]]) -> list[float]:
-    """The resident and the proportional memory of one process for each choice of sites, after ten rounds."""
+    """The kinds of memory of one process for each choice of sites, after ten rounds."""
     with ExitStack() as stack:
         processes = [stack.enter_context(repository.watch(*choice, "--interval", "2s")) for choice in choices]
         for process in processes:
             for _ in range(len(SITES) // len(choices)):
                 wait_for(process, "nothing to change")
         time.sleep(20)
-        return [mebibytes(processes, field) for field in ("Rss", "Pss")]
+        return [mebibytes(processes, field) for field in MEMORY]
 
 
 def compare_memory() -> None:
@@ -92,8 +93,8 @@ def compare_memory() -> None:
         repository = Repository(server, SITES, profiles=20)
         one = memory(repository, [["--all-sites"]])
         ten = memory(repository, [["--site", site] for site in SITES])
-    print("| ten sites of 20 profiles | ten processes | one process | ratio |\n|---|---|---|---|")
-    for name, of_ten, of_one in zip(("resident memory", "with shared pages counted once"), ten, one, strict=True):
+    print("| memory for ten sites of 20 profiles | ten processes | one process | ratio |\n|---|---|---|---|")
+    for name, of_ten, of_one in zip(MEMORY.values(), ten, one, strict=True):
         print(f"| {name} | {of_ten:.0f} MiB | {of_one:.0f} MiB | {of_one / of_ten:.2f} |", flush=True)
 
 
