@@ -1,4 +1,4 @@
-//! `seedbed watch` as the host of a loop: it parses in its own process, acts with the rights of its user, and prints each event.
+//! `seedbed watch` as the host of a loop: it parses in its own process, and acts with the rights of its user.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -32,7 +32,7 @@ use seedbed_sync::round::{
 };
 use seedbed_sync::site::{LocalSitesParser, SetDefinition, SetFiles, SiteRoot, SitesParser};
 use seedbed_sync::{
-    Digest, FileStamps, ParserFailure, RawSource, Recipe, Resolver, SetRules, SopsKeys, TargetError, Tree, Verdict,
+    Digest, FileStamps, ParserFailure, Recipe, Resolver, SetRules, SopsKeys, TargetError, Tree, Verdict,
 };
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -59,9 +59,9 @@ pub struct SetTexts {
 #[derive(Default)]
 pub struct RunningRound {
     /// The manifests, in which findings are shown.
-    texts: Vec<Source>,
+    pub texts: Vec<Source>,
     /// The digest of the set, as far as it is known before it is parsed.
-    digest: Option<Digest>,
+    pub digest: Option<Digest>,
     /// The digest of the plan that an earlier attempt with this set has shown, with its findings.
     pub shown_plan: Option<String>,
     /// Where its site is declared.
@@ -85,7 +85,7 @@ pub struct WatchHost<'a> {
     repository: Option<RepositoryCopy>,
     pub round: RunningRound,
     /// The last round, if it is tried again.
-    retried: Option<RunningRound>,
+    pub retried: Option<RunningRound>,
     pub ended: Option<Result<WatchEnd, Failure>>,
     /// What clients have asked of a controller, and how that was when the loop began.
     orders: Option<watch::Receiver<ControllerOrders>>,
@@ -94,7 +94,7 @@ pub struct WatchHost<'a> {
     pub reports: watch::Sender<Option<ControllerReport>>,
     /// The last trial if it was rolled back, and the number of the newest request by then.
     pub rolled_back: Option<(Trial, u64)>,
-    hints: Option<DriftHints<'a>>,
+    pub hints: Option<DriftHints<'a>>,
     /// The events since the last repair; `None` without a hint since then.
     hinted: Option<Vec<ServerChange>>,
     /// Those of the running repair.
@@ -102,7 +102,7 @@ pub struct WatchHost<'a> {
     /// The last retry that has woken the loop.
     last_retry: Option<Instant>,
     /// Whether the loop has a set in force.
-    has_set: bool,
+    pub has_set: bool,
 }
 
 impl<'a> WatchHost<'a> {
@@ -213,12 +213,6 @@ impl<'a> WatchHost<'a> {
         }
     }
 
-    fn finish_once(&mut self, exit: Exit) {
-        if self.args.once {
-            self.ended.get_or_insert(Ok(WatchEnd::Finished(exit)));
-        }
-    }
-
     /// Adds the variables of the command line. With `--git`, a file of them is that of the commit, unless this machine has one
     /// at the same path, which earlier releases have read.
     fn add_variables(&self, files: &mut SetFiles, stamps: &mut FileStamps) -> Result<(), Failure> {
@@ -246,85 +240,6 @@ impl<'a> WatchHost<'a> {
         Ok(())
     }
 
-    fn show_missing(&mut self, status: &SourceStatus, file: Option<&RawSource>) {
-        let is_waiting = status.reason == Reason::Unsettled && status.state == SourceState::Reconciling;
-        let why = &status.message;
-        if is_waiting {
-            self.log.state(&format!("not read yet: {why}"));
-            return;
-        }
-        if self.log.state(&format!("nothing to load: {why}; the last applied set stays in force")) {
-            self.log.findings(&status.findings, &as_source::texts(file.map(std::slice::from_ref).unwrap_or_default()));
-            self.warn_without_set();
-        }
-        self.board.set_taken(false);
-        self.finish_once(if file.is_some() { Exit::Failed } else { Exit::NoInput });
-    }
-
-    fn show_rejected(&mut self, status: &SourceStatus, findings: &[Finding]) {
-        let why = &status.message;
-        self.round.exit = Some(match status.reason {
-            Reason::SourceMissing => {
-                self.log.line(&format!("nothing to load: {why}; the last applied set stays in force"));
-                Exit::NoInput
-            }
-            Reason::Unsettled if status.state == SourceState::Reconciling => {
-                if self.round.shown_plan.replace(String::new()).is_none() {
-                    self.log.line(&format!("not read yet: {why}"));
-                }
-                Exit::NoInput
-            }
-            Reason::Unsettled => {
-                self.log.fail(&Failure::new(Exit::Failed, why).untouched("The last applied set stays in force."));
-                Exit::Failed
-            }
-            reason => {
-                self.log.findings(findings, &self.round.texts);
-                self.log
-                    .line(&format!("{}; the last applied set stays in force", why.strip_prefix("set ").unwrap_or(why)));
-                if reason == Reason::OutsideWindow { Exit::Refused } else { Exit::Failed }
-            }
-        });
-    }
-
-    fn end_round(&mut self, verdict: Verdict, status: &SourceStatus) {
-        let round = std::mem::take(&mut self.round);
-        let is_waiting = status.reason == Reason::Unsettled && status.state == SourceState::Reconciling;
-        match verdict {
-            _ if is_waiting => {}
-            _ if status.reason == Reason::OutsideWindow => self.board.set_restored(),
-            Verdict::Later => self.board.set_failed(),
-            Verdict::Good => self.board.set_taken(true),
-            Verdict::Bad => {
-                self.board.set_taken(false);
-                self.warn_without_set();
-            }
-        }
-        if !is_waiting {
-            self.finish_once(round.exit.unwrap_or(Exit::Failed));
-        }
-        if verdict == Verdict::Later {
-            self.retried = Some(RunningRound { texts: Vec::new(), ..round });
-        }
-    }
-
-    fn warn_without_set(&self) {
-        if self.hints.is_some() && !self.has_set {
-            self.log.line("drift is not repaired: this controller has applied no set yet; correct the manifests");
-        }
-    }
-
-    /// The status for the server. A controller that starts while the newest set cannot be applied has none to repair from.
-    fn reported(&self, status: &SourceStatus) -> SourceStatus {
-        const NO_REPAIRS: &str = "; drift is not repaired until this controller has applied a set";
-        let mut status = status.clone();
-        let is_blocked = status.state == SourceState::Stalled || status.reason == Reason::FetchFailed;
-        if is_blocked && !self.has_set && !status.message.ends_with(NO_REPAIRS) {
-            status.message.push_str(NO_REPAIRS);
-        }
-        status
-    }
-
     /// The signal for new orders.
     fn obey(&mut self) -> HostSignal {
         let Some(orders) = self.orders.as_ref().map(|orders| orders.borrow().clone()) else {
@@ -345,34 +260,7 @@ impl LoopHost for WatchHost<'_> {
     }
 
     fn observe(&mut self, event: LoopEvent<'_>) {
-        match event {
-            LoopEvent::RoundBegun => {
-                self.log.forget_state();
-                self.hints.iter_mut().for_each(DriftHints::catch_up);
-            }
-            LoopEvent::NoSet { status, file } => self.show_missing(status, file),
-            LoopEvent::Restored(digest) => {
-                self.log.forget_state();
-                // The digest of a site's set covers more than that of its files.
-                let name = if self.subject.site.is_some() { "the site".to_owned() } else { digest.short().to_owned() };
-                self.log.line(&format!("{name} is back, unchanged"));
-            }
-            LoopEvent::Loaded(findings) if self.round.shown_plan.is_none() => {
-                self.log.findings(findings, &self.round.texts)
-            }
-            LoopEvent::Rejected { status, findings } => self.show_rejected(status, findings),
-            LoopEvent::RoundEnded { verdict, status, has_set, .. } => {
-                self.has_set = has_set;
-                self.end_round(verdict, status);
-            }
-            LoopEvent::Loaded(_)
-            | LoopEvent::Healed { .. }
-            | LoopEvent::DriftRemains
-            | LoopEvent::RepairBegun
-            | LoopEvent::RepairEnded(_)
-            | LoopEvent::LacksSet
-            | LoopEvent::SlowFetch => {}
-        }
+        self.show_event(event);
     }
 
     async fn signal(&mut self, retry: Option<Instant>) -> HostSignal {

@@ -14,6 +14,7 @@ mod metrics;
 mod origin;
 mod page;
 mod repair;
+mod reporting;
 mod seat;
 mod subject;
 mod webhook;
