@@ -1,5 +1,5 @@
-# Alerts for `seedbed watch --listen`, scraped over plain HTTP by a job whose name starts with seedbed-watch. They need no
-# site: `name` is the source, which has the name of its site.
+# Alerts for `seedbed watch --listen`, scraped over plain HTTP by a job whose name starts with seedbed-watch.
+# The label `name` is that of the source, which for a site is the site's name.
 groups:
 - name: seedbed-watch
   rules:
