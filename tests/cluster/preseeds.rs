@@ -73,3 +73,21 @@ fn certificates_are_trusted_only_with_the_flag() {
         lab.sh(0, trusting, &["Nothing to do"]);
     });
 }
+
+#[test]
+fn a_preseed_can_add_a_key_to_a_stored_device_but_not_create_half_of_one() {
+    with(&["10.93.0.1"], |lab| {
+        lab.start_imagined();
+        let init = |device: &str| {
+            format!("echo 'profiles: [{{name: web, devices: {{{device}}}}}]' | seedbed init --preseed=true")
+        };
+        lab.sh(0, &init("logs: {type: disk, source: /var/log, path: /logs}"), &[]);
+        lab.sh(0, &init("logs: {type: disk, readonly: true}"), &[]);
+        lab.sh(1, &init("other: {type: disk, readonly: true}"), &["needs"]);
+        let devices = &lab.nodes[0].get("/1.0/profiles/web").expect("a profile")["devices"];
+        assert_eq!(
+            *devices,
+            json!({"logs": {"type": "disk", "source": "/var/log", "path": "/logs", "readonly": "true"}})
+        );
+    });
+}

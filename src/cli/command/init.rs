@@ -31,7 +31,8 @@ use seedbed_terminal::layers::LayerArgs;
 #[derive(Args, Debug)]
 pub struct InitArgs {
     /// Read a manifest in preseed form instead of asking questions
-    #[arg(long, group = "mode")]
+    #[arg(long, group = "mode", num_args = 0..=1, require_equals = true, default_missing_value = "true", default_value_t = false,
+        action = clap::ArgAction::Set, value_name = "BOOL", hide_default_value = true, hide_possible_values = true)]
     preseed: bool,
     /// Without questions, add the storage pool and the bridge that the default profile lacks, and what the options say
     #[arg(long, group = "mode")]
@@ -78,6 +79,7 @@ pub async fn run(args: &InitArgs, session: &Session) -> Result<Exit, Failure> {
         if args.trust_certificates {
             certificates::declare(&mut input);
         }
+        input.loaded.findings.retain(|finding| !is_of_partial_device(finding));
         input.checked(&paths, session.screen)?
     } else {
         let Some(text) = compose(args, session).await? else { return Ok(Exit::Done) };
@@ -202,4 +204,9 @@ fn read_certificate(path: &Path) -> Result<String, Failure> {
             .untouched("Nothing was sent to the cluster.")
             .hint("copy cluster.crt from a member of the cluster, and name it in cluster_certificate_path")
     })
+}
+
+/// Whether a finding only says that a device lacks a key. A preseed is merged into the stored device, and the plan checks the result.
+fn is_of_partial_device(finding: &seedbed_model::Finding) -> bool {
+    finding.code == seedbed_model::Code::InvalidDevice && finding.message.contains("` needs `")
 }
