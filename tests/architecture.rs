@@ -77,7 +77,11 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/manifest/set/collect.rs", 3, "a field"),
     ("src/manifest/yaml/diagnosis.rs", 1, "a field"),
     ("src/manifest/yaml/emit/mod.rs", 1, "a field"),
-    ("src/model/key.rs", 11, "the records that the model itself speaks of, and the closed list of kinds of format 0"),
+    (
+        "src/model/key.rs",
+        12,
+        "the records that the model itself speaks of, the kind with `@` in a name, and the closed list of kinds of format 0",
+    ),
     ("src/plan/diff/fields.rs", 1, "a field"),
     ("src/plan/digest.rs", 1, "a word of the text that is hashed"),
     ("src/service/access/trust.rs", 3, "a field, and who acts as the audit trail has it"),

@@ -14,6 +14,8 @@ pub const REBUILD: &str = "rebuild";
 pub const RESTART: &str = "restart";
 /// Whether pruning is refused while another declaration may be meant to get the data.
 pub const PRUNE: &str = "prune";
+/// Whether keys and devices that the declaration lacks are removed.
+pub const OWNERSHIP: &str = "ownership";
 /// The keys whose values are secret.
 pub const SECRETS: &str = "secrets";
 
@@ -27,16 +29,23 @@ pub const COUNT: &str = "count";
 /// The field of an instance that `rebuild` is about.
 pub const IMAGE: &str = "image";
 
+/// The value of `ownership` with which nobody else may add to an object.
+pub const EXCLUSIVE: &str = "exclusive";
+
 const ALLOW: &str = "allow";
 const STRICT: &str = "strict";
 
 /// The directives of a kind.
 pub fn of(kind: &str) -> &'static [&'static str] {
     match kind {
-        "instance" => &[RENAMED_FROM, REBUILD, RESTART, SECRETS, SPREAD, PRUNE],
-        "profile" => &[RENAMED_FROM, SECRETS],
-        custom_volume::KIND => &[RENAMED_FROM, PRUNE],
-        "network" => &[RENAMED_FROM],
+        "instance" => &[RENAMED_FROM, REBUILD, RESTART, SECRETS, SPREAD, PRUNE, OWNERSHIP],
+        "profile" => &[RENAMED_FROM, SECRETS, OWNERSHIP],
+        custom_volume::KIND => &[RENAMED_FROM, PRUNE, OWNERSHIP],
+        "network" => &[RENAMED_FROM, OWNERSHIP],
+        "project" | "storage-pool" | "storage-bucket" => &[OWNERSHIP],
+        "storage-bucket-key" => &[SECRETS],
+        "network-integration" => &[SECRETS, OWNERSHIP],
+        _ if kind.starts_with("network-") => &[OWNERSHIP],
         _ => &[],
     }
 }
@@ -74,6 +83,10 @@ pub fn schema(kind: &str, directive: &str) -> Value {
         PRUNE => json!({
             "type": "string", "enum": ["normal", STRICT], "default": "normal",
             "description": "`strict` limits `delete: allow`: pruning is refused if the same apply creates, adopts or restores an object of this kind.",
+        }),
+        OWNERSHIP => json!({
+            "type": "string", "enum": ["shared", EXCLUSIVE], "default": "shared",
+            "description": "With `exclusive`, keys, devices and rules that the manifests do not declare are drift, and are removed. Those that the server sets itself stay.",
         }),
         SPREAD => json!({
             "type": "string", "enum": [Key::MEMBER, FAILURE_DOMAIN],

@@ -135,12 +135,28 @@ pub struct DeclaredImageSpec {
     pub unknown: UnknownFields,
 }
 
-/// Declares the field `type`. Only LXD and Incus use it, so its value stays among the unknown fields.
+/// The field of an entry of `images` with the path of an image, or of the root of a split one.
+#[doc(hidden)]
+pub const FILE: &str = "file";
+/// The field with the path of the metadata of a split image.
+#[doc(hidden)]
+pub const METADATA_FILE: &str = "metadata_file";
+/// How the `source` of such an entry begins once its files are read. The fingerprint follows.
+#[doc(hidden)]
+pub const BY_FINGERPRINT: &str = "fingerprint:";
+
+/// Declares the fields that only LXD and Incus use. Their values stay among the unknown fields.
 fn with_type(schema: &mut schemars::Schema) {
     let described = "The instances that it is for. Only LXD and Incus run virtual machines.";
     let types = ["container", "virtual-machine"];
     let field = serde_json::json!({ "type": "string", "enum": types, "default": types[0], "description": described });
-    schema.get_mut("properties").into_iter().for_each(|properties| properties["type"] = field.clone());
+    let Some(properties) = schema.get_mut("properties") else { return };
+    let path = |description: &str| serde_json::json!({ "type": "string", "description": description });
+    properties["type"] = field;
+    properties[FILE] = path(
+        "In place of `source`, for LXD and Incus: the image, or the root of a split image. The path is relative to the manifest.",
+    );
+    properties[METADATA_FILE] = path("The metadata of a split image.");
 }
 
 impl DeclaredImageSpec {

@@ -1,8 +1,10 @@
 //! The registry of resource kinds. Each built-in kind has a folder and a line in this file.
 
 mod acl_rule;
+pub mod address_set;
 pub mod backup_target;
 pub mod backups;
+pub mod bucket_key;
 pub mod certificate;
 pub mod cluster_group;
 pub mod custom_volume;
@@ -10,6 +12,7 @@ pub mod data;
 mod declared_object;
 pub mod device;
 pub mod directives;
+pub mod exclusive;
 pub mod follow_up;
 pub mod format_0;
 pub mod hold;
@@ -23,6 +26,8 @@ pub mod member;
 pub mod network;
 pub mod network_acl;
 pub mod network_forward;
+pub mod network_integration;
+pub mod network_peer;
 pub mod network_zone;
 mod never_created;
 pub mod profile;
@@ -77,10 +82,14 @@ static BUILT_IN: &[&dyn Kind] = &[
     &storage_pool::StoragePool,
     &storage_volume::StorageVolume,
     &storage_bucket::StorageBucket,
+    &bucket_key::BucketKey,
+    &address_set::AddressSet,
     &network_acl::NetworkAcl,
     &network_zone::NetworkZone,
     &zone_record::ZoneRecord,
+    &network_integration::NetworkIntegration,
     &network::Network,
+    &network_peer::NetworkPeer,
     &network_forward::NetworkForward,
     &load_balancer::LoadBalancer,
     &profile::Profile,

@@ -11,9 +11,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
+use crate::image_files;
 use crate::loaded::InputLimits;
 use crate::regular::{open_regular_below, read_at_most, stray};
 use crate::sops_file::SopsFile;
+use seedbed_kinds::image_spec::FILE;
 use seedbed_kinds::instance::service::files::{self, CONTENT, FILE_BYTES_MAX, FROM};
 use seedbed_kinds::secrets::{self, ENCRYPTED, FILES, SECRET};
 use seedbed_model::{Code, Desired, Finding, Spec, ciphertext, decode, printable};
@@ -62,13 +64,15 @@ pub(crate) fn locate(files: &mut Value, manifest: &str) {
     }
 }
 
-fn beside(manifest: &str, path: &str) -> String {
+pub(crate) fn beside(manifest: &str, path: &str) -> String {
     Path::new(manifest).parent().unwrap_or(Path::new("")).join(path).to_string_lossy().into_owned()
 }
 
 /// Whether a declaration may name another file.
 pub(crate) fn has_any(spec: &Spec) -> bool {
-    spec.0.contains_key(FILES) || spec.config_entries().any(|(_, value)| secrets::is_encrypted(value))
+    spec.0.contains_key(FILES)
+        || spec.0.contains_key(FILE)
+        || spec.config_entries().any(|(_, value)| secrets::is_encrypted(value))
 }
 
 /// Checks the encrypted files that were read, as far as that needs no key. It parses them, so a daemon does not call it.
@@ -163,6 +167,16 @@ impl IncludeScope {
         let mut digests = Vec::new();
         let (mut findings, mut left) = (Vec::new(), InputLimits::default().desired_bytes_max);
         for declared in desired.objects.values_mut().filter(|declared| has_any(&declared.spec)) {
+            if declared.spec.0.contains_key(FILE) {
+                // An entry with both is refused by its kind.
+                if declared.spec.text("source").is_empty() {
+                    match image_files::identify(&mut declared.spec, |path| self.open(path, stamps)) {
+                        Ok(fingerprint) => digests.push(fingerprint),
+                        Err(text) => findings.push(Code::UnreadableFile.error(text).at(declared.at.clone())),
+                    }
+                }
+                continue;
+            }
             let mut read = |path: &str, is_decrypted: bool| {
                 let bytes_max = if is_decrypted { ENCRYPTED_BYTES_MAX } else { FILE_BYTES_MAX };
                 let text = self.read(path, (bytes_max, &mut left), stamps);
@@ -194,12 +208,8 @@ impl IncludeScope {
         IncludedFiles { findings, digests }
     }
 
-    fn read(
-        &self,
-        path: &str,
-        (bytes_max, left): (usize, &mut usize),
-        stamps: &mut FileStamps,
-    ) -> Result<String, String> {
+    /// Opens a file within the scope, and returns it with its real path.
+    fn open(&self, path: &str, stamps: &mut FileStamps) -> Result<(fs::File, PathBuf), String> {
         let path = self.base.join(path);
         stamps.add(path.clone());
         // One answer for both, so that a manifest cannot find out which files the machine has.
@@ -207,7 +217,18 @@ impl IncludeScope {
         let real = path.canonicalize().map_err(|_| unknown())?;
         let mut roots = self.roots.iter().filter_map(|root| root.canonicalize().ok());
         let root = roots.find(|root| root.is_dir() && stray(root, &real).is_none()).ok_or_else(unknown)?;
-        let bytes = open_regular_below(&root, &real).and_then(|file| read_at_most(file, bytes_max as u64));
+        let file = open_regular_below(&root, &real).map_err(|cause| cause.to_string())?;
+        Ok((file, real))
+    }
+
+    fn read(
+        &self,
+        path: &str,
+        (bytes_max, left): (usize, &mut usize),
+        stamps: &mut FileStamps,
+    ) -> Result<String, String> {
+        let (file, _) = self.open(path, stamps)?;
+        let bytes = read_at_most(file, bytes_max as u64);
         let bytes =
             bytes.map_err(|cause| cause.to_string())?.ok_or(format!("it is larger than {} KiB", bytes_max >> 10))?;
         let too_many = || {

@@ -15,6 +15,7 @@
 mod dialect;
 pub mod env_file;
 mod files;
+mod image_files;
 pub mod included;
 pub mod left_out_files;
 pub mod linked_dir;

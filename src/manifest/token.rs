@@ -59,3 +59,8 @@ fn ended(token: &Token, now: Timestamp) -> Option<&str> {
     let has_end = moment.as_millisecond() > 0;
     (has_end && moment.as_millisecond() < now.0).then_some(&token.expires_at)
 }
+
+/// Whether a token has the name of its member.
+pub(super) fn names_member(token: &Secret) -> bool {
+    read(token.reveal().trim()).is_some()
+}

@@ -52,6 +52,13 @@ impl Key {
         Self { location: Some(member.clone()), ..self }
     }
 
+    /// Whether its name would make its text ambiguous. The record `@` of a zone does not: no member's name is empty.
+    #[doc(hidden)]
+    pub fn has_separator_in_name(&self) -> bool {
+        let name = self.name.strip_suffix(APEX).filter(|_| self.kind.as_str() == KIND_WITH_APEX);
+        name.unwrap_or(&self.name).contains(Self::SEPARATORS)
+    }
+
     /// The key that stands for this object and its namesakes on other members.
     #[must_use]
     pub fn unlocated(&self) -> Self {
@@ -120,8 +127,16 @@ const SINGLE_WORD_NAMES: [&str; 10] = [
     "webhook",
 ];
 
+/// The end of the name of the record that stands for a zone itself.
+const APEX: &str = "/@";
+const KIND_WITH_APEX: &str = "network-zone-record";
+
 fn read(text: &str) -> Option<Key> {
     let (kind, rest) = text.split_once('/')?;
+    if let Some(within) = text.strip_suffix(APEX).filter(|_| kind == KIND_WITH_APEX) {
+        let within = read(within).filter(|key| key.location.is_none())?;
+        return Some(Key { name: format!("{}{APEX}", within.name), ..within });
+    }
     let (rest, location) = match rest.split_once('@') {
         Some((rest, member)) => (rest, Some(member)),
         None => (rest, None),
@@ -147,6 +162,7 @@ mod tests {
         for (key, text) in [
             (Key::new("storage-pool", "data"), "storage-pool/data"),
             (Key::in_project("network", &"staging".into(), "br0"), "network/staging:br0"),
+            (Key::new("network-zone-record", "a.test/records/@"), "network-zone-record/a.test/records/@"),
             (volume("default").located(&"n1".into()), "storage-volume/data/custom/home@n1"),
             (volume("staging").located(&"n1".into()), "storage-volume/staging:data/custom/home@n1"),
         ] {

@@ -133,7 +133,7 @@ fn with_returning(
     successions.take_users_along(&mut wanted);
     let assumed = successions.assumed(&wanted);
     let (unchecked, undone) = (goal.unchecked.clone(), past.map(|it| &it.added));
-    let input = PlanInput { unchecked, undone, ..input(desired, &wanted, &assumed, context, hosts) };
+    let input = PlanInput { unchecked, removed, undone, ..input(desired, &wanted, &assumed, context, hosts) };
     check_declarations(desired, &input, &mut findings);
 
     let Compared { mut changes, unchanged, mut refused } = compare(&input, &mut findings, rng);
@@ -173,6 +173,7 @@ fn with_returning(
     turns::arrange(&input, state, &mut changes, &mut findings);
     findings.all.extend(secrets::without_value(&wanted, &assumed));
     findings.all.extend(secrets::kept(&input));
+    findings.all.extend(crate::diff::placement::kept_addresses(&input));
     secrets::scrub(&mut findings.all, &mut refused, &wanted);
     let unchanged = unchanged.saturating_sub(if changes.len() > compared { count_added(&changes, &wanted) } else { 0 });
     let is_refused = findings.has_error();
@@ -243,6 +244,7 @@ fn input<'a>(
     let joined = state.members();
     let members = if joined.is_empty() { vec![context.here.clone()] } else { joined };
     PlanInput {
+        removed: &[],
         undone: None,
         state,
         wanted,

@@ -79,7 +79,8 @@ impl Plan {
         if self.has_uncompared_secrets() {
             return "secrets not compared, otherwise nothing to change".to_owned();
         }
-        let held = self.notes.iter().filter(|note| note.code == Code::Held).count();
+        // A warning with this code is about an object that is left out.
+        let held = self.notes.iter().filter(|note| note.code == Code::Held && note.severity == Severity::Note).count();
         let as_declared = count_of(self.unchanged.saturating_sub(held), "object", "objects");
         let text = format!("nothing to change, {as_declared} as declared");
         if held == 0 { text } else { format!("{text}, {held} held") }

@@ -104,6 +104,12 @@ pub struct Summary {
 }
 
 impl Summary {
+    /// The summary of some changes.
+    #[doc(hidden)]
+    pub fn of_changes(changes: &[PlannedChange]) -> Self {
+        Self::of(changes.iter())
+    }
+
     /// Counts the changes of a plan.
     pub(super) fn of<'a>(changes: impl Iterator<Item = &'a PlannedChange> + Clone) -> Self {
         let count = |actions: &[Action]| changes.clone().filter(|change| actions.contains(&change.action)).count();

@@ -60,6 +60,9 @@ pub fn kept(input: &PlanInput<'_>) -> Vec<Finding> {
         let Some(stored) = input.state.get(key).filter(|it| !ownership::is_left_alone(declared, Some(it))) else {
             continue;
         };
+        if may_list(key) && seedbed_kinds::exclusive::is_exclusive(&declared.spec) {
+            continue;
+        }
         let left = undeclared_secrets(stored, &declared.spec, ownership::mode(declared, input.context.mode));
         let undone = input.undone.and_then(|all| all.get(key)).into_iter().flatten();
         let is_rolled_back = |name: &str| undone.clone().any(|it| it.path() == format!("config.{name}"));

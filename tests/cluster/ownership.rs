@@ -290,3 +290,27 @@ fn a_deletion_that_a_member_cannot_do_stays_owned_and_is_told_until_it_is_done()
         });
     });
 }
+
+#[test]
+fn exclusive_ownership_makes_drift_of_an_added_key_and_a_source_removes_it() {
+    alone(|lab| {
+        let node = &lab.nodes[0];
+        let manifest = "profiles: [{name: locked, ownership: exclusive, config: {user.x: y}}, {name: open}]";
+        let dir = site(lab, "site", manifest);
+        let path = dir.to_string_lossy();
+        let config = |name: &str| node.get(&format!("/1.0/profiles/{name}")).expect("a profile")["config"].clone();
+        let add_key = |name: &str| node.run_ok(&["profile", "set", name, "user.added=1"]);
+        node.run_ok(&["apply", &path]);
+        add_key("open");
+        node.run_ok(&["drift"]);
+        add_key("locked");
+        assert!(node.run_exit(&["drift"], 2).contains("config.user.added"));
+        node.run_ok(&["apply", &path]);
+        assert_eq!([config("locked"), config("open")], [json!({"user.x": "y"}), json!({"user.added": "1"})]);
+
+        add(node, "site", &dir, &[]);
+        wait_owner(node, "profile/locked", Some("site"));
+        add_key("locked");
+        wait_for("the repair", TIMEOUT, || config("locked") == json!({"user.x": "y"}));
+    });
+}

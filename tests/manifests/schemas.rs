@@ -343,7 +343,9 @@ fn variants() -> Vec<Variant> {
                 .map(move |value| Spec(Map::from_iter([(variants.field.to_owned(), json!(value))])))
         });
         let mut specs: Vec<Spec> = named.collect();
-        if specs.is_empty() {
+        if kind.words().kind == "network-peer" {
+            specs.push(Spec(Map::from_iter([("target_network".to_owned(), json!("y"))])));
+        } else if specs.is_empty() {
             specs.push(Spec::default());
         }
         specs.into_iter().map(move |spec| Variant { kind, entities: kind.entities(&spec), spec })
@@ -398,7 +400,8 @@ impl Variant {
             At::Config if kinds::is_member_specific(self.kind.words().kind, &self.entities, key) => here = config,
             At::Config => spec.set_config(&config),
         }
-        let found = kinds::check(self.kind, &Key::new(self.kind.words().kind, "x"), &spec, &members, &here);
+        let name = if self.kind.words().kind == "storage-bucket-key" { "x/x/keys/x" } else { "x" };
+        let found = kinds::check(self.kind, &Key::new(self.kind.words().kind, name), &spec, &members, &here);
         // Of a value that fits, kinds may know more than a schema can; what does not fit may have a code of their own.
         let is_bad = key_table::lookup_any(&self.entities, key).is_some_and(|info| bad(info) == Some(value));
         let counts = |problem: &kinds::Problem| match is_bad {

@@ -547,3 +547,19 @@ fn a_new_restriction_spares_only_what_the_same_apply_prunes() {
         assert!(found.iter().any(|it| it.starts_with("SB073")), "{found:?}");
     }
 }
+
+#[test]
+fn exclusive_ownership_removes_what_the_manifest_does_not_declare() {
+    let site = |ownership: &str| SITE.replace("{name: ", &format!("{{ownership: {ownership}, name: "));
+    let mut world = world();
+    applied(&mut world, &by("site"), SITE);
+    let declared = [world.config("profile/web"), world.config("network/br0")];
+    world.send(&Key::new("profile", "web"), &[("limits.cpu", "2"), ("security.privileged", "true")].into());
+    world.settle();
+    applied(&mut world, &by("site"), &site("shared"));
+    assert_eq!(world.config("profile/web").value("security.privileged"), Some("true"));
+
+    applied(&mut world, &by("site"), &site("exclusive"));
+    assert_eq!([world.config("profile/web"), world.config("network/br0")], declared);
+    assert!(planned(&mut world, &by("site"), &site("exclusive")).expect("a plan").is_empty());
+}

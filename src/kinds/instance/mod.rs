@@ -85,6 +85,8 @@ pub use super::follow_up::ReplacedInstance;
 pub use actuator::written_root;
 pub use actuator::{cloud_init_id, reserved_addresses};
 pub use check::{expanded, obstacles};
+#[doc(hidden)]
+pub use complete::effective;
 pub use complete::{image_of, is_fingerprint};
 pub use desired::{ROOT_ELSEWHERE, start_obstacle};
 pub use evacuation::{EvacuationPolicy, switches_over};

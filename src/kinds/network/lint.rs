@@ -21,7 +21,19 @@ pub fn lint(network: &dyn DeclaredObject) -> Vec<Finding> {
         findings.push(Code::OutsideSubnet.warning(message).at(at_key(network, "ipv4.dhcp.gateway")));
     }
     findings.extend(defaults_without_acl(network, &config));
+    findings.extend(["ipv4", "ipv6"].into_iter().filter_map(|family| routers_outside_uplink(network, &config, family)));
     findings
+}
+
+/// A server stores such ranges of a physical network, and fails at the first OVN network on it.
+fn routers_outside_uplink(network: &dyn DeclaredObject, config: &Config, family: &str) -> Option<Finding> {
+    let key = format!("{family}.ovn.ranges");
+    let subnet = config.value(&format!("{family}.gateway"))?;
+    let mut ends = config.value(&key)?.split([',', '-']).map(str::trim);
+    // An IPv6 range may leave out the prefix of its subnet.
+    let outside = ends.find(|end| !end.starts_with("::") && is_within(end, subnet) == Some(false))?;
+    let message = format!("OVN routers cannot use `{outside}`: it is outside of the subnet of the gateway {subnet}");
+    Some(Code::OutsideSubnet.warning(message).at(at_key(network, &key)))
 }
 
 /// On OVN, the interfaces may name the ACLs.

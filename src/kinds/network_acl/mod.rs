@@ -13,6 +13,9 @@ use super::tables::value::hostname_fault;
 use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy};
 
 pub use crate::acl_rule::AclRule;
+use crate::registry::Need;
+
+const ADDRESS_SET: &str = "network-address-set";
 
 /// One ACL.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -59,6 +62,7 @@ impl Resource for NetworkAcl {
     };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const SCOPE: Scope = Scope::Project { feature: "features.networks" };
+    const NAMES: &'static [&'static str] = &[ADDRESS_SET];
     const HANDLING: Handling = Handling { rename: Rename::Always, ..Handling::USUAL };
 
     fn entities(&self, _: &NetworkAclSpec) -> Vec<&'static str> {
@@ -72,6 +76,18 @@ impl Resource for NetworkAcl {
             .chain(check_rules("ingress", &spec.ingress))
             .chain(check_rules("egress", &spec.egress))
             .collect()
+    }
+
+    // Files that were written before address sets could be declared name sets that they do not declare.
+    fn needs(&self, key: &Key, spec: &NetworkAclSpec) -> Vec<Need> {
+        let mut needs = Vec::new();
+        for (direction, rules) in [("ingress", &spec.ingress), ("egress", &spec.egress)] {
+            let subjects = rules.iter().flat_map(|rule| rule.source.split(',').chain(rule.destination.split(',')));
+            for name in subjects.filter_map(|subject| subject.trim().strip_prefix('$')) {
+                needs.push(Need::if_managed(Key::in_project(ADDRESS_SET, &key.project, name), &[direction]));
+            }
+        }
+        needs
     }
 
     fn shown(&self) -> Vec<(&'static str, Value)> {

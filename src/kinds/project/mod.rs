@@ -117,7 +117,12 @@ impl Resource for Project {
 
     fn check(&self, key: &Key, spec: &ProjectSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
         let mut problems = name_problems(&key.name);
-        problems.extend(without_effect(("project", &["project"]), &spec.config, &["config"]));
+        // Every dump has the features of the default project, which nobody has chosen.
+        let is_stock = |problem: &Problem| {
+            key.name == ProjectName::DEFAULT && problem.path.last().is_some_and(|name| name.starts_with("features."))
+        };
+        let idle = without_effect(("project", &["project"]), &spec.config, &["config"]);
+        problems.extend(idle.into_iter().filter(|problem| !is_stock(problem)));
         if spec.config.keys().any(|name| name.starts_with("restricted.")) && spec.config.value("restricted").is_none() {
             let text = "`restricted.*` keys have no effect without `restricted: true`";
             problems.push(Problem::in_key(Code::IdleRestriction, &["config"], text).as_warning());

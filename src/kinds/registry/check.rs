@@ -6,6 +6,7 @@ use super::kind::{Kind, TypedSpec};
 use super::need::Need;
 use super::problem::Problem;
 use crate::tables::capability::is_about_seedbed;
+use crate::tables::incus_values::IncusValues;
 use crate::tables::key_table::{self, Edit, KeyInfo, KeyScope};
 use seedbed_model::program;
 use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec, with_article};
@@ -68,7 +69,12 @@ pub fn examine(
     let of_table = shared.chain(here_only).chain(members.iter().flat_map(of_member));
     let mut problems: Vec<Problem> = of_table.take(PROBLEMS_MAX).collect();
     problems.extend(invalid_name(kind, key));
-    let found = by_kind(&*read, key, members, here);
+    let mut found = by_kind(&*read, key, members, here);
+    // A kind does not know the values that only Incus takes.
+    let is_of_incus = |better: &Problem| {
+        problems.iter().any(|problem| problem.code == Code::UnsupportedKind && problem.path == better.path)
+    };
+    found.retain(|better| !is_of_incus(better));
     // The error of the kind is more specific than the one of the table, unless it is about what Seedbed lacks.
     let is_reported = |problem: &Problem| {
         found.iter().filter(|better| !is_about_seedbed(better.code)).any(|better| {
@@ -83,7 +89,7 @@ pub fn examine(
 // Names must not make the text of a key ambiguous, and the path of an object must fit into a request line. The names of
 // holds are exempt, because they are built from another key.
 fn invalid_name(kind: &dyn Kind, key: &Key) -> Option<Problem> {
-    if key.name.contains(Key::SEPARATORS) {
+    if key.has_separator_in_name() {
         let text = format!(
             "`{}` cannot name {}: names cannot contain `:` or `@`",
             key.name,
@@ -129,7 +135,10 @@ pub fn is_member_specific(kind: &str, entities: &[&str], key: &str) -> bool {
 /// Whether the value of this key is secret.
 pub fn is_secret(kind: &str, key: &str) -> bool {
     // Certificates are public. Tokens and certificates store only hashes of secrets, which are hidden as well.
-    key_table::is_secret_key(key) || (kind == "token" && key == "secret_hash")
+    let is_hash = kind == "token" && key == "secret_hash";
+    // The servers' own spellings, such as `secret-key`, are errors in a manifest, and secret nevertheless.
+    let is_credential = kind == "storage-bucket-key" && (key.ends_with("-key") || key.ends_with("_key"));
+    key_table::is_secret_key(key) || is_hash || is_credential
 }
 
 /// The reasons why member-specific keys cannot change from `old` to `new` after the member has created the object.
@@ -216,6 +225,10 @@ fn about(kind: &dyn Kind, entities: &[&str]) -> String {
 pub fn wrong_value(info: &KeyInfo, name: &str, value: &str, path: &[&str]) -> Option<Problem> {
     if info.takes(value) {
         return None;
+    }
+    if IncusValues::of_value(info, value).is_some() {
+        let message = format!("only Incus takes this value of `{name}`: here it must be {}", info.wanted());
+        return Some(Problem::in_value(Code::UnsupportedKind, path, message));
     }
     let mut message = format!("`{name}` must be {}", info.wanted());
     let is_line = value.len() <= SHOWN_BYTES_MAX && !value.contains(char::is_control);

@@ -5,6 +5,7 @@
 
 mod actuator;
 
+use super::image_spec::{BY_FINGERPRINT, FILE, METADATA_FILE};
 use std::collections::BTreeMap;
 
 use super::image_spec::{DeclaredImageSpec, alias_fault};
@@ -12,6 +13,24 @@ use super::registry::actuator::BuiltIn;
 use super::registry::{AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Resource, Scope};
 use super::unsupported::refused_field;
 use seedbed_model::{Code, CollectMap as _, Config, Key, MemberName, PlacementPolicy, Spec};
+
+/// The problems of an entry whose image comes from a file.
+fn of_file(spec: &DeclaredImageSpec) -> Vec<Problem> {
+    let text = "a Seedbed cluster reads no image from a file: that is for LXD and Incus, with --remote";
+    let refusal = Problem::in_value(Code::UnsupportedKind, &["name"], text);
+    let mut problems = vec![refusal.helping("import it: seedbed image import FILE --alias NAME")];
+    for (field, is_set) in [
+        ("source", !spec.source.is_empty() && !spec.source.starts_with(BY_FINGERPRINT)),
+        ("certificate", !spec.certificate.is_empty()),
+        ("auto_update", spec.auto_update),
+    ] {
+        if is_set {
+            let text = format!("an image from a `file` has no `{field}`");
+            problems.push(Problem::in_key(Code::InvalidObject, &[field], text));
+        }
+    }
+    problems
+}
 
 /// The kind.
 pub struct DeclaredImage;
@@ -42,7 +61,12 @@ impl Resource for DeclaredImage {
             Problem::in_value(Code::InvalidName, &["name"], format!("`{}` cannot name an image: {fault}", key.name))
         };
         let mut problems: Vec<Problem> = alias_fault(&key.name).map(name).into_iter().collect();
-        if let Err(cause) = spec.declaration() {
+        let has_file = spec.unknown.get(FILE).is_some();
+        if has_file || spec.source.starts_with(BY_FINGERPRINT) {
+            problems.extend(of_file(spec));
+        } else if spec.unknown.get(METADATA_FILE).is_some() {
+            problems.push(Problem::in_key(Code::MissingField, &[METADATA_FILE], "`metadata_file` needs a `file`"));
+        } else if let Err(cause) = spec.declaration() {
             problems.push(Problem::in_value(Code::InvalidName, &["source"], cause.to_string()));
         }
         let image_type = spec.unknown.get("type").and_then(|it| it.as_str());

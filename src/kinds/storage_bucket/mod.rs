@@ -1,4 +1,4 @@
-//! Storage buckets: S3 storage in a pool. In a local pool, a bucket belongs to one member. Its access keys are not declared.
+//! Storage buckets: S3 storage in a pool. In a local pool, a bucket belongs to one member.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::{Handling, KindNames, Need, Parent, Problem, Prune, Resource, Scope, UnknownFields, lenient};
 use super::unsupported::{ONLY_ON_LXD, only_on_lxd};
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy};
 
 const PARENT: Parent = Parent { field: "pool", separator: "/buckets/" };
 
@@ -51,10 +51,22 @@ impl Resource for StorageBucket {
     }
 
     fn check(&self, key: &Key, _: &StorageBucketSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
-        only_on_lxd(key)
+        let mut problems = only_on_lxd(key);
+        if key.name.rsplit_once(PARENT.separator).is_some_and(|(_, name)| !is_bucket_name(name)) {
+            let text = "a bucket's name has 3 to 63 lower-case letters, digits, dots or hyphens, and begins with a letter or digit";
+            problems.push(Problem::in_value(Code::InvalidName, &["name"], text));
+        }
+        problems
     }
 
     fn needs(&self, key: &Key, _: &StorageBucketSpec) -> Vec<Need> {
         PARENT.need(key, "storage-pool").into_iter().collect()
     }
+}
+
+fn is_bucket_name(name: &str) -> bool {
+    let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
+    (3..=63).contains(&name.len())
+        && name.starts_with(is_plain)
+        && name.chars().all(|letter| is_plain(letter) || ['.', '-'].contains(&letter))
 }

@@ -119,7 +119,8 @@ pub fn has_kind(kind: &str) -> bool {
 
 /// Whether findings with this code are about what Seedbed cannot host. They say nothing about LXD or Incus.
 pub fn is_about_seedbed(code: &str) -> bool {
-    code == Code::DefaultSourceOfLxd || TABLE.iter().any(|row| row.support != Support::Works && row.code == code)
+    Code::is_any(code, &[Code::DefaultSourceOfLxd, Code::RefusedDnsmasq])
+        || TABLE.iter().any(|row| row.support != Support::Works && row.code == code)
 }
 
 /// What Seedbed does with a key of the key table, in words.

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 
 use super::form::Form;
 use super::fx_hash::FxHashMap;
+use super::incus_values::IncusValues;
 use super::key_table::{self, KeyInfo};
 
 /// A product whose preseed format a manifest may follow.
@@ -138,6 +139,9 @@ pub fn gap_of_key(entity: &str, key: &str) -> Option<Gap> {
 /// The products that refuse this value of a key, although the key table accepts it.
 pub fn gap_of_value(entity: &str, key: &str, value: &str) -> Option<Gap> {
     let info = key_table::lookup(entity, key)?;
+    if IncusValues::of_value(info, value).is_some() {
+        return Some(Gap { lacks: [true, true, false], ..Gap::default() });
+    }
     // Few keys have restrictions, and checking a value costs more than finding them.
     let restrictions = GAPS.values.get(&(info.entity, info.key)).filter(|_| info.takes(value))?;
     let mut gaps = restrictions.iter().filter(|narrower| !narrower.takes(value));

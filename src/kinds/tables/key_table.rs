@@ -102,6 +102,8 @@ struct Keys {
     /// The position of each key. It is a hash map because every key of every manifest is looked up several times.
     places: FxHashMap<&'static str, usize>,
     patterns: Vec<KeyInfo>,
+    /// The cells `edit` that are not empty, by their keys.
+    edit_cells: FxHashMap<&'static str, &'static str>,
 }
 
 static TABLE: LazyLock<Table> = LazyLock::new(|| Table::of(include_str!("keys.tsv")));
@@ -120,6 +122,12 @@ pub fn lookup(entity: &str, key: &str) -> Option<&'static KeyInfo> {
 /// The row of a key in the first entity that has it.
 pub fn lookup_any(entities: &[&str], key: &str) -> Option<&'static KeyInfo> {
     entities.iter().find_map(|entity| lookup(entity, key))
+}
+
+/// The cell `edit` of a row.
+pub(super) fn edit_cell(info: &KeyInfo) -> &'static str {
+    let cell = TABLE.keys(info.entity).and_then(|keys| keys.edit_cells.get(info.key));
+    cell.copied().unwrap_or_default()
 }
 
 /// All rows of an entity, ordered by key.
@@ -212,7 +220,8 @@ impl Keys {
         let (patterns, mut exact): (Vec<_>, Vec<_>) = text.lines().filter_map(row).partition(|row| is_pattern(row.key));
         exact.sort_by_key(|row| row.key);
         let places = exact.iter().enumerate().map(|(place, row)| (row.key, place)).collect();
-        Self { exact, places, patterns }
+        let edit_cells = text.lines().filter_map(key_and_edit_cell).collect();
+        Self { exact, places, patterns, edit_cells }
     }
 
     fn exact(&self, key: &str) -> Option<&KeyInfo> {
@@ -222,6 +231,13 @@ impl Keys {
     fn pattern(&self, key: &str) -> Option<&KeyInfo> {
         self.patterns.iter().find(|row| matches_pattern(row.key, key))
     }
+}
+
+fn key_and_edit_cell(line: &'static str) -> Option<(&'static str, &'static str)> {
+    let mut cells = line.split('\t');
+    let key = cells.nth(1)?;
+    let edit = cells.nth(4).filter(|cell| *cell != "-")?;
+    Some((key, edit))
 }
 
 fn row(line: &'static str) -> Option<KeyInfo> {

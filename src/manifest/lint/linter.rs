@@ -94,7 +94,7 @@ impl<'d> Linter<'d> {
 
     fn lint_set(&mut self, mut set: ObjectSet<'_>, context: &LintContext<'_, '_>) {
         let cluster = self.formation.as_ref().map(Formation::cluster);
-        set.check(context.suppressions, context.options.dialect);
+        set.check(context.suppressions, context.options.dialect, &context.index.projects_with_networks);
         placeholder::check(&mut set);
         // A broken document may declare the objects that seem to be missing.
         if !context.is_partial {

@@ -6,9 +6,10 @@ use crate::set::cluster::DeclaredCluster;
 use crate::set::index::SetIndex;
 use crate::set::object_set::{ObjectSet, SetObject};
 use seedbed_kinds::network::{Cidr, Family};
+use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::tables::dialect::Product;
-use seedbed_kinds::{DeclaredObject, Spot};
-use seedbed_model::{Key, Place, Spec};
+use seedbed_kinds::{DeclaredObject, Resource as _, Spot};
+use seedbed_model::{Code, Config, Finding, Key, MemberName, Place, Spec};
 
 /// All findings of these rules.
 pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&DeclaredCluster>, dialect: Dialect) {
@@ -17,8 +18,29 @@ pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&Dec
     let mut findings = Vec::new();
     for (key, found) in &set.objects {
         findings.extend(found.kind.lint(&InSet { key, found, index, is_joining, dialect }));
+        findings.extend(cluster.into_iter().flat_map(|cluster| members_without_source(key, found, cluster)));
     }
     set.findings.extend(findings);
+}
+
+/// A warning for each declared member that lacks a `source` which all others have. It would get a pool on its system disk.
+fn members_without_source(key: &Key, found: &SetObject<'_>, cluster: &DeclaredCluster) -> Vec<Finding> {
+    let declared = &found.declared;
+    let has_source = |config: &Config| config.value("source").is_some();
+    let is_local_pool = key.kind.as_str() == StoragePool::KIND
+        && ["btrfs", "lvm", "zfs"].contains(&declared.spec.text("driver"))
+        && !declared.members.contains_key(MemberName::EVERY)
+        && declared.here.is_empty();
+    if !is_local_pool || declared.members.is_empty() || !declared.members.values().all(has_source) {
+        return Vec::new();
+    }
+    let mut findings = Vec::new();
+    for name in cluster.members.iter().map(|member| &member.name).filter(|name| !declared.members.contains_key(*name)) {
+        let text = format!("{key} has a `source` on the other members, and none on {name}, which gets a loop file");
+        let finding = Code::EmptyMemberConfig.warning(text).at(found.place(&["members".to_owned()], Spot::Key));
+        findings.push(finding.helping(format!("name its disk, or accept the loop file: {name}: {{}}")));
+    }
+    findings
 }
 
 /// An object with its set.

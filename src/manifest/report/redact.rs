@@ -110,7 +110,9 @@ fn secret_at(line: &str, listed: &BTreeSet<&str>) -> Option<usize> {
 fn is_secret(before_colon: &str, listed: &BTreeSet<&str>) -> bool {
     let key = before_colon.trim_end_matches(QUOTES);
     let key = &key[key.trim_end_matches(is_in_key).len()..];
-    key_table::is_secret_key(key) || listed.contains(key)
+    // These are likely misspellings in a bucket key.
+    let is_credential = ["access-key", "secret-key", "secret_key"].contains(&key);
+    key_table::is_secret_key(key) || listed.contains(key) || is_credential
 }
 
 fn is_in_key(c: char) -> bool {

@@ -14,6 +14,7 @@ use crate::schema::section::{self, CERTIFICATES, KindSection, LEGACY_FIELDS};
 use crate::schema::validate::SchemaResult;
 use crate::yaml::dom::{Document, Entry, YamlNode};
 use seedbed_kinds::certificate::PLAN_TYPE;
+use seedbed_kinds::exclusive::is_exclusive;
 use seedbed_kinds::secrets::FILES;
 use seedbed_kinds::storage_pool::FIND;
 use seedbed_kinds::tables::value;
@@ -130,6 +131,11 @@ impl<'d> Reader<'_, 'd> {
             }
         }
         let Some(key) = key_with_members(self.section, node, &members) else { return };
+        if let Some(mode) = policy.apply.filter(|mode| *mode != ApplyMode::Override && is_exclusive(&spec)) {
+            let finding =
+                Code::InvalidObject.error(format!("`ownership: exclusive` has no effect with `apply: {mode}`"));
+            set.findings.push(finding.at(self.document.place(name.span, pointer(&path))).helping("remove one of them"));
+        }
         let mut found = self.found(spec, members, path, name.span);
         found.declared.policy = policy;
         set.insert(key, found);
@@ -222,6 +228,9 @@ impl<'d> Reader<'_, 'd> {
         let mut json = typed(json, schema);
         if field == FILES {
             included::locate(&mut json, self.document.file);
+        }
+        if let Some(path) = json.as_str().filter(|_| crate::image_files::FIELDS.contains(&field)) {
+            json = included::beside(self.document.file, path).into();
         }
         spec.0.insert(field.to_owned(), json);
     }

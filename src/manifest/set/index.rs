@@ -19,6 +19,8 @@ pub struct SetIndex<'s> {
     pub objects: BTreeMap<Key, CompactPlace>,
     /// The declared subnets, by network and family.
     pub subnets: BTreeMap<(Key, Family), Subnet>,
+    /// The projects that are declared with networks of their own.
+    pub projects_with_networks: BTreeSet<String>,
     claims: Claims,
     /// Objects that are declared in two batches.
     duplicates: BTreeSet<Key>,
@@ -29,7 +31,7 @@ impl<'s> SetIndex<'s> {
     pub fn new(sources: &'s [Source]) -> Self {
         let files = sources.iter().enumerate().map(|(index, source)| (source.path.as_str(), narrow(index))).collect();
         let (objects, subnets, claims, duplicates) = Default::default();
-        Self { sources, files, objects, subnets, claims, duplicates }
+        Self { sources, files, objects, subnets, projects_with_networks: BTreeSet::new(), claims, duplicates }
     }
 
     /// Adds objects whose files are not among the sources.
@@ -52,6 +54,10 @@ impl<'s> SetIndex<'s> {
                 Some(_) => {}
                 None => {
                     self.objects.insert(key.clone(), seen);
+                    let is_project = seedbed_kinds::project_of(key).is_some();
+                    if is_project && seedbed_kinds::has_feature(&found.declared.spec.config(), "features.networks") {
+                        self.projects_with_networks.insert(key.name.clone());
+                    }
                     for (family, subnet) in overlap::subnets(found, |place| self.seen(place, part)) {
                         self.subnets.insert((key.clone(), family), subnet);
                     }

@@ -122,7 +122,7 @@ impl ClusterRules<'_, '_> {
                 let message = "`cluster:` has no `server_name`: a member needs a name";
                 (Code::UnnamedMember.error(message), "add `server_name: NAME`")
             }
-            // Tokens contain the name of their member, but older releases do not read it.
+            Some(token) if crate::token::names_member(token) => return None,
             Some(_) => {
                 let message = "`cluster:` has no `server_name`: only the token can name the member";
                 (Code::UnnamedMember.warning(message), "add `server_name: NAME`, the same as in the token")

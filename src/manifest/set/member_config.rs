@@ -18,6 +18,11 @@ pub fn check(section: &ClusterNode<'_>, entry: &MemberConfig) -> Vec<Finding> {
     let own: Vec<&&'static KeyInfo> = rows.iter().filter(|info| info.scope != KeyScope::Global).collect();
     let at = |field: &str| section.place(&["member_config", &entry.index.to_string(), field]);
     let spoken = kind.words().spoken;
+    // LXD's manual has such an entry.
+    if kind.variants().is_some_and(|variants| variants.field == entry.key) {
+        let message = format!("a join ignores this entry: the {spoken} has the `{}` that the cluster has", entry.key);
+        return vec![Code::IgnoredKey.warning(message).at(at("key")).helping("remove it")];
+    }
     if rows.is_empty() {
         return vec![unknown(entry, &entities, spoken).at(at("key"))];
     }

@@ -1,6 +1,6 @@
 //! The objects of a set of documents, each with its places in the text.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::origin::{PathReach, responsible};
 use crate::dialect::Dialect;
@@ -79,7 +79,7 @@ impl<'d> ObjectSet<'d> {
     }
 
     /// Validates each object with its kind.
-    pub fn check(&mut self, suppressions: &Suppressions, dialect: Dialect) {
+    pub fn check(&mut self, suppressions: &Suppressions, dialect: Dialect, projects_with_networks: &BTreeSet<String>) {
         for (key, found) in &mut self.objects {
             if self.findings.is_full() {
                 break;
@@ -93,6 +93,8 @@ impl<'d> ObjectSet<'d> {
                     || found.is_of_reference(key, &problem)
                     || found.is_of_every_member(&problem)
                     || dialect.leaves_out(problem.code)
+                    // The networks of any other project belong to `default`.
+                    || problem.code == Code::HostNetworkInProject && !projects_with_networks.contains(key.project.as_str())
                 {
                     continue;
                 }

@@ -56,6 +56,8 @@ pub(super) struct PlanInput<'a> {
     pub hosts: HostedBy,
     /// The objects that are not checked against others, because the state does not have those in full.
     pub unchecked: BTreeSet<Key>,
+    /// The objects that a rollback deletes.
+    pub removed: &'a [Key],
     /// What a rollback removes from each object.
     pub undone: Option<&'a BTreeMap<Key, Vec<AddedEntry>>>,
 }

@@ -81,6 +81,10 @@ fn take(declared: &mut Map<String, Value>, stored: &Map<String, Value>, path: &s
         Some(value) => declared.insert(path.to_owned(), value.clone()),
         None => declared.remove(path),
     };
+    // With exclusive ownership, the declaration may lack the whole map.
+    for (key, _) in stored.iter().filter(|(key, value)| value.is_object() && path.starts_with(&format!("{key}."))) {
+        declared.entry(key).or_insert_with(|| Map::new().into());
+    }
     declared.retain(|key, value| {
         let rest = path.strip_prefix(key.as_str()).and_then(|rest| rest.strip_prefix('.'));
         let (Some(rest), Some(inner)) = (rest, value.as_object_mut()) else { return true };

@@ -102,12 +102,18 @@ pub fn of_management(before: Option<&Management>, after: &Management) -> Vec<Fie
     differing.map(|(path, before, after)| FieldChange::new(path, before, after)).collect()
 }
 
-/// The difference in `prune`, if an object gets the declaration `after`.
-pub fn of_prune(before: Option<&Spec>, after: Option<&Spec>) -> Option<FieldChange> {
-    let strict =
-        |it: Option<&Spec>| Some(it?.text(directives::PRUNE).to_owned()).filter(|_| directives::prunes_strictly(it));
-    let (before, after) = (strict(before), strict(after.or(before)));
-    (before != after).then(|| FieldChange::new(directives::PRUNE, before, after))
+/// The differences in `prune` and `ownership`, if an object gets the declaration `after`.
+pub fn of_directives(before: Option<&Spec>, after: Option<&Spec>) -> Vec<FieldChange> {
+    let mut fields = Vec::new();
+    for (directive, unusual) in [(directives::PRUNE, "strict"), (directives::OWNERSHIP, directives::EXCLUSIVE)] {
+        let value = |declared: Option<&Spec>| (declared?.text(directive) == unusual).then(|| unusual.to_owned());
+        let old = value(before);
+        let new = value(after.or(before));
+        if old != new {
+            fields.push(FieldChange::new(directive, old, new));
+        }
+    }
+    fields
 }
 
 fn changes(

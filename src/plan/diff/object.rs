@@ -78,7 +78,7 @@ pub fn change(
             .filter(|stored| stored.is_lost())
             .map_or(DiffOutcome::Unchanged, |lost| lost_note(lost, declared, "name a member: members: {NAME: {}}")));
     };
-    let mut problems = diff.problems(&spec, &placed, action);
+    let mut problems = diff.problems(&spec, &placed, action, draft.projects.get(&key.project));
     problems.iter_mut().for_each(|problem| turns::explain_rebuild(problem, key, &declared.spec, input));
     let may_move = must_stay.is_none();
     problems.extend(must_stay);
@@ -96,6 +96,16 @@ pub fn change(
     draft.load.add(&key.kind, placed.placements.keys().filter(is_new));
     draft.spread.add(key, declared, placed.placements.keys().filter(is_new));
     Ok(diff.outcome(action, spec, &computed, placed, applied))
+}
+
+/// A problem of a merged device may come from a key that only the stored one has.
+fn explain_merged_device(problem: &mut Problem, stored: &Object) {
+    let [field, name, ..] = problem.path.as_slice() else { return };
+    if field == "devices" && stored.spec.0.get(field).is_some_and(|devices| devices.get(name).is_some()) {
+        problem
+            .help
+            .push(format!("a merge keeps the stored keys of `{name}`; to replace the device: seedbed apply FILE"));
+    }
 }
 
 struct ObjectDiff<'a> {
@@ -154,7 +164,7 @@ impl ObjectDiff<'_> {
         kinds::unless_held(problems, spec, self.stored.map(|stored| &stored.spec))
     }
 
-    fn problems(&self, spec: &Spec, placed: &Placed, action: Action) -> Vec<Problem> {
+    fn problems(&self, spec: &Spec, placed: &Placed, action: Action, project: Option<&Config>) -> Vec<Problem> {
         let mut problems = self.own_problems(spec, placed);
         // To `validate`, a driver that no member has is a warning: the file may be for LXD or Incus.
         let is_missing_driver = |it: &Problem| it.code == Code::UnsupportedKind && it.path == ["driver"];
@@ -162,9 +172,12 @@ impl ObjectDiff<'_> {
             problem.severity = Severity::Error;
         }
         if action != Action::Adopt {
-            problems.extend(restricted::before_pruning(self.key, spec, self.input));
+            problems.extend(restricted::before_pruning(self.key, spec, project, self.input));
         }
         let Some(stored) = self.stored.filter(|_| action != Action::Adopt) else { return problems };
+        for problem in problems.iter_mut().filter(|_| self.mode == Mode::Merge) {
+            explain_merged_device(problem, stored);
+        }
         if is_created(stored) && stored.spec != *spec {
             problems.extend(self.kind.edit(&stored.spec, spec));
             problems.extend(refuse(self.key, &stored.spec, spec, self.input.state, self.input.wanted));
@@ -268,7 +281,7 @@ impl ObjectDiff<'_> {
         let mut planned = self.planned(action, &spec, computed, &placed);
         planned.restarts = planned.stops();
         planned.impact = if planned.restarts.is_empty() { Impact::Live } else { Impact::Restart };
-        planned.fields.extend(fields::of_prune(self.stored.and_then(|it| it.applied.as_ref()), applied.as_ref()));
+        planned.fields.extend(fields::of_directives(self.stored.and_then(|it| it.applied.as_ref()), applied.as_ref()));
         let stage = if planned.is_blocked() { Stage::Define } else { Stage::Live };
         // A waiting definition needs a stored declaration, because the leader creates only declared objects later.
         let is_known = self.stored.is_some_and(|object| object.applied.is_some());

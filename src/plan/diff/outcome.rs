@@ -48,7 +48,7 @@ pub fn management_change(
         at: Some(declared.at.clone()),
         ..PlannedChange::of(stored, Action::Adopt)
     };
-    planned.fields.extend(fields::of_prune(stored.applied.as_ref(), applied.as_ref()));
+    planned.fields.extend(fields::of_directives(stored.applied.as_ref(), applied.as_ref()));
     let put = ownership::with_management(stored, management);
     DiffOutcome::Changed(Box::new(planned), Box::new(Change::Put(Put { applied: applied.or(put.applied), ..put })))
 }

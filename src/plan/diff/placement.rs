@@ -11,6 +11,7 @@ use super::subject::ObjectFinding;
 use crate::context::{Mode, PlanInput};
 use crate::rules::ownership;
 use crate::scheduler::{self, SchedulerInput};
+use seedbed_kinds::exclusive;
 use seedbed_kinds::tables::key_table::{self, Edit};
 use seedbed_kinds::{self as kinds, Kind};
 use seedbed_model::{
@@ -78,6 +79,8 @@ pub fn place(
         }
         if ownership::mode(declared, input.context.mode) == Mode::Merge {
             previous = Config::default();
+        } else if let Some(stored) = stored.filter(|_| exclusive::is_exclusive(&declared.spec)) {
+            previous = undeclared_keys(stored, &member, &before).overlaid(&previous);
         }
         let kept = stored.filter(|stored| !failed_attempt::is_replaced_on(&member, stored, declared, input));
         let placement = kept.and_then(|object| object.placements.get(&member));
@@ -86,6 +89,41 @@ pub fn place(
     }
     let declared = before.updated(declared, &reader);
     Ok(Placed { placements, declared })
+}
+
+/// A warning for each address that has left the declaration of the server, and stays set.
+pub fn kept_addresses(input: &PlanInput<'_>) -> Vec<Finding> {
+    let key = Key::server();
+    let (Some(stored), Some(declared)) = (input.state.get(&key), input.wanted.get(&key)) else { return Vec::new() };
+    let (before, reader) = (DeclaredConfigs::read(stored.applied.as_ref()), reader(input));
+    let mut warnings = Vec::new();
+    for (member, placement) in stored.placements.iter().filter(|_| input.context.mode == Mode::Declarative) {
+        let (mut earlier, mut now) = (before.own(member), declared.own(member));
+        if *member == reader {
+            earlier.extend(before.here.get(member).cloned().unwrap_or_default().0);
+            now.extend(declared.here.0.clone());
+        }
+        for name in KEPT.into_iter().filter(|name| earlier.value(name).is_some() && !now.contains_key(*name)) {
+            let Some(value) = placement.config.value(name) else { continue };
+            let text =
+                format!("`{name}` is no longer declared, but stays {value} on {member}, so that it remains reachable");
+            warnings.push(
+                Code::IgnoredKey
+                    .warning(text)
+                    .at(declared.at.clone())
+                    .helping(format!("to unset it, declare: {name}: \"\"")),
+            );
+        }
+    }
+    warnings
+}
+
+/// The keys of a member that exclusive ownership removes. Those from the member's own file are declared.
+fn undeclared_keys(stored: &Object, member: &MemberName, before: &DeclaredConfigs) -> Config {
+    let Some(placement) = stored.placements.get(member) else { return Config::default() };
+    let mut keys = exclusive::removable_keys(stored, &placement.config);
+    keys.retain(|name, _| before.here.get(member).is_none_or(|own| !own.contains_key(name)));
+    keys
 }
 
 /// The member that keys without a member's name belong to.

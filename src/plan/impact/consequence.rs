@@ -167,9 +167,9 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) 
     let interfaces = replaced_interfaces(change, stored, state, after);
     found.extend(interfaces.into_iter().map(|text| new(ConsequenceKind::InterfaceReplaced, text)));
     let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
-    for (size, bytes) in
-        fields.filter(|_| stored.placement_policy != PlacementPolicy::Everywhere).filter_map(lowered_quota)
-    {
+    let is_idle_profile = seedbed_kinds::profile::is_heritable(&change.key) && change.used_by.is_empty();
+    let has_quota = stored.placement_policy != PlacementPolicy::Everywhere && !is_idle_profile;
+    for (size, bytes) in fields.filter(|_| has_quota).filter_map(lowered_quota) {
         let text = format!("lowers the quota to {size}: if it holds more, the resize or later writes fail");
         found.push(Consequence { quota_bytes: Some(bytes), ..new(ConsequenceKind::QuotaLowered, text) });
     }

@@ -32,7 +32,8 @@ impl Allocation {
         for (key, instance) in project.instances() {
             let count = |name| instance.config.value(name).and_then(|text| text.parse().ok());
             sums.add("instances", key, Some(1));
-            sums.add("containers", key, Some(1));
+            let is_virtual = project.state.get(key).is_some_and(|stored| stored.spec.text("type") == "virtual-machine");
+            sums.add(if is_virtual { "virtual-machines" } else { "containers" }, key, Some(1));
             sums.add("cpu", key, count("limits.cpu"));
             sums.add("processes", key, count("limits.processes"));
             sums.add("memory", key, instance.config.value("limits.memory").and_then(read_size));
@@ -52,6 +53,22 @@ impl Allocation {
             sums.add("networks", &network.key, Some(1));
         }
         sums
+    }
+
+    /// A sentence for each selected object that may take any amount of a limited resource.
+    pub(super) fn without_amounts(
+        &self,
+        project: &ProjectContent,
+        is_selected: &dyn Fn(&(String, Key)) -> bool,
+    ) -> Vec<String> {
+        let mut found = Vec::new();
+        for (resource, key) in
+            self.unbounded.iter().filter(|entry| is_selected(entry) && project.limit(&entry.0).is_some())
+        {
+            let own = if resource.starts_with("disk") { "a size".to_owned() } else { format!("limits.{resource}") };
+            found.push(format!("{key} needs {own} as a fixed amount, because its project has limits.{resource}"));
+        }
+        found
     }
 
     fn add_disk(&mut self, project: &ProjectContent, key: &Key, pool: Option<&str>, size: Option<&str>) {
@@ -91,10 +108,7 @@ pub fn exceeded(before: Option<&ProjectContent>, after: &ProjectContent) -> Vec<
             ));
         }
     }
-    let is_new = |entry: &&(String, Key)| old_limit(&entry.0).is_none() || !old.unbounded.contains(entry);
-    for (resource, key) in new.unbounded.iter().filter(is_new).filter(|(resource, _)| after.limit(resource).is_some()) {
-        let own = if resource.starts_with("disk") { "a size".to_owned() } else { format!("limits.{resource}") };
-        found.push(format!("{key} needs {own} as a fixed amount, because its project has limits.{resource}"));
-    }
+    let is_new = |entry: &(String, Key)| old_limit(&entry.0).is_none() || !old.unbounded.contains(entry);
+    found.extend(new.without_amounts(after, &is_new));
     found
 }

@@ -5,11 +5,13 @@
 mod allocation;
 mod content;
 mod restrictions;
+mod share;
 
 use std::collections::BTreeSet;
 
 pub use allocation::Allocation;
 pub use content::ProjectContent;
+pub use share::ProjectShare;
 
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::{PROFILES, Project};

@@ -138,7 +138,9 @@ impl PriorState {
                 .get(&key)
                 .is_some_and(|now| now.management.apply != object.management.apply && now.spec != object.spec);
             declared.policy.apply.take_if(|it| is_changed && matches!(it, ApplyMode::IfNotPresent | ApplyMode::Ignore));
-            let kept = [PRUNE, RESTART, SECRETS, SPREAD].into_iter().filter(|it| directives::has(&key, it));
+            let kept = [directives::OWNERSHIP, PRUNE, RESTART, SECRETS, SPREAD]
+                .into_iter()
+                .filter(|it| directives::has(&key, it));
             declared
                 .spec
                 .0

@@ -154,8 +154,14 @@ fn joined(all: Vec<Expect>) -> Vec<Expect> {
     by_key.into_values().collect()
 }
 
+/// Whether an object has data that Seedbed does not trace, as a bucket has.
+fn holds_data_without_id(object: &Object) -> bool {
+    let has_data = kinds::of(&object.key).is_some_and(|kind| kind.handling().prune == kinds::Prune::UntilMade);
+    has_data && object.placement_policy.is_chosen() && !DataId::applies_to(&object.key)
+}
+
 fn removal(key: &Key, after: &ClusterState, context: &Context<'_>) -> Result<Write, lxd::Refusal> {
-    if after.get(key).is_some_and(holds_data) {
+    if after.get(key).is_some_and(|object| holds_data(object) || holds_data_without_id(object)) {
         let hint = Some("that destroys its data; to keep it, apply the earlier manifests instead".to_owned());
         return Err(lxd::Refusal { hint, ..lxd::Refusal::new(409, "it may contain data: delete it by hand") });
     }

@@ -17,7 +17,17 @@ use seedbed_kinds::instance::service::order::{numbered, unnumbered};
 use seedbed_model::{Change, ClusterState, Code, Finding, Key, Object, Put, Severity, Spec};
 
 /// Declared fields that say nothing of what an object is.
-const INCIDENTAL: [&str; 8] = ["description", "state", PRUNE, REBUILD, RESTART, SECRETS, APPLIED_HERE, APPLIED_MEMBERS];
+const INCIDENTAL: [&str; 9] = [
+    "description",
+    "state",
+    seedbed_kinds::directives::OWNERSHIP,
+    PRUNE,
+    REBUILD,
+    RESTART,
+    SECRETS,
+    APPLIED_HERE,
+    APPLIED_MEMBERS,
+];
 
 /// An error for each of the `undeclared` objects with data whose place a new one seems to take. With `prune: strict`, that is
 /// any object of its kind that is created, adopted, or `returning` with its kept data.

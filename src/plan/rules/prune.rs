@@ -81,7 +81,7 @@ pub fn prune(
         // A reference that the plan removes no longer counts as a use.
         let mut after = Overlay::before_removals(input.state, changes.iter().map(|(_, change)| change));
         leaving.iter().for_each(|it| after.insert((*it).clone()));
-        notes.extend(keep_used(&mut pruned, after.state(), input.hosts));
+        notes.extend(keep_used(&mut pruned, after.state()));
     }
     if pruned.len() > deletes_max {
         return Err(vec![too_many(source, &pruned, deletes_max, input.hosts)]);
@@ -227,20 +227,17 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
 }
 
 // An object with a remaining user stays, and so do the objects that it uses in turn.
-fn keep_used(pruned: &mut BTreeMap<Key, &Object>, state: &ClusterState, hosts: HostedBy) -> Vec<Finding> {
+fn keep_used(pruned: &mut BTreeMap<Key, &Object>, state: &ClusterState) -> Vec<Finding> {
     let keys: Vec<Key> = pruned.keys().cloned().collect();
     let users = references::users(&keys, state);
     let mut notes = Vec::new();
-    // LXD and Incus delete one object after the other, and a project after what its default profile uses.
     let owners: BTreeMap<Key, &Key> = keys.iter().filter_map(|key| Some((kinds::companion(key)?, key))).collect_map();
     loop {
-        let is_pruned_with = |user: &Key, key: &Key, pruned: &BTreeMap<Key, &Object>| {
-            let goes_in_time =
-                |owner: &&Key| *owner == key || hosts == HostedBy::Seedbed && pruned.contains_key(*owner);
-            pruned.contains_key(user) || owners.get(user).is_some_and(goes_in_time)
+        let is_pruned_with = |user: &Key, pruned: &BTreeMap<Key, &Object>| {
+            pruned.contains_key(user) || owners.get(user).is_some_and(|owner| pruned.contains_key(*owner))
         };
         let stays = keys.iter().filter(|key| pruned.contains_key(*key)).find_map(|key| {
-            let user = users.get(key)?.iter().find(|user| !is_pruned_with(user, key, pruned))?;
+            let user = users.get(key)?.iter().find(|user| !is_pruned_with(user, pruned))?;
             Some((key.clone(), user.clone()))
         });
         let Some((key, user)) = stays else { return notes };

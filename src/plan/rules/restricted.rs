@@ -14,8 +14,12 @@ pub fn restrict(key: &Key, spec: &Spec, state: &ClusterState, wanted: &WantedObj
     restrict_except(key, spec, state, wanted, &|_| false)
 }
 
-/// The same in a plan. The objects that it may prune are left to [`after_pruning`].
-pub(crate) fn before_pruning(key: &Key, spec: &Spec, input: &PlanInput<'_>) -> Vec<Problem> {
+/// The same in a plan. The objects that it may prune are left to [`after_pruning`]. `planned` is the new configuration of
+/// the object's project, if the plan changes that.
+pub(crate) fn before_pruning(key: &Key, spec: &Spec, planned: Option<&Config>, input: &PlanInput<'_>) -> Vec<Problem> {
+    if let Some(project) = planned.filter(|_| kinds::project_of(key).is_none()) {
+        return forbidden(project, key, spec);
+    }
     let source = pruning_source(input);
     restrict_except(key, spec, input.state, input.wanted, &|it| {
         source.is_some() && it.management.source.as_deref() == source

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::Value;
+use serde_saphyr::DuplicateKeyPolicy;
+
 use crate::tables::cron::Cron;
 use crate::tables::value;
 
@@ -121,12 +124,11 @@ pub fn is_pci(text: &str) -> bool {
     fits && is_hex(function, 1)
 }
 
-/// A YAML mapping, or an empty document.
+/// A YAML mapping, or an empty document. Servers and cloud-init accept any value in it, and keys that are repeated.
 pub fn is_yaml(text: &str) -> bool {
-    matches!(
-        serde_saphyr::from_str::<serde_json::Value>(text),
-        Ok(serde_json::Value::Object(_) | serde_json::Value::Null)
-    )
+    let options =
+        serde_saphyr::options! { duplicate_keys: DuplicateKeyPolicy::FirstWins, ignore_binary_tag_for_string: true };
+    matches!(serde_saphyr::from_str_with_options(text, options), Ok(Value::Object(_) | Value::Null))
 }
 
 /// YAML after the `#cloud-config` line. Other formats of cloud-init are not checked.
@@ -226,7 +228,11 @@ mod tests {
 
     #[test]
     fn yaml_is_a_mapping_and_lxc_has_lines() {
-        all(is_yaml, &["version: 2", "# nothing", "{a: 1}"], &["zz", "a: [b", "- a"]);
+        all(
+            is_yaml,
+            &["version: 2", "# nothing", "{a: 1}", "a: !!binary H4sIAP8=", "a: 1\na: 2"],
+            &["zz", "a: [b", "- a"],
+        );
         all(
             is_cloud_init,
             &["#cloud-config", "#cloud-config\na: 1", "#!/bin/sh", "x"],

@@ -202,7 +202,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::HostNetworkInProject,
         "a host network in a project",
-        "Interfaces of a host belong to no project, so these networks belong to the project `default`.",
+        "Interfaces of a host belong to no project, so these networks belong to the project `default`. A project with features.networks cannot have them.",
     ),
     rule(Code::ImmutableInNetwork, "a network that cannot be changed in place", "The change would need a new network."),
     rule(
@@ -213,7 +213,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::RefusedDnsmasq,
         "a refused dnsmasq setting",
-        "raw.dnsmasq is read by a program that starts as root on every member. Settings that run programs, name files or directories, or change its user are refused, regardless of who writes them.",
+        "raw.dnsmasq is read by a program that starts as root on every member. Settings that run programs, name files or directories, or change its user are refused, regardless of who writes them. This does not apply to LXD and Incus.",
     ),
     rule(Code::InvalidAclRule, "an invalid rule of a network ACL", "Ports need tcp or udp, ICMP numbers need ICMP, and the addresses of both sides need a family in common."),
     rule(Code::InvalidForward, "an invalid network forward", "Targets must be in the network's subnet, no port may be forwarded twice, and no member may lose its own port."),
@@ -310,7 +310,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::Held,
         "an object on hold",
-        "While an object is on hold, no source changes or deletes it, and members do not repair its drift. The hold expires automatically, or ends at once with seedbed hold release KEY. The declarations of the source are applied after that.",
+        "While an object is on hold, no source changes or deletes it, and members do not repair its drift. The hold expires automatically, or ends at once with seedbed hold release KEY. The declarations of the source are applied after that. On LXD and Incus, a change that needs an evacuated member also waits.",
     ),
     rule(
         Code::CannotStart,
@@ -340,7 +340,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::NotAppliedToLxd,
         "not applied to LXD or Incus",
-        "Seedbed cannot do this through the API of LXD or Incus. docs/remotes.md lists what it manages there. Leave the object out with --exclude, or change it with the client of the server.",
+        "Seedbed cannot do this through the API of LXD or Incus. docs/remotes.md lists what it manages there. Leave the object out with --exclude, or change it with the client of the server. If the server would refuse the changes in every order, split the commit as the hint says.",
     ).mandatory(),
     rule(
         Code::PartlyApplied,
@@ -350,7 +350,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::MemberStateUnknown,
         "a member whose state is unknown",
-        "LXD and Incus cannot tell the keys and the instances of a member that is offline, and show them as empty. Seedbed plans nothing that depends on them. An apply waits for the member until its --timeout. To apply the other objects, select them with --only.",
+        "LXD and Incus cannot tell the keys and the instances of a member that is offline, and show them as empty. A plan leaves out what needs that member. An apply makes the other changes, waits for the member until its --timeout, and otherwise exits with 4.",
     ).mandatory(),
     rule(
         Code::LevelTooLow,

@@ -133,8 +133,8 @@ pub(super) const OF_SETS: &[Rule] = &[
     ),
     rule(
         Code::EmptyMemberConfig,
-        "an entry of member_config without a value",
-        "A template has left the value empty. LXD then lets the driver choose. If that is intended, write an empty string, as lxd init does.",
+        "a key of a member without a value",
+        "A template has left the value empty. LXD then lets the driver choose. If that is intended, write an empty string, as lxd init does. A member that a pool does not list, although all others name a disk, gets a loop file.",
     ),
     rule(
         Code::ClusterDiffers,

@@ -6,6 +6,7 @@ use super::known::DocumentedKey;
 use super::text;
 use crate::schema::json_schema::allow_encrypted;
 use seedbed_kinds::tables::form::{Base, Form, Range};
+use seedbed_kinds::tables::incus_values::IncusValues;
 use seedbed_kinds::tables::key_table::KeyInfo;
 use seedbed_kinds::tables::meaning;
 
@@ -78,6 +79,9 @@ pub fn have_same_form(one: &KeyInfo, other: &KeyInfo) -> bool {
 pub fn value(known: &DocumentedKey) -> Value {
     let info = known.info;
     let mut schema = formed(info);
+    if let Some(values) = IncusValues::of_key(info) {
+        allow_text(&mut schema, &format!("^(?:{})$", values.pattern));
+    }
     schema["description"] = json!(text::describe(known));
     if let Some(default) = text::default(info) {
         schema["default"] = default;

@@ -26,6 +26,8 @@ impl ObjectDiff<'_> {
         let mut merged = merge_stored(self.kind, stored, &self.declared.spec, self.mode);
         if self.mode == Mode::Merge {
             keep_chosen(self.kind, &mut merged, &self.declared.spec, stored);
+        } else {
+            kinds::exclusive::remove_undeclared(&mut merged, stored, &self.declared.spec, self.input.state);
         }
         for added in self.input.undone.and_then(|all| all.get(self.key)).into_iter().flatten() {
             added.remove_from(&mut merged);
