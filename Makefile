@@ -192,7 +192,7 @@ ui: packages toolchain
 
 # Seedbed against real servers. CI has LXD and Incus alone; this adds OVN, clusters of both, and Incus 7. Needs root.
 REMOTE_TARGETS := $(addprefix test-remote-,standalone lxd-3 incus-2 incus7)
-.PHONY: test-remote $(REMOTE_TARGETS) bench-remote lxd incus incus7
+.PHONY: test-remote $(REMOTE_TARGETS) bench-remote bench-incus lxd incus incus7 incus-newest
 test-remote:
 	$(MAKE) --keep-going $(REMOTE_TARGETS) test-remote-oci
 
@@ -203,14 +203,16 @@ $(REMOTE_TARGETS): packages toolchain lxd incus
 test-remote-standalone:
 	PATH="$(CURDIR)/target/incus/usr/bin:$$PATH" tests/cargo test --test cluster the_client_of_incus -- --ignored
 	failed=0; for server in lxd-1 incus-1; do \
-	    SEEDBED_REMOTE=$$server tests/cargo test --test remote -- --ignored --skip members:: || failed=1; \
+	    SEEDBED_REMOTE=$$server tests/cargo test --test remote -- --ignored --skip members:: --skip kinds:: || failed=1; \
 	done; exit $$failed
 
 test-remote-lxd-3 test-remote-incus-2: test-remote-%:
-	SEEDBED_REMOTE=$* tests/cargo test --test remote -- --include-ignored --skip stand_in:: --skip formation::
+	SEEDBED_REMOTE=$* tests/cargo test --test remote -- --include-ignored --skip stand_in:: --skip formation:: --skip kinds::buckets
 
-test-remote-incus7: incus7
+test-remote-incus7: incus7 incus-newest
 	SEEDBED_REMOTE=incus7-1 tests/cargo test --test remote -- --skip members:: --skip ovn:: --skip stand_in::
+	SEEDBED_REMOTE=incus7-1 tests/cargo test --test remote -- --ignored kinds::
+	SEEDBED_REMOTE=incus-newest-1 tests/cargo test --test remote -- --include-ignored keys:: kinds:: order::
 
 .PHONY: test-remote-oci
 test-remote-oci: PACKAGES += skopeo umoci
@@ -224,12 +226,20 @@ bench-remote: packages toolchain lxd
 	cargo build --release --locked --package seedbed-lite
 	tests/bench/remote.py target/release/seedbed-lite
 
+# 1,000 profiles on a real Incus, beside the bare API calls. Needs root and a minute.
+bench-incus: packages toolchain incus
+	cargo build --release --locked --package seedbed-lite
+	tests/bench/incus.py target/release/seedbed-lite
+
 lxd incus: packages
 	tests/remote/unpack $@
 
 # It refuses the Open vSwitch of Debian 12, so its tests leave OVN out.
 incus7: packages
 	tests/remote/unpack-incus7
+
+incus-newest: packages
+	tests/remote/unpack-incus7 newest
 
 # The tests of the web page drive a browser.
 ci-tools test-rest ui: PACKAGES += chromium

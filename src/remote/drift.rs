@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use crate::info::Info;
+use crate::maintenance::evacuation;
+use crate::mapping::instance::STATE;
 use crate::records::digests::{self, digest, leaves, restored};
 use crate::records::inventory::{Inventory, declarations};
 use crate::snapshot::ServerSnapshot;
@@ -17,13 +19,15 @@ use crate::{mapping, state};
 use seedbed_api::{DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, PendingItem, UnknownMember};
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{FILES, files::CONTENT};
-use seedbed_kinds::server::TRUST_PASSWORD;
-use seedbed_kinds::{self as kinds, Resource as _, secrets};
+use seedbed_kinds::{self as kinds, Resource as _, exclusive, secrets};
 use seedbed_model::{
     ApplyMode, ClusterState, CollectMap as _, Config, Declared, Key, MemberName, Object, Phase, Spec, decode, own_of,
     printable,
 };
 use seedbed_plan::as_stored;
+use seedbed_plan::masked_text;
+
+const SECRET: &str = "(secret)";
 
 pub fn report(
     request: &DriftRequest,
@@ -73,9 +77,14 @@ pub fn report(
                 let digests = entry.and_then(|entry| entry.digests.clone()).or_else(of_manifest).unwrap_or_default();
                 let values = restored(object, &digests, *declared);
                 let compared = DriftComparison { object, info: &snapshot.info, values, digests };
-                report.drift.extend(
-                    compared.shared().into_iter().chain(compared.own(snapshot)).chain(compared.member(*declared)),
-                );
+                let mut items = compared.shared();
+                items.extend(compared.own(snapshot));
+                items.extend(compared.member(*declared, evacuation::origin(key, snapshot)));
+                items.extend(compared.undeclared(&state));
+                if evacuation::awaits_restore(key, snapshot) {
+                    items.retain(|item| item.field != STATE);
+                }
+                report.drift.extend(items);
                 report.drift.extend(compared.files(files));
                 for path in compared.unreadable_files(files) {
                     let cause = format!("the server cannot read its file {}", printable(path));
@@ -170,6 +179,43 @@ impl DriftComparison<'_> {
         items
     }
 
+    /// What an object with exclusive ownership has beyond its declaration.
+    fn undeclared(&self, state: &ClusterState) -> Vec<DriftItem> {
+        let (key, stored) = (&self.object.key, &self.object.spec);
+        if !exclusive::is_exclusive(&self.values) {
+            return Vec::new();
+        }
+        let mut kept = stored.clone();
+        exclusive::remove_undeclared(&mut kept, self.object, &self.values, state);
+        let (kept, declared) = (leaves(&kept.0), leaves(&self.values.0));
+        let mut items = Vec::new();
+        for (path, value) in leaves(&stored.0) {
+            if kept.get(&path) != Some(&value) && !declared.contains_key(&path) {
+                let secret = is_private(&path) || digests::is_secret(key, &self.digests, &path);
+                items.push(item(
+                    key,
+                    path.join("."),
+                    [kept.get(&path).map(|usual| shown(usual)), Some(shown(value))],
+                    secret,
+                ));
+            }
+        }
+        for (member, placement) in &self.object.placements {
+            let own = of_member(&self.digests, member);
+            for (name, value) in exclusive::removable_keys(self.object, &placement.config).iter() {
+                if !own.contains_key(name) {
+                    items.push(item(
+                        key,
+                        format!("members.{member}.config.{name}"),
+                        [None, Some(value.clone())],
+                        false,
+                    ));
+                }
+            }
+        }
+        items
+    }
+
     /// The files that are missing or have another text. The text of a secret is not known.
     fn files(&self, found: &GuestFiles) -> Vec<DriftItem> {
         let key = &self.object.key;
@@ -195,10 +241,12 @@ impl DriftComparison<'_> {
     }
 
     /// An instance that is on another member than the declared one. The inventory does not record which that is.
-    fn member(&self, declared: Option<&Declared>) -> Option<DriftItem> {
+    /// `origin` is the evacuated member that it returns to.
+    fn member(&self, declared: Option<&Declared>, origin: Option<MemberName>) -> Option<DriftItem> {
         let (key, named) = (&self.object.key, &declared?.members);
         let found = self.object.placements.keys().next().filter(|_| seedbed_plan::effective::is_instance(key))?;
-        let name = named.keys().find(|it| !it.is_every()).filter(|_| !named.contains_key(found))?;
+        let is_named = named.contains_key(found) || origin.is_some_and(|origin| named.contains_key(&origin));
+        let name = named.keys().find(|it| !it.is_every()).filter(|_| !is_named)?;
         Some(item(key, "members".to_owned(), [Some(name.to_string()), Some(found.to_string())], false))
     }
 
@@ -207,10 +255,10 @@ impl DriftComparison<'_> {
         let is_subnet = kinds::of(&self.object.key).is_some_and(|kind| kind.handling().subnets.contains(&name));
         let is_same = match found {
             // The value of a secret is not known, but its absence is.
-            Some(_) if wanted.is_empty() || name == TRUST_PASSWORD => true,
+            Some(_) if wanted.is_empty() || digests::is_hidden(&self.object.key, name) => true,
             Some(found) => is(found) || (is_subnet && is(&json!("auto")) && found != "none"),
             None if self.object.key == Key::server() => default_of(name, self.info).is_some_and(|it| is(&json!(it))),
-            None => is(&json!(false)) || is(&json!([])),
+            None => is(&json!(false)) || is(&json!([])) || state::implied::is_dropped(self.object, name),
         };
         !is_same && !is(&json!(""))
     }
@@ -234,10 +282,11 @@ fn shown(value: &Value) -> String {
 }
 
 fn item(key: &Key, field: String, texts: [Option<String>; 2], secret: bool) -> DriftItem {
-    // The report words every secret item as another secret, which one that is missing is not.
+    // The report words every secret item as another secret, which one that is missing or added is not.
     let (texts, secret) = match texts {
-        [_, None] if secret => ([Some("(secret)".to_owned()), None], false),
-        texts => (texts, secret),
+        [_, None] if secret => ([Some(SECRET.to_owned()), None], false),
+        [None, _] if secret => ([None, Some(SECRET.to_owned())], false),
+        [declared, found] => (masked_text::pair(&field, declared.as_ref(), found.as_ref()).into(), secret),
     };
     let [declared, found] = texts.map(|text| text.filter(|_| !secret));
     let (since, by, revision, expected) = (None, None, None, None);

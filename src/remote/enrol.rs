@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::info::Info;
 use crate::product;
-use crate::write::executor::write;
+use crate::write::requests::write;
 use seedbed_api::{CertificateToken, paths};
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::tables::dialect::Product;

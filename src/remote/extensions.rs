@@ -13,6 +13,9 @@ use seedbed_model::{Code, Declared, Desired, Finding, Key, Severity};
 /// Limit for the findings. The rest is only counted.
 const FINDINGS_MAX: usize = 1_000;
 
+/// How many objects or keys a finding names.
+const NAMED_MAX: usize = 5;
+
 /// The extensions of one server.
 #[derive(Clone, Debug)]
 pub struct ServerExtensions {
@@ -110,6 +113,13 @@ pub fn absent<S: AsRef<str>>(what: &str, extension: &str, without: &[S], severit
     let verb = if without.len() == 1 { "does" } else { "do" };
     let message = format!("{what} needs the API extension `{extension}`, which {} {verb} not have", listed(without));
     Finding { severity, ..Code::MissingExtension.warning(message) }.helping("leave it out, or upgrade the server first")
+}
+
+/// The first names of a list, and the number of the others; `None` for an empty one.
+pub(crate) fn some_of(mut all: Vec<String>) -> Option<String> {
+    let more = all.split_off(all.len().min(NAMED_MAX)).len();
+    all.extend((more > 0).then(|| format!("{more} more")));
+    (!all.is_empty()).then(|| listed(&all))
 }
 
 /// `a`, `a and b`, `a, b and c`.

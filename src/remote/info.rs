@@ -9,7 +9,7 @@ use seedbed_client::{Client, ClientError};
 
 /// The releases whose keys the key table has: for each product the last of its two long-term series, and its last of all.
 const KNOWN_RELEASES: [(&str, [[u32; 3]; 3]); 2] =
-    [("lxd", [[5, 0, 9], [5, 21, 7], [6, 9, 0]]), ("incus", [[6, 0, 6], [7, 0, 2], [7, 3, 0]])];
+    [("lxd", [[5, 0, 9], [5, 21, 7], [6, 9, 0]]), ("incus", [[6, 0, 6], [7, 0, 2], [7, 5, 1]])];
 
 /// The answer of `GET /1.0`, also of LXD and Incus.
 #[derive(Clone, Debug, Default)]
@@ -69,10 +69,22 @@ impl Info {
         Some((numbers.next()??, numbers.next()??))
     }
 
+    fn numbers(&self) -> Option<[u32; 3]> {
+        let (major, minor) = self.release()?;
+        let patch = self.version.split(['.', '-', '+']).nth(2).and_then(|it| it.parse().ok()).unwrap_or(0);
+        Some([major, minor, patch])
+    }
+
+    /// Whether it is an Incus with a feature. `since` has its first release in long-term series, and last that of all others.
+    pub(crate) fn is_incus_since(&self, since: &[[u32; 3]]) -> bool {
+        let Some(numbers) = self.numbers().filter(|_| self.product == "incus") else { return false };
+        let first = since.iter().find(|release| release[..2] == numbers[..2]).or(since.last());
+        first.is_some_and(|first| numbers >= *first)
+    }
+
     /// Whether it is newer than the key table, and so may have other keys.
     pub fn is_newer(&self) -> bool {
-        let Some((major, minor)) = self.release() else { return false };
-        let patch = self.version.split(['.', '-', '+']).nth(2).and_then(|it| it.parse().ok()).unwrap_or(0);
+        let Some([major, minor, patch]) = self.numbers() else { return false };
         let known = KNOWN_RELEASES.iter().find(|(product, _)| *product == self.product);
         known.is_some_and(|(_, releases)| {
             let of_series = releases.iter().find(|release| release[..2] == [major, minor]);
@@ -83,6 +95,11 @@ impl Info {
     /// Whether its extensions are unknown. Incus 7 shows them only to clients that it trusts.
     pub fn hides_extensions(&self) -> bool {
         !self.is_trusted && self.extensions.is_empty()
+    }
+
+    /// Whether its database refuses a record whose name another zone has.
+    pub(crate) fn has_unique_record_names(&self) -> bool {
+        self.product == "lxd" && self.numbers().is_some_and(|numbers| numbers <= [5, 0, 2])
     }
 
     /// Whether it needs quadratic time to list profiles.

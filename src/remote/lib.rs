@@ -6,7 +6,7 @@
 //! | validate | `product`, `extensions` | manifests | findings by the rules of that product and version |
 //! | read | `snapshot` | the API | its answers |
 //! | convert | `mapping`, `state`, `records` | answers, and digests of the last declarations | the state that the planner reads |
-//! | plan | `planning`, `refusals`, `checks`, `restarts` | desired, state, and further answers | a plan |
+//! | plan | `planning`, `maintenance`, `refusals`, `checks`, `restarts` | desired, state, and further answers | a plan |
 //! | form | `formation` | members with a `remote` | a bootstrap and joins, before the rest of the plan |
 //! | commit | `write` | the plan | API calls under a lock, each announced in a journal; the server is then read and planned again |
 //!
@@ -21,13 +21,17 @@ mod formation;
 pub mod info;
 pub mod known;
 mod link;
+mod maintenance;
 mod mapping;
 mod moves;
+mod omissions;
 mod ownership;
 mod paths;
+mod planned;
 mod planning;
 pub mod product;
 mod records;
+mod references;
 pub mod refusals;
 mod restarts;
 pub mod snapshot;

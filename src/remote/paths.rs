@@ -4,6 +4,7 @@ use percent_encoding::percent_decode_str;
 
 use crate::mapping::{self, ApiKind, LISTEN_ADDRESS};
 use seedbed_api::paths::{SERVER, escape};
+use seedbed_kinds::bucket_key::BucketKey;
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::{Resource as _, Scope, listen_address};
 use seedbed_model::{Key, MemberName, ProjectName};
@@ -16,6 +17,10 @@ pub fn query(project: &ProjectName, member: Option<&MemberName>) -> String {
 
 fn collection(api: &ApiKind, parent: &str) -> String {
     match api.below {
+        Some((_, below)) if api.is(BucketKey::KIND) => {
+            let (pool, bucket) = parent.split_once('/').unwrap_or_default();
+            format!("{SERVER}/storage-pools/{}/buckets/{}/{below}", escape(pool), escape(bucket))
+        }
         Some((kind, below)) => format!("{SERVER}/{}/{}/{below}", kind.words().collection, escape(parent)),
         None => format!("{SERVER}/{}", api.kind.words().collection),
     }
@@ -96,6 +101,7 @@ mod tests {
     fn the_path_of_an_object_leads_back_to_its_key() {
         for (text, path) in [
             ("profile/shop:a b", "/1.0/profiles/a%20b?project=shop"),
+            ("network-zone-record/a.test/records/@", "/1.0/network-zones/a.test/records/%40?project=default"),
             ("cluster-group/fast", "/1.0/cluster/groups/fast?project=default"),
             ("storage-volume/shop:data/custom/home", "/1.0/storage-pools/data/volumes/custom/home?project=shop"),
             ("network-forward/br0/forwards/fd42--1", "/1.0/networks/br0/forwards/fd42%3A%3A1?project=default"),

@@ -1,18 +1,22 @@
 //! Plans against a snapshot, with the planner of a Seedbed cluster, and adds what only the server knows or does.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 use crate::checks::{cautions, obstacles};
 use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
 use crate::link::ServerLink;
+use crate::maintenance::evacuation;
+use crate::maintenance::postponed::PostponedChanges;
+use crate::planned::{AUTO, chosen_subnet, virtual_feature, writes};
+use crate::product::listed::ListedKeys;
 use crate::records::inventory::{Inventory, add_source};
 use crate::records::undo::HistoryKey;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::snapshot::{ServerSnapshot, users};
 use crate::state::past::{self, ServerPast};
 use crate::state::service::stored_key;
+use crate::write::{order, steps};
 use crate::{mapping, product, refusals, restarts, state};
 use seedbed_api::PlanRequest;
 use seedbed_kinds::data::DataId;
@@ -20,24 +24,20 @@ use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
-use seedbed_model::{
-    Change, ClusterState, Code, CollectMap as _, Command, Desired, Finding, Key, OrderBy as _, Severity, SyncPolicy,
-    Timestamp, printable,
-};
+use seedbed_kinds::{Resource as _, SeededRng};
+use seedbed_model::{ClusterState, Code, Desired, Finding, Key, OrderBy as _, Severity, SyncPolicy, printable};
 use seedbed_plan::{
     Action, ConsequenceKind, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd,
     roll_back_for_lxd, select,
 };
 use seedbed_sync::TargetError;
 
-/// The value with which a server chooses a subnet.
-const AUTO: &str = "auto";
-
 /// What a plan needs besides the lists of a server.
 #[derive(Default)]
 pub struct FurtherInput {
     pub files: GuestFiles,
+    /// Empty unless the key table leaves a declared key in doubt.
+    listed: ListedKeys,
     /// Only for a rollback.
     past: Option<ServerPast>,
     /// Whether that leaves out what it cannot undo.
@@ -52,7 +52,11 @@ impl FurtherInput {
         snapshot: &ServerSnapshot,
     ) -> Result<Self, TargetError> {
         if request.back_to.is_none() && undone.is_none() {
-            return Ok(Self { files: link.declared_files(&request.desired, snapshot).await, ..Self::default() });
+            let files = link.declared_files(&request.desired, snapshot).await;
+            let is_in_doubt = product::keys::has_doubtful(&request.desired, &snapshot.info);
+            let listed =
+                if is_in_doubt { ListedKeys::read(&link.client, &snapshot.info).await } else { ListedKeys::default() };
+            return Ok(Self { files, listed, ..Self::default() });
         }
         let (inventory, key) = (Inventory::of(snapshot)?, link.history_key.as_deref().and_then(HistoryKey::read));
         let mut state = inventory.state(snapshot, &request.desired);
@@ -70,7 +74,7 @@ impl FurtherInput {
             }
         }
         let files = link.declared_files(&past.objects.desired(&state), snapshot).await;
-        Ok(Self { files, past: Some(past), is_partial: undone.is_some() })
+        Ok(Self { files, past: Some(past), is_partial: undone.is_some(), ..Self::default() })
     }
 
     /// The inventory, in which the paths that a rollback deletes have `delete: allow`.
@@ -132,9 +136,12 @@ pub fn plan(
     let server = snapshot.info.display_name();
     refuse_options(request, &server)?;
     let mode = if request.merge { Mode::Merge } else { Mode::Declarative };
-    let (desired, inventory) =
-        (state::declared::fitted(request.desired.clone(), snapshot), further.inventory(snapshot)?);
+    let mut desired = state::declared::fitted(request.desired.clone(), snapshot);
+    let inventory = further.inventory(snapshot)?;
     let mut state = inventory.state(snapshot, &desired);
+    evacuation::follow(&mut desired, &mut state, snapshot);
+    state::implied::remove_bystanders(&mut state, &desired, &inventory);
+    let dropped = state::implied::add_dropped_keys(&mut state, &desired);
     state::service::add(&mut state, &desired, (&inventory, files));
     if !request.merge {
         state::service::remove_changed_checks(&mut state, &desired);
@@ -147,14 +154,14 @@ pub fn plan(
     let mut selected = select(&desired, &request.selection, mode, &state).map_err(|findings| {
         TargetError::invalid("these objects cannot be selected: nothing was changed").with_findings(findings)
     })?;
-    let mut findings: Vec<Finding> = files.warnings().collect();
+    let mut findings: Vec<Finding> = files.warnings().chain(dropped).collect();
     selected.desired.objects.retain(|key, declared| {
         refusals::not_applied(key, declared, snapshot).map(|finding| findings.push(finding)).is_none()
     });
     let declared = selected.desired.objects.len();
     findings.extend(state::unknown::set_aside(&mut selected.desired, &mut state, snapshot));
+    let mut postponed = PostponedChanges::begin(&selected.desired, &mut state, snapshot);
     let desired = &selected.desired;
-    refusals::unknown_members(desired, &state, snapshot)?;
     let extensions = ServerExtensions { name: server, extensions: snapshot.info.extensions.clone(), is_seedbed: false };
     findings.extend(lacking(desired, &[extensions], Severity::Error));
     findings.extend(refusals::impossible(desired, snapshot));
@@ -163,19 +170,30 @@ pub fn plan(
     // What is left out is declared nevertheless, so nothing is pruned.
     let prune =
         request.sync_policy.prune.filter(|_| request.selection.is_everything() && desired.objects.len() == declared);
-    let sync_policy = SyncPolicy { prune, ..request.sync_policy.clone() };
+    let mut sync_policy = SyncPolicy { prune, ..request.sync_policy.clone() };
     let (here, liveness) = (snapshot.here(), state::liveness(snapshot));
-    let context = Context { here: &here, liveness: &liveness, mode, sync_policy: Some(&sync_policy) };
+    let context = Context { here: &here, liveness: &liveness, mode, sync_policy: None };
     let plan = match &further.past {
-        None => without_used_deletions(desired, &state, &context, snapshot),
+        None => loop {
+            let context = Context { sync_policy: Some(&sync_policy), ..context };
+            let plan = without_used_deletions(&selected.desired, &state, &context, snapshot);
+            if !postponed.remove(&plan, &mut selected.desired, &mut state, snapshot) {
+                break plan;
+            }
+            if postponed.has_creation {
+                sync_policy.prune = None;
+            }
+        },
         Some(past) => {
-            let (plan, more) =
-                further.revert(past, (snapshot, &inventory), &mut state, &Context { sync_policy: None, ..context })?;
+            let (plan, more) = further.revert(past, (snapshot, &inventory), &mut state, &context)?;
             findings.extend(more);
             plan
         }
     };
+    let desired = &selected.desired;
     let mut plan = plan.of_part(&selected).with_users(&state);
+    plan.left_out.extend(postponed.keys);
+    findings.extend(postponed.warnings);
     name_deleted_data(&mut plan, &state);
     order_networks(&mut plan);
     hint_for_members(&mut plan);
@@ -183,12 +201,19 @@ pub fn plan(
     restarts::name_moves(&mut plan, &state);
     restarts::name_needed(&mut plan, &state);
     if request.selection.is_everything() {
-        restarts::add_open(&mut plan, &inventory, (desired, &state));
+        restarts::add_open(&mut plan, &inventory, (desired, &state), snapshot);
     }
     findings.extend(refusals::of_changes(&plan, desired, &state, snapshot));
     findings.extend(obstacles::of_instances(&plan, &writes(&plan), &state));
-    findings.extend(product::changes::refused(&plan, desired, &state, &snapshot.info));
-    findings.extend(product::keys::unknown(&plan, desired, &state, &snapshot.info));
+    findings.extend(product::changes::refused(&plan, desired, &state, &snapshot.info, &further.listed));
+    findings.extend(product::keys::unknown(&plan, desired, &state, &snapshot.info, &further.listed));
+    findings.extend(product::releases::refused(&plan, desired, &state, &snapshot.info));
+    if !plan.is_empty() && plan.barred.is_empty() && !findings.iter().any(Finding::is_error) {
+        match order::of(&plan, &state, &snapshot.info).map(|ordered| steps::paused_by(&ordered, &state)) {
+            Ok(paused) => restarts::name_pauses(&mut plan, &paused),
+            Err(errors) => findings.extend(errors),
+        }
+    }
     findings.extend(request.back_to.and_then(|_| cautions::of_rollback(&writes(&plan), &inventory)));
     findings.extend(cautions::of_plan(&plan, request, &inventory, snapshot));
     plan.notes.extend(findings.extract_if(.., |finding| !finding.is_error()));
@@ -222,19 +247,6 @@ pub fn keys(plan: &Plan) -> Vec<Key> {
     plan.changes.iter().flat_map(|change| change.earlier_key().into_iter().chain([change.key.clone()])).collect()
 }
 
-/// What a plan stores, by the keys of the objects.
-pub fn writes(plan: &Plan) -> BTreeMap<Key, Change> {
-    let Command::Write(entry) = plan.write(String::new(), Timestamp::default(), String::new()) else {
-        return BTreeMap::new();
-    };
-    let key_of = |change: &Change| match change {
-        Change::Put(put) => Some(put.key.clone()),
-        Change::Delete { key } | Change::Forget { key } => Some(key.clone()),
-        Change::ForgetMember { .. } | Change::Remember { .. } | Change::RenameMember { .. } => None,
-    };
-    entry.changes.into_iter().filter_map(|it| Some((key_of(&it)?, it))).collect_map()
-}
-
 /// Plans, and prunes no object that the server protects, or for which it knows a user that the planner does not, such as the network of an ACL.
 fn without_used_deletions(
     desired: &Desired,
@@ -265,13 +277,6 @@ fn refuse_options(request: &PlanRequest, server: &str) -> Result<(), TargetError
 
 pub fn needs_seedbed(option: &str, server: &str) -> TargetError {
     TargetError::invalid(format!("{option} needs a Seedbed cluster, and this is {server}: run the command without it"))
-}
-
-/// The feature that the planner gives every project, if this object is a project and the server lacks the feature. The state has
-/// it, so that it is never a change. Plans, calls and exports do not.
-pub fn virtual_feature(key: &Key, info: &Info) -> Option<&'static str> {
-    (key.kind.as_str() == Project::KIND && !info.extensions.contains("storage_buckets"))
-        .then_some("features.storage.buckets")
 }
 
 fn add_virtual_features(state: &mut ClusterState, info: &Info) {
@@ -311,10 +316,4 @@ fn add_effects(change: &mut PlannedChange, snapshot: &ServerSnapshot) {
     if is_bridge && change.action == Action::Update && fields.any(is_setting) {
         (change.restarts, change.impact) = ("its DHCP and DNS server".to_owned(), Impact::Restart);
     }
-}
-
-/// The key and value that make the server choose, for a subnet that the planner has chosen.
-pub fn chosen_subnet<'a>(key: &Key, field: &'a FieldChange) -> Option<(&'a str, &'static str)> {
-    let name = field.path.strip_prefix("config.").filter(|_| field.computed)?;
-    (kinds::of(key)?.handling().subnets.contains(&name) || name == kinds::network::FAN_UNDERLAY).then_some((name, AUTO))
 }

@@ -6,6 +6,9 @@
 
 pub mod changes;
 pub mod keys;
+pub mod listed;
+pub mod releases;
+mod settings;
 
 use std::collections::{BTreeSet, HashMap};
 

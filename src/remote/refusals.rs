@@ -9,16 +9,18 @@ use crate::extensions::{absent, listed};
 use crate::mapping::instance::STATE;
 use crate::moves::MoveTarget;
 use crate::records::inventory::declarations;
+use crate::references::kind_named_in;
 use crate::snapshot::access::CLUSTER_TARGET;
-use crate::snapshot::{ServerSnapshot, is_on_all_members};
+use crate::snapshot::{ServerSnapshot, is_on_all_members, users};
 use crate::{mapping, paths, records};
 use seedbed_host::RemoteImage;
+use seedbed_kinds::bucket_key::BucketKey;
 use seedbed_kinds::certificate::{Certificate, is_for_plans};
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{Instance, OciImage, PowerState, power};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::network_acl::NetworkAcl;
-use seedbed_kinds::network_zone::NetworkZone;
+use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity, read_bool};
@@ -97,7 +99,7 @@ pub(crate) fn not_applied(key: &Key, declared: &Declared, snapshot: &ServerSnaps
     Some(finding.at(declared.at.clone()).helping(format!("to apply the rest: --exclude {key}")))
 }
 
-/// Fails for the first declared object that cannot be planned without a member that has not answered.
+/// Fails for the first object of a rollback that cannot be planned without a member that has not answered.
 pub(crate) fn unknown_members(
     desired: &Desired,
     state: &ClusterState,
@@ -157,7 +159,9 @@ pub(crate) fn of_changes(
             Action::Adopt | Action::Delete | Action::Recreate | Action::Refused => None,
             _ => unsupported(change, state, snapshot)
                 .or_else(|| renames::refusal(change, state, snapshot))
-                .or_else(|| dangling(change, desired, state))
+                .or_else(|| dangling(change, plan, desired, state))
+                .or_else(|| missing_address_set(change, desired, state))
+                .or_else(|| unclear_bucket(change, plan, state))
                 .or_else(|| blocked_target(change, state, snapshot))
                 .or_else(|| pull_by_address(change, desired, snapshot)),
         };
@@ -169,10 +173,16 @@ pub(crate) fn of_changes(
 /// The deletions of objects that the server protects or knows to be in use, each with its note.
 pub(crate) fn used_deletions(plan: &Plan, snapshot: &ServerSnapshot) -> Vec<(Key, Finding)> {
     // The server names the users as it has them now, before any rename.
-    let changed: BTreeSet<Key> =
-        plan.changes.iter().filter(|it| it.action != Action::Adopt).map(|it| it.stored_key().unlocated()).collect();
+    let written = || plan.changes.iter().filter(|change| change.action != Action::Adopt);
+    let changed: BTreeSet<Key> = written().map(|change| change.stored_key().unlocated()).collect();
+    // It also names the instances that use an object through a profile.
+    let profiles =
+        written().filter_map(|change| snapshot.objects.get(&change.stored_key()).filter(|_| is_heritable(&change.key)));
+    let with_heirs: BTreeSet<Key> =
+        profiles.flat_map(|profile| users(&profile.shared)).chain(changed.iter().cloned()).collect();
+    let released_by = |key: &Key| if is_heritable(key) { &changed } else { &with_heirs };
     let deleted = plan.changes.iter().filter(|change| change.action == Action::Delete);
-    deleted.filter_map(|it| Some((it.key.clone(), in_use(&it.key, &changed, snapshot)?))).collect()
+    deleted.filter_map(|it| Some((it.key.clone(), in_use(&it.key, released_by(&it.key), snapshot)?))).collect()
 }
 
 fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Option<Finding> {
@@ -213,6 +223,18 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
     if let Some(field) = change.fields.iter().find(|it| it.path == "type" && it.before.is_some()) {
         let [old, new] = [&field.before, &field.after].map(|value| value.as_deref().unwrap_or_default());
         return Some(fixed(key, &field.path, old, new));
+    }
+    if let Some(field) = change.fields.iter().find(|field| field.path == "driver" && field.before.is_some()) {
+        let text = format!(
+            "{key}: its creation with the driver {} has begun, and {server} keeps that driver",
+            field.before.as_deref()?
+        );
+        let help = format!(
+            "delete what was begun, and apply again: {} storage delete {}",
+            snapshot.info.client_program(),
+            key.name
+        );
+        return Some(Code::ImpossibleChange.error(text).helping(help));
     }
     let target = MoveTarget::of(change, stored);
     let text = if let Some(obstacle) = target.obstacle(change, &snapshot.info) {
@@ -289,20 +311,43 @@ fn stops_ephemeral(change: &PlannedChange, stored: &Object) -> bool {
     is_ephemeral && stops && power::is_up(stored)
 }
 
-/// The kind of the objects that the value at a path lists, where only a server follows the reference.
-pub(crate) fn kind_named_in(path: &str) -> Option<&'static str> {
-    match path {
-        _ if path.ends_with(".security.acls") => Some(NetworkAcl::KIND),
-        _ => path.starts_with("config.dns.zone.").then_some(NetworkZone::KIND),
+/// An address set that a changed ACL names, and that will not exist.
+fn missing_address_set(change: &PlannedChange, desired: &Desired, state: &ClusterState) -> Option<Finding> {
+    let declared = desired.objects.get(&change.key).filter(|_| NetworkAcl::is(&change.key))?;
+    let exists =
+        |set: &Key| desired.objects.contains_key(set) || state.get(&kinds::instance::effective(set, state)).is_some();
+    let set = kinds::references(&change.key, &declared.spec).into_iter().find(|set| !exists(set))?;
+    Some(Code::UnknownReference.error(format!("{} names {set}, which neither exists nor is declared", change.key)))
+}
+
+/// The bucket of a changed key, unless exactly one will exist.
+fn unclear_bucket(change: &PlannedChange, plan: &Plan, state: &ClusterState) -> Option<Finding> {
+    let (key, named) = (&change.key, BucketKey::bucket_of(&change.key)?);
+    let planned = plan.changes.iter().map(|change| &change.key).filter(|bucket| bucket.unlocated() == named);
+    let buckets: BTreeSet<&Key> = mapping::bucket_key::buckets(key, state).into_iter().chain(planned).collect();
+    match buckets.len() {
+        0 => Some(Code::UnknownReference.error(format!("{key} names {named}, which neither exists nor is declared"))),
+        1 => None,
+        _ => {
+            let error = Code::NotAppliedToLxd.error(format!("{key} names {named}, which several members have"));
+            Some(error.helping("give that bucket one member under `members`"))
+        }
     }
 }
 
 /// An ACL or a zone that a changed key names, and that will not exist.
-fn dangling(change: &PlannedChange, desired: &Desired, state: &ClusterState) -> Option<Finding> {
+fn dangling(change: &PlannedChange, plan: &Plan, desired: &Desired, state: &ClusterState) -> Option<Finding> {
     change.fields.iter().find_map(|field| {
         let kind = kind_named_in(&field.path)?;
         let exists = |name: &&str| {
-            state.objects.keys().chain(desired.objects.keys()).any(|it| it.kind.as_str() == kind && it.name == *name)
+            // A rollback has no declarations.
+            let planned = plan.changes.iter().map(|change| &change.key);
+            state
+                .objects
+                .keys()
+                .chain(desired.objects.keys())
+                .chain(planned)
+                .any(|it| it.kind.as_str() == kind && it.name == *name)
         };
         let name = field.after.as_deref()?.split(',').map(str::trim).find(|name| !exists(name))?;
         let text = format!(

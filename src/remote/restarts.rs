@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
+use crate::maintenance::postponed;
 use crate::mapping::instance::STATE;
 use crate::moves::MoveTarget;
 use crate::records::inventory::Inventory;
+use crate::snapshot::ServerSnapshot;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{Expanded, PowerState, expanded, is_read_at_start_on_lxd, needs_restart, power};
 use seedbed_kinds::profile::is_heritable;
@@ -35,6 +37,16 @@ pub fn name_needed(plan: &mut Plan, state: &ClusterState) {
             heirs.chain([&change.key]).filter(|key| !restarted.contains(key)).filter_map(|key| state.get(key));
         let needing = running.filter(|it| needs_restart(it, (&change.key, &paths), is_read_at_start_on_lxd));
         change.restart_needed = needing.map(|instance| instance.key.clone()).collect();
+    }
+}
+
+/// Names the restart of each such instance, where its changed keys have not told of it.
+pub fn name_pauses(plan: &mut Plan, paused: &BTreeSet<Key>) {
+    for change in plan.changes.iter_mut().filter(|change| change.action == Action::Update && change.restarts.is_empty())
+    {
+        if paused.contains(&change.key) {
+            (change.impact, change.restarts) = (Impact::Restart, "the instance, to change it".to_owned());
+        }
     }
 }
 
@@ -70,7 +82,12 @@ pub fn is_left_stopped(instance: &Object) -> bool {
 }
 
 /// Adds the restarts that an earlier apply has not got to.
-pub fn add_open(plan: &mut Plan, inventory: &Inventory, (desired, state): (&Desired, &ClusterState)) {
+pub fn add_open(
+    plan: &mut Plan,
+    inventory: &Inventory,
+    (desired, state): (&Desired, &ClusterState),
+    snapshot: &ServerSnapshot,
+) {
     for (key, _) in inventory.entries().filter(|(_, entry)| entry.awaits_restart || entry.has_failed_turn) {
         let Some(instance) = state.get(&key).filter(|it| power::is_up(it) || is_left_stopped(it)) else { continue };
         let retry = json!({
@@ -78,8 +95,10 @@ pub fn add_open(plan: &mut Plan, inventory: &Inventory, (desired, state): (&Desi
             "restarts": "the instance, which an earlier apply has changed",
         });
         let stays_off = desired.objects.get(&key).is_some_and(|it| it.spec.text(STATE) == PowerState::Stopped.word());
-        if !stays_off && plan.changes.iter().all(|change| change.stored_key() != key) {
-            plan.changes.extend(decode::value(&retry).ok());
+        let Ok(retry) = decode::value::<PlannedChange>(&retry) else { continue };
+        let can_start = postponed::awaited_by(&retry, None, state, snapshot).is_none();
+        if !stays_off && can_start && plan.changes.iter().all(|change| change.stored_key() != key) {
+            plan.changes.push(retry);
             plan.summary.resume += 1;
         }
     }

@@ -2,7 +2,9 @@
 
 pub(crate) mod access;
 pub(crate) mod guest_files;
+pub(crate) mod members;
 pub(crate) mod stale_profiles;
+pub(crate) mod unmanaged;
 mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,10 +13,11 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::Value;
 
 use crate::info::Info;
-use crate::mapping::{self, ApiKind, certificate, image, items};
+use crate::mapping::{self, ApiKind, bucket_key, certificate, image, items};
 use crate::{paths, records};
 use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError};
+use seedbed_kinds::bucket_key::BucketKey;
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::image::Image;
 use seedbed_kinds::network_zone::NetworkZone;
@@ -75,6 +78,8 @@ pub struct ServerSnapshot {
     pub other_inventory: Option<ProjectName>,
     /// The entry of the trust store by which the server knows this client.
     pub own_certificate: Option<Key>,
+    /// Whether the server is moving instances for an evacuation, or for the restore of a member.
+    pub(crate) is_relocating: bool,
     pub(crate) access: ClientAccess,
 }
 
@@ -120,9 +125,15 @@ impl ServerSnapshot {
                     items => items?.into_iter().for_each(|item| snapshot.add_item(api, &project, &parent, item)),
                 }
             }
+            if api.is(Key::MEMBER) {
+                snapshot.unknown = members::unreachable(&snapshot);
+            }
         }
         snapshot.members.sort();
         snapshot.read_own_keys(client).await;
+        if snapshot.info.is_clustered && extent == ReadExtent::Everything {
+            snapshot.is_relocating = members::is_relocating(client).await;
+        }
         Ok(snapshot)
     }
 
@@ -179,7 +190,8 @@ impl ServerSnapshot {
             .filter(|(_, it)| is_created(&it.shared) && (api.is_in)(&it.shared, &self.info));
         let lists = |(key, _): (&Key, &ObjectAnswers)| {
             let sees = |project: &&ProjectName| parent.scope() == Scope::Cluster || **project == key.project;
-            projects.iter().filter(sees).map(|project| (project.clone(), key.name.clone())).collect::<Vec<_>>()
+            let name = if api.is(BucketKey::KIND) { bucket_key::parent_name(key) } else { key.name.clone() };
+            projects.iter().filter(sees).map(|project| (project.clone(), name.clone())).collect::<Vec<_>>()
         };
         parents.flat_map(lists).collect()
     }
@@ -210,7 +222,14 @@ impl ServerSnapshot {
             return Ok(images.flat_map(|(_, it)| image::declarations(&it.shared)).collect());
         }
         let Some(through) = self.access.through(api, project, self.feature(api)) else { return Ok(Vec::new()) };
-        let mut items = match client.get::<Option<Vec<Value>>>(&paths::of_list(api, &through, parent)).await {
+        let mut path = paths::of_list(api, &through, parent);
+        if let Some(member) = self.member_of_bucket(&paths::key(api, project, parent, "")) {
+            if self.unknown.contains_key(member) {
+                return Ok(Vec::new());
+            }
+            path.push_str(&format!("&target={}", seedbed_api::paths::escape(member.as_str())));
+        }
+        let mut items = match client.get::<Option<Vec<Value>>>(&path).await {
             Err(error) if error.status().is_some() && api.is(StoragePool::KIND) && self.access.is_restricted() => {
                 self.access.named_pools(client).await?
             }
@@ -218,6 +237,12 @@ impl ServerSnapshot {
         };
         items.extend(self.access.unseen_default().filter(|_| api.is(Project::KIND)));
         Ok(items)
+    }
+
+    /// In a cluster, the member that has the bucket of a bucket key.
+    pub(crate) fn member_of_bucket(&self, key: &Key) -> Option<&MemberName> {
+        let named = BucketKey::bucket_of(key).filter(|_| self.info.is_clustered)?;
+        self.objects.keys().find(|bucket| bucket.name == named.name && bucket.unlocated() == named)?.location.as_ref()
     }
 
     async fn slow_profiles(
@@ -247,12 +272,11 @@ impl ServerSnapshot {
         KnownProfiles(profiles.map(|(key, answers)| (key, answers.shared)).collect_map())
     }
 
-    fn add_item(&mut self, api: &ApiKind, project: &ProjectName, parent: &str, item: Value) {
+    fn add_item(&mut self, api: &ApiKind, project: &ProjectName, parent: &str, mut item: Value) {
+        (api.from_answer)(&mut item);
         let name = text(&item, api.named_by);
         let mut key = paths::key(api, project, parent, name);
         if api.is(Key::MEMBER) {
-            // A request to an offline member fails only after ten seconds.
-            self.unknown.extend((item["status"] == "Offline").then(|| (name.into(), "it is offline".to_owned())));
             self.members.push(name.into());
         }
         // The answer also tells it for a driver that is newer than this program.
@@ -275,7 +299,7 @@ impl ServerSnapshot {
             self.inventory = Some(records::text(&item).to_owned());
         } else if key == paths::profile(&key.project, records::INVENTORY) {
             self.other_inventory = Some(key.project);
-        } else if key.name.contains(Key::SEPARATORS) {
+        } else if key.has_separator_in_name() {
             self.unnamed.push(key);
         } else if !records::is_record(&key) {
             self.objects.insert(key, ObjectAnswers { shared: item, own: BTreeMap::new() });

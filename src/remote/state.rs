@@ -1,6 +1,7 @@
 //! Converts the answers of a server to the state that the planner reads.
 
 pub mod declared;
+pub(crate) mod implied;
 pub(crate) mod past;
 pub(crate) mod server_keys;
 pub(crate) mod service;

@@ -14,12 +14,12 @@ use crate::link::{LastRead, READ_LIMIT, ServerLink};
 use crate::records::controller::ControllerRecords;
 use crate::records::inventory::Inventory;
 use crate::records::lease::{LockName, ServerLock, remove_records};
-use crate::snapshot::ServerSnapshot;
 use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::stale_profiles::StaleProfiles;
+use crate::snapshot::{ServerSnapshot, unmanaged};
 use crate::write::commit::{commit, is_untidy, tidy};
 use crate::write::control::ApplyControl;
-use crate::{drift, planning, view};
+use crate::{drift, omissions, planning, refusals, view};
 use seedbed_api::{ApplyReply, ApplyRequest, DriftReport, DriftRequest, ObjectsReply, PlanRequest};
 use seedbed_client::Client;
 use seedbed_kinds::tables::dialect::Product;
@@ -146,10 +146,25 @@ impl LxdTarget {
     /// Fits the export of the last read to this server, and returns the objects whose names no manifest can have.
     ///
     /// # Errors
-    /// When it has an object that a member could not be asked about.
+    /// When the inventory cannot be read.
     pub fn finish_export(&self, desired: &mut Desired) -> Result<Vec<Key>, TargetError> {
         let last = self.last.lock();
         last.as_ref().map_or(Ok(Vec::new()), |last| view::finish_export(desired, &last.snapshot))
+    }
+
+    /// A sentence for each kind of the last read that an export leaves out, and for each that only a further request shows.
+    ///
+    /// # Errors
+    /// When the server does not answer.
+    pub async fn omitted_kinds(&self) -> Result<Vec<String>, TargetError> {
+        let Some(snapshot) = self.with_last_read(ServerSnapshot::clone) else { return Ok(Vec::new()) };
+        let unmanaged = unmanaged::read(&self.link.client.with_timeout(READ_LIMIT), &snapshot).await?;
+        Ok(omissions::of_kinds(&snapshot, unmanaged))
+    }
+
+    /// A sentence for what the export of the last read lacks of the selected objects, because members have not answered.
+    pub fn omitted_by_members(&self, is_selected: &dyn Fn(&Key) -> bool) -> Vec<String> {
+        self.with_last_read(|snapshot| omissions::of_members(snapshot, is_selected)).unwrap_or_default()
     }
 
     /// Reads from the answers that the last call has got.
@@ -165,6 +180,9 @@ impl LxdTarget {
         let snapshot = self.link.snapshot().await?;
         if let Some(list) = snapshot.unread.first() {
             return Err(TargetError::not_ready(format!("the state of {} is unknown: {list}", self.link.server)));
+        }
+        if let Some(member) = snapshot.unknown.keys().next() {
+            return Err(refusals::unknown_member(member, "read the whole server", &snapshot));
         }
         let reply = view::reply(&snapshot, &Inventory::of(&snapshot)?, &[]);
         *self.last.lock() = Some(LastRead { snapshot: snapshot.clone(), at: None, planned: Vec::new() });

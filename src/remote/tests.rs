@@ -15,7 +15,7 @@ use crate::info::Info;
 use crate::records::inventory::Inventory;
 use crate::snapshot::{ObjectAnswers, ServerSnapshot};
 use crate::write::calls::WriteRequest;
-use crate::write::executor::write;
+use crate::write::requests::write;
 use crate::{drift, planning};
 use seedbed_api::{DriftRequest, PlanRequest};
 use seedbed_client::Client;
@@ -173,7 +173,7 @@ fn an_image_of_a_registry_is_requested_only_from_a_server_that_runs_those() {
     server.info.extensions.insert("instance_oci".to_owned());
     let (plan, state) = (plan(manifest, &server), crate::state::of(&server));
     assert_eq!(plan.barred, []);
-    let steps = crate::write::steps::of(&plan, &state, &server.info);
+    let steps = crate::write::order::of(&plan, &state, &server.info).expect("an order");
     let WriteRequest::Post(body) = &steps[0].calls[0].request else { panic!("no create") };
     let source = json!({"type": "image", "mode": "pull", "protocol": "oci", "server": "https://docker.io", "alias": "library/nginx:1.27"});
     assert_eq!(body["source"], source);

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::maintenance::evacuation;
 use crate::mapping::image;
-use crate::planning::virtual_feature;
+use crate::planned::virtual_feature;
 use crate::records::inventory::{Inventory, started_at};
-use crate::snapshot::{ServerSnapshot, is_on_all_members};
-use crate::{mapping, refusals, state};
+use crate::snapshot::ServerSnapshot;
+use crate::{mapping, state};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::directives::{self, IMAGE};
 use seedbed_kinds::image::Image;
@@ -28,7 +29,11 @@ pub fn reply(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[Key]) -> 
     let keys: BTreeSet<&Key> = keys.iter().collect();
     let is_requested = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
     let is_read = |key: &Key| mapping::of(key).is_some() || *key == Key::membership();
-    for mut object in state.objects.into_values().filter(|it| is_read(&it.key) && is_requested(&it.key)) {
+    // The alias of an imported image is an object only once a manifest has declared it.
+    let is_known =
+        |object: &Object| image::fingerprint_of(&object.spec).is_none() || inventory.get(&object.key).is_some();
+    for mut object in state.objects.into_values().filter(|it| is_read(&it.key) && is_requested(&it.key) && is_known(it))
+    {
         let hidden = SecretValues::take(&object.key, &mut object.spec, object.applied.as_ref()).names();
         reply.hidden.extend((!hidden.is_empty()).then(|| (object.key.to_string(), hidden)));
         object.applied = Some(remembered(&object, snapshot));
@@ -120,20 +125,15 @@ fn remembered(object: &Object, snapshot: &ServerSnapshot) -> Spec {
 
 /// Removes from an export what the server would refuse, and returns the objects whose names no manifest can have.
 pub fn finish_export(desired: &mut Desired, snapshot: &ServerSnapshot) -> Result<Vec<Key>, TargetError> {
-    desired.objects.retain(|key, _| snapshot.access.may_write(key));
+    desired
+        .objects
+        .retain(|key, declared| snapshot.access.may_write(key) && image::fingerprint_of(&declared.spec).is_none());
+    desired.objects.retain(|key, _| !is_on_silent_member(key, snapshot));
+    evacuation::undo_in_export(desired, snapshot);
     let inventory = Inventory::of(snapshot)?;
     let failed = inventory.failures.keys().filter_map(|key| key.parse().ok()).chain(inventory.open.unwritten.clone());
     for key in failed.filter(|key: &Key| !snapshot.objects.contains_key(key)) {
         desired.objects.remove(&if snapshot.info.is_clustered { key } else { key.unlocated() });
-    }
-    for member in snapshot.unknown.keys() {
-        if let Some(key) = desired
-            .objects
-            .keys()
-            .find(|key| is_on_all_members(key) || desired.objects[*key].members.contains_key(member))
-        {
-            return Err(refusals::unknown_member(member, &format!("export {key}"), snapshot));
-        }
     }
     for (key, declared) in &mut desired.objects {
         keep_files(&mut declared.spec, &inventory.service(key).files);
@@ -142,6 +142,12 @@ pub fn finish_export(desired: &mut Desired, snapshot: &ServerSnapshot) -> Result
             .for_each(|feature| drop(secrets::take(&mut declared.spec, feature)));
     }
     Ok(snapshot.unnamed.clone())
+}
+
+/// Whether this is an instance of which a server shows only the name, because its member does not answer.
+pub fn is_on_silent_member(key: &Key, snapshot: &ServerSnapshot) -> bool {
+    let answers = snapshot.objects.get(key).filter(|_| seedbed_plan::effective::is_instance(key));
+    answers.is_some_and(|answers| snapshot.unknown.contains_key(&snapshot.location(&answers.shared)))
 }
 
 /// Declares the files with `delete: allow` without their texts, like secrets. Applying the export would delete them otherwise.

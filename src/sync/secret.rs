@@ -193,7 +193,7 @@ fn refused_reference(key: &Key, name: &str, is_secret: bool) -> Finding {
     if is_secret || key_table::is_secret_key(name) {
         let text = format!("`{name}` of {key} cannot be a reference: the cluster would store the secret as plain text");
         return Code::ReferenceNotAllowed.error(text).helping(format!(
-            "references are for `{}` and for the values of instances and profiles",
+            "references are for `{}` and for the values of instances, profiles, bucket keys and network integrations",
             server::TRUST_PASSWORD
         ));
     }

@@ -1,7 +1,7 @@
 //! Seedbed against real LXD and Incus.
 //!
-//! `SEEDBED_REMOTE` chooses the product and the number of members: `lxd-1`, which is the default, `lxd-3`, `incus-1`, `incus-2` or
-//! `incus7-1`. CI runs `lxd-1` and `incus-1`. `make test-remote` runs the other three, and the ignored tests.
+//! `SEEDBED_REMOTE` chooses the product and the number of members: `lxd-1`, which is the default, `lxd-3`, `incus-1`, `incus-2`,
+//! `incus7-1` or `incus-newest-1`. CI runs `lxd-1` and `incus-1`. `make test-remote` runs the others, and the ignored tests.
 
 mod access;
 mod certificates;
@@ -10,10 +10,13 @@ mod failures;
 mod formation;
 mod images;
 mod instances;
+mod keys;
+mod kinds;
 mod laws;
 mod members;
 mod migration;
 mod moves;
+mod order;
 mod ovn;
 mod ownership;
 mod pitfalls;

@@ -1,5 +1,7 @@
 //! Clusters: the keys of single members, half-made objects, moves between members, and members that are down.
 
+mod maintenance;
+
 use crate::moves::{furnish, site};
 use crate::server::{assert_has, eventually, with};
 
@@ -44,7 +46,7 @@ cluster_groups: [{{name: {group}}}]"
 
 #[test]
 #[ignore = "needs a cluster: make test-remote"]
-fn a_member_that_is_down_is_unknown_and_waited_for() {
+fn a_member_that_is_down_holds_back_only_what_needs_it() {
     with(|server| {
         let last = server.members();
         server.import_image("tiny");
@@ -60,9 +62,14 @@ instances: [{{name: far, image: tiny, config: {{user.a: b}}, members: {{node{las
         eventually("it counts as offline", || {
             server.get(&format!("/1.0/cluster/members/node{last}"))["status"] == "Offline"
         });
-        for command in ["plan site.yaml", "export", "apply site.yaml --timeout 1s"] {
-            assert_has(&server.seedbed(4, command), &[&format!("the state of the member node{last} is unknown")]);
+        server.write("site.yaml", &format!("{manifest}projects: [{{name: meanwhile}}]"));
+        for (code, command) in
+            [(2, "plan site.yaml"), (4, "export"), (4, "apply site.yaml --timeout 1s"), (4, "plan site.yaml")]
+        {
+            assert_has(&server.seedbed(code, command), &[&format!("the state of the member node{last} is unknown")]);
         }
+        assert!(server.has("/1.0/projects/meanwhile"));
+        assert_has(&server.seedbed(4, "export"), &["name: meanwhile", "its instances are left out: instance/far"]);
         assert_has(&server.seedbed(4, "drift"), &["Drift is unknown", "gives no answer"]);
         assert_has(&server.seedbed(4, "status"), &[&format!("node{last}")]);
         server.write("profile.yaml", "profiles: [{name: meanwhile}]");

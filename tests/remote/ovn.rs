@@ -1,4 +1,4 @@
-//! OVN networks, with their forwards and load balancers. The databases of OVN are real, and no packet is sent.
+//! OVN networks, with their peers, forwards and load balancers. The databases of OVN are real, and no packet is sent.
 
 use serde_json::json;
 
@@ -38,6 +38,7 @@ networks:
     ipv4.ovn.ranges: 10.9.0.20-10.9.0.29
     ipv4.routes: 192.0.2.0/24
     ipv6.address: none
+network_peers: [{network: overlay, name: to-bare, target_network: bare}, {network: bare, name: back, target_network: overlay}]
 network_acls: [{name: web, ingress: [{action: allow, protocol: tcp, destination_port: 80}]}]
 network_forwards: [{network: overlay, name: 192.0.2.1, ports: [{protocol: tcp, listen_port: 22, target_address: 10.8.0.2}]}]
 ";
@@ -64,6 +65,7 @@ fn an_ovn_network_is_created_changed_exported_and_pruned() {
             (format!("{MANIFEST}{}", if server.is_incus { LOAD_BALANCER } else { "" }), "--source site --prune");
         server.apply(&manifest, owned);
         assert_has(&logical(server, "lb-list"), &["192.0.2.1:22"]);
+        assert_eq!(server.get("/1.0/networks/overlay/peers/to-bare")["status"], "Created");
         assert_has(&server.seedbed(0, "drift"), &["No drift"]);
         server.seedbed(0, "export --with-sources > all.yaml");
         server.seedbed(0, "plan all.yaml --source site");

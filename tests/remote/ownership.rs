@@ -87,3 +87,47 @@ fn a_saved_plan_is_applied_once_and_only_as_it_was_shown() {
         }
     });
 }
+
+#[test]
+fn exclusive_ownership_removes_what_was_added_by_hand_and_nothing_of_the_server() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = "\
+storage_pools: [{name: data, driver: dir, ownership: exclusive, config: {volume.snapshots.expiry: 1d}}]
+storage_volumes: [{name: files, pool: data, ownership: exclusive}]
+projects: [{name: shop, ownership: exclusive}]
+networks: [{name: br0, ownership: exclusive, config: {ipv4.address: 10.5.0.1/24, ipv6.address: none}}]
+network_acls: [{name: web, ownership: exclusive}]
+profiles: [{name: default, ownership: exclusive, devices: {root: {type: disk, path: /, pool: data}}}]
+instances: [{name: exclusive, image: tiny, state: running, ownership: exclusive}]";
+        server.apply(manifest, "");
+        server.seedbed(0, "drift");
+        let before = server.get("/1.0/instances/exclusive");
+        server.sh("lxc profile set default security.nesting=true; lxc network set br0 dns.domain=own
+            lxc profile create own; lxc profile add exclusive own; lxc config set exclusive environment.TOKEN=hush
+            lxc config device add exclusive host disk source=/usr path=/host; lxc network acl rule add web ingress action=allow");
+        let drift = server.seedbed(2, "drift");
+        assert_has(
+            &drift,
+            &["config.security.nesting", "config.dns.domain", "profiles", "devices.host.source", "ingress"],
+        );
+        assert!(!drift.contains("hush"), "{drift}");
+        server.apply(manifest, "");
+        server.seedbed(0, "drift");
+        let after = server.get("/1.0/instances/exclusive");
+        for field in ["expanded_config", "expanded_devices", "profiles"] {
+            assert_eq!(after[field], before[field]);
+        }
+        assert_eq!(server.get("/1.0/network-acls/web")["ingress"], serde_json::json!([]));
+    });
+}
+
+#[test]
+fn drift_masks_the_password_in_user_data_that_was_added_by_hand() {
+    with(|server| {
+        server.apply("profiles: [{name: locked, ownership: exclusive}]", "");
+        server.sh("lxc profile set locked cloud-init.user-data='password: hush' user.api_token=hush");
+        let shown = server.seedbed(2, "drift");
+        assert!(shown.contains("password: (secret)") && !shown.contains("hush"), "{shown}");
+    });
+}

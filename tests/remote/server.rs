@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 pub struct Server {
     pub is_incus: bool,
-    /// `lxd`, `incus` or `incus7`: the directory below `target` with its programs.
+    /// `lxd`, `incus`, `incus7` or `incus-newest`: the directory below `target` with its programs.
     pub product: String,
     daemons: Vec<Option<Process>>,
     machines: Vec<Namespace>,
@@ -30,7 +30,7 @@ pub fn with(test: impl FnOnce(&mut Server)) {
 /// Runs a test on so many standalone servers of the chosen product.
 pub fn with_standalone(count: usize, test: impl FnOnce(&mut Server)) {
     let chosen = chosen();
-    let Some(mut servers) = Server::start_as(&format!("{}-1", chosen.split('-').next().expect("a product"))) else {
+    let Some(mut servers) = Server::start_as(&format!("{}-1", chosen.rsplit_once('-').expect("a product").0)) else {
         return;
     };
     (2..=count).for_each(|member| servers.add_member(member));
@@ -55,7 +55,7 @@ impl Server {
 
     /// Starts the server that this value of `SEEDBED_REMOTE` stands for, or reports the test as skipped.
     pub fn start_as(chosen: &str) -> Option<Self> {
-        let (product, members) = chosen.split_once('-').expect("PRODUCT-MEMBERS");
+        let (product, members) = chosen.rsplit_once('-').expect("PRODUCT-MEMBERS");
         let programs = Product(product);
         if !programs.can_run() {
             return None;

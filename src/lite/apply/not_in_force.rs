@@ -74,9 +74,7 @@ fn difference(section: &DeclaredCluster, desired: &Desired, members: &[Value], h
 
 /// The notes of a plan about such parts. A Seedbed cluster takes up the members that join later by itself.
 pub fn notes<'a>(plan: &'a Plan, session: &Session) -> Vec<&'a Finding> {
-    let is_skipped = |it: &Finding| {
-        it.code == Code::MemberNotJoined || it.code == Code::OtherVersion && it.severity == Severity::Warning
-    };
+    let is_skipped = |it: &Finding| it.code == Code::MemberNotJoined || is_postponed(it);
     plan.notes.iter().filter(|it| it.code == Code::NotInForce || session.lxd().is_some() && is_skipped(it)).collect()
 }
 
@@ -96,7 +94,23 @@ pub fn add_to(result: &mut Value, plan: &Plan, session: &Session) {
     }
 }
 
-/// Whether a declared object is left out, because the server refuses to list its kind.
+/// Whether a note says that an object is left out: its kind cannot be listed, or it needs a member that is silent or evacuated.
+fn is_postponed(note: &Finding) -> bool {
+    note.severity == Severity::Warning
+        && Code::is_any(&note.code, &[Code::OtherVersion, Code::MemberStateUnknown, Code::Held])
+}
+
+/// The note about a change that waits until a member of an LXD or Incus answers.
+pub fn awaited_member<'a>(plan: &'a Plan, session: &Session) -> Option<&'a Finding> {
+    notes(plan, session).into_iter().find(|note| note.code == Code::MemberStateUnknown)
+}
+
+/// Whether an object is left out until a member answers or is restored.
+pub fn waits_for_member(plan: &Plan, session: &Session) -> bool {
+    notes(plan, session).iter().any(|note| is_postponed(note) && note.code != Code::OtherVersion)
+}
+
+/// Whether a declared object is left out for now.
 pub fn skips_objects(plan: &Plan, session: &Session) -> bool {
-    notes(plan, session).iter().any(|it| it.code == Code::OtherVersion)
+    notes(plan, session).iter().any(|note| is_postponed(note))
 }

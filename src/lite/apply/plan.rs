@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::invocation::Invocation;
+use super::not_in_force;
 use super::refusal::refused;
 use super::trial::rollback_warnings;
 use crate::duration;
@@ -66,6 +67,24 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
             }
         }
     }
+}
+
+/// Waits for the member that an applied plan has left objects out for. Returns the plan of the rest, unless the time is over first.
+///
+/// # Errors
+/// An error of the daemon, or a blocked change.
+pub async fn rest_after(applied: &Plan, invocation: &Invocation, session: &Session) -> Result<Option<Plan>, Failure> {
+    let Some(note) = not_in_force::awaited_member(applied, session) else { return Ok(None) };
+    let (begun, limit) = (Instant::now(), invocation.member_timeout);
+    session.screen.say(&format!("Waiting up to {}: {}", duration::show(limit), note.message));
+    while begun.elapsed() < limit {
+        tokio::time::sleep(MEMBER_POLL_INTERVAL).await;
+        let rest = invocation.plan(true, session).await;
+        if rest.is_ok_and(|rest| not_in_force::awaited_member(&rest, session).is_none()) {
+            return plan(invocation, session).await.map(Some);
+        }
+    }
+    Ok(None)
 }
 
 /// The failure for a plan with blocked changes.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::Args;
 
 use super::confirm;
+use crate::apply::Done;
 use crate::apply::from_backups::{SiteRestore, SiteRestoreArgs};
 use crate::apply::remote_plan::{self, RemotePlan};
 use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
@@ -15,6 +16,7 @@ use crate::session::Session;
 use crate::site::{self, LocalSites, server};
 use seedbed_kinds::records::history::checked_reason;
 use seedbed_model::Revision;
+use seedbed_plan::Summary;
 use seedbed_sync::open_git_operation;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -127,15 +129,35 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     if let Some(site) = &site {
         site.request(session).await?;
     }
-    let done = match &subject {
+    let mut done = match &subject {
         Subject::Saved(file) => file.apply(plan, args.confirm, args.reason(), args.limit(), session).await?,
         Subject::New(invocation) => apply::commit(plan, invocation, args.limit(), session).await?,
     };
+    // A saved plan allows nothing but what it shows.
+    if let (Subject::New(invocation), None) = (&subject, &for_lxd) {
+        done = with_rest(done, invocation, args, session).await?;
+    }
     let exit = apply::report(&done, session)?;
     match done.confirm_until {
         Some(until) => confirm::ask(until, !args.commit.yes, exit, session).await,
         None => Ok(exit),
     }
+}
+
+/// Applies what an apply has left out for a silent member, if that answers in time. The result has the changes of both.
+async fn with_rest(first: Done, invocation: &Invocation, args: &ApplyArgs, session: &Session) -> Result<Done, Failure> {
+    let Some(rest) = apply::rest_after(&first.plan, invocation, session).await? else { return Ok(first) };
+    if !session.screen.format.is_for_programs() {
+        session.screen.write(&apply::text(&rest, &invocation.title, session.screen))?;
+    }
+    if !rest.is_empty() && !args.commit.yes && !is_wanted() {
+        return Ok(first);
+    }
+    let mut done = apply::commit(rest, invocation, args.limit(), session).await?;
+    done.plan.changes.splice(0..0, first.plan.changes);
+    done.plan.summary = Summary::of_changes(&done.plan.changes);
+    done.revision = done.revision.or(first.revision);
+    Ok(done)
 }
 
 impl ApplyArgs {

@@ -73,7 +73,14 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
         }
     }
     let mut left_out = if args.with_sources { Vec::new() } else { leave_out(&mut export, &owners) };
+    let mut is_complete = unread.is_empty();
     if let Some(lxd) = session.lxd() {
+        let of_members = lxd.omitted_by_members(&|key| is_chosen(key) && args.is_in_project(key));
+        is_complete &= of_members.is_empty();
+        left_out.extend(of_members);
+        if choices.is_empty() && args.project.is_none() {
+            left_out.extend(lxd.omitted_kinds().await.map_err(failure)?);
+        }
         let unnamed = lxd.finish_export(&mut export.desired).map_err(failure)?;
         let line =
             |key: &Key| format!("the {} `{}` is left out: names in manifests have no `:` or `@`", key.kind, key.name);
@@ -86,7 +93,7 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
         export.desired.objects.entry(key.clone()).and_modify(|it| it.policy.apply = Some(ApplyMode::Ignore));
         remarks.push((key, "its creation was not finished: remove `apply: ignore` to finish it".to_owned()));
     }
-    let exit = if unread.is_empty() { Exit::Done } else { Exit::NotConverged };
+    let exit = if is_complete { Exit::Done } else { Exit::NotConverged };
     let mut frame = frame(&export, choices.is_empty() && args.project.is_none());
     for (key, remark) in remarks.into_iter().filter(|(key, _)| export.desired.objects.contains_key(key)) {
         frame.comments.entry(key).or_default().push(remark);

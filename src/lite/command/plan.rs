@@ -229,7 +229,10 @@ async fn show(
     }
     // Adopting an object changes only its owner.
     let changes = plan.changes.iter().any(|change| change.action != Action::Adopt);
-    Ok(if changes { Exit::Changes } else { Exit::Done })
+    if changes {
+        return Ok(Exit::Changes);
+    }
+    Ok(if apply::not_in_force::waits_for_member(&plan, session) { Exit::NotConverged } else { Exit::Done })
 }
 
 /// Prints a plan and sets its summary. Fails if the plan is refused.

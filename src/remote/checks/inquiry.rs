@@ -12,7 +12,7 @@ use crate::link::{READ_LIMIT, ServerLink};
 use crate::mapping::image::request_source;
 use crate::moves::MoveTarget;
 use crate::write::control::ApplyControl;
-use crate::{paths, planning};
+use crate::{paths, planned};
 use seedbed_api::paths::{SERVER, escape};
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;
@@ -59,7 +59,7 @@ async fn of_roots(
     let gets_root =
         |it: &&PlannedChange| effective::is_instance(&it.key) && (it.action == Action::Create || it.is_rebuild());
     let changes: Vec<&PlannedChange> = plan.changes.iter().filter(gets_root).collect();
-    let writes = if changes.is_empty() { BTreeMap::new() } else { planning::writes(plan) };
+    let writes = if changes.is_empty() { BTreeMap::new() } else { planned::writes(plan) };
     let mut findings = Vec::new();
     for change in changes {
         let Some(Change::Put(put)) = writes.get(&change.key) else { continue };
@@ -198,7 +198,9 @@ async fn operations(client: &Client, keys: &[Key]) -> Result<BTreeMap<String, Ke
         };
         for operation in all["running"].as_array().into_iter().flatten().filter(|it| it["class"] == "task") {
             let lists = operation["resources"].as_object().into_iter().flat_map(|it| it.values());
-            let urls = lists.filter_map(Value::as_array).flatten().filter_map(Value::as_str);
+            // Since LXD 6.8, an operation names its object in its metadata.
+            let urls = lists.filter_map(Value::as_array).flatten().chain([&operation["metadata"]["entity_url"]]);
+            let urls = urls.filter_map(Value::as_str);
             let mut objects = urls.filter_map(paths::key_of).map(|key| Key { project: project.clone(), ..key });
             found.extend(objects.find(|key| keys.contains(key)).map(|key| (operation["id"].to_string(), key)));
         }

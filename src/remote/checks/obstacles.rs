@@ -70,11 +70,7 @@ fn other_root(
     };
     let (key, from) = (&stored.key, pool(stored, state)?);
     let finding = match instance.map_or_else(|| Some(from.clone()), |it| pool(it, after)) {
-        // Profiles are written before instances.
-        Some(to) if to == from && pool(stored, after).as_ref() == Some(&from) => return None,
-        Some(to) if to == from => Code::NotAppliedToLxd
-            .error(format!("{key} still relies on the root disk of a profile when that is changed"))
-            .helping("change or delete the instance first, and the profile in a second apply"),
+        Some(to) if to == from => return None,
         Some(to) => Code::CannotStart
             .error(format!("{key} could not start: a root disk cannot move to `{to}` from the storage pool `{from}`"))
             .helping(format!("to move it: give the instance a root disk of its own in `{from}`, and change its pool in a second apply")),
@@ -86,15 +82,15 @@ fn other_root(
 }
 
 /// A static IP or MAC address on a managed network. Each member has a bridge of its own.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct StaticAddress {
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct StaticAddress {
     member: Option<MemberName>,
     network: Key,
     vlan: Option<String>,
-    address: String,
+    pub address: String,
 }
 
-fn addresses(instance: &Object, state: &ClusterState) -> Vec<StaticAddress> {
+pub fn addresses(instance: &Object, state: &ClusterState) -> Vec<StaticAddress> {
     let features = |project: &ProjectName| Some(state.get(&Project::key(project.as_str()))?.spec.config());
     let of_device = |device: &Config, key: &str| {
         let network = Key::in_project(Network::KIND, &instance.key.project, device.value("network")?);

@@ -2,26 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
+use super::contents::{self, is_client, names};
 use super::reading::FutureMember;
-use super::step::{CLUSTER_KEY, FormationStep, LISTEN_KEY};
-use crate::extensions::listed;
-use crate::mapping::{self, OVN, is_own_server_key};
+use super::step::{CLUSTER_KEY, FormationStep, LISTEN_KEY, TrustedClient};
+use crate::extensions::some_of;
+use crate::mapping::{OVN, is_own_server_key};
 use crate::refusals;
 use crate::snapshot::{ObjectAnswers, ServerSnapshot, is_on_all_members};
-use seedbed_kinds::certificate::Certificate;
-use seedbed_kinds::project::Project;
-use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_kinds as kinds;
 use seedbed_manifest::MEMBER_REMOTE;
 use seedbed_model::{
-    Code, CollectMap as _, Config, Declared, Desired, Finding, Key, OrderBy as _, ProjectName, address_covers,
-    is_same_address, is_wildcard, split_address, with_port,
+    Code, CollectMap as _, Config, Declared, Desired, Finding, Key, OrderBy as _, address_covers, is_same_address,
+    is_wildcard, split_address, with_port,
 };
 use seedbed_sync::TargetError;
-
-/// How many objects or keys a finding names.
-const NAMED_MAX: usize = 5;
 
 /// The steps in their order, and the warnings about them.
 pub fn decide(
@@ -49,9 +43,23 @@ pub fn decide(
         let declared = desired.objects.get(&Key::server()).map(own).unwrap_or_default();
         let listen = listen_address(&member, &declared, is_bootstrap);
         findings.extend(of_addresses(&member, &declared, listen.as_deref()));
-        let mut step = FormationStep { member, is_bootstrap, listen, member_config: BTreeMap::new() };
+        let mut step = FormationStep {
+            member,
+            is_bootstrap,
+            listen,
+            member_config: BTreeMap::new(),
+            zones: Vec::new(),
+            client: None,
+        };
         if !is_bootstrap {
             step.member_config = member_config(&step.member, desired, target);
+            step.client = own_client(&step.member, target);
+            if target.info.product == "incus" {
+                step.zones = contents::zones(target);
+            }
+            for (pool, config) in &step.member_config {
+                findings.extend(contents::other_pool(pool, config, &step.member));
+            }
             findings.extend(of_join(&step, desired, target));
         }
         steps.push(step);
@@ -123,13 +131,21 @@ fn of_addresses(member: &FutureMember, declared: &Config, listen: Option<&str>) 
         member.refusal(&format!("it listens on `{stored}`, and has to listen on `{listen}` to become a member"));
     if declared.value(LISTEN_KEY).is_none() {
         return Some(refusal.helping(format!(
-            "to have that undone afterwards, give the member `config: {{{LISTEN_KEY}: \"{stored}\"}}`"
+            "give the member `config: {{{LISTEN_KEY}: \"{stored}\"}}`: the apply then changes the address for the join, and restores it"
         )));
     }
     let answers = |address: &str| is_same_address(address, listen) || address_covers(&with_port(listen), address);
     let stays_reachable = member.client.first_pin().is_none_or(|(address, _)| answers(address))
         || member.reached_at.iter().any(|it| answers(&it.to_string()));
     (!stays_reachable).then(|| refusal.helping(format!("name a remote with the address {listen}, or a socket")))
+}
+
+/// The entry by which a server trusts the client of its remote, unless the cluster has it.
+fn own_client(member: &FutureMember, target: &ServerSnapshot) -> Option<TrustedClient> {
+    let key = member.snapshot.own_certificate.as_ref().filter(|key| !target.objects.contains_key(*key))?;
+    let entry = &member.snapshot.objects.get(key)?.shared;
+    let text = |field: &str| Some(entry[field].as_str()?.to_owned());
+    Some(TrustedClient { fingerprint: key.name.clone(), name: text("name")?, certificate: text("certificate")? })
 }
 
 fn member_config(member: &FutureMember, desired: &Desired, target: &ServerSnapshot) -> BTreeMap<Key, Config> {
@@ -149,7 +165,8 @@ fn of_join(
     desired: &Desired,
     target: &ServerSnapshot,
 ) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = held_data(member).into_iter().chain(lost_settings(member, target)).collect();
+    let mut findings: Vec<Finding> =
+        contents::refusal(member, target).into_iter().chain(lost_settings(member, target)).collect();
     for finding in refusals::impossible(desired, &member.snapshot) {
         findings.push(Finding { message: member.refusal(&finding.message).message, ..finding });
     }
@@ -165,20 +182,6 @@ fn of_join(
     findings
 }
 
-fn held_data(member: &FutureMember) -> Option<Finding> {
-    let project = Project::key(ProjectName::DEFAULT);
-    let profile = crate::paths::profile(&ProjectName::default(), "default");
-    let is_data = |(key, it): &(&Key, &ObjectAnswers)| match *key {
-        key if *key == project => names(&it.shared["config"]).any(|name| !name.starts_with("features.")),
-        key if *key == profile => names(&it.shared["config"]).chain(names(&it.shared["devices"])).next().is_some(),
-        key => *key != Key::server() && !is_client(key),
-    };
-    let held = member.snapshot.objects.iter().filter(is_data).map(|(key, _)| key).chain(&member.snapshot.unnamed);
-    let held = some_of(held.map(|key| key.unlocated().to_string()).collect())?;
-    let help = "move or delete these; only the first member of a new cluster, which --remote names, keeps its data";
-    Some(member.refusal(&format!("a join erases the server, and it has {held}")).helping(help))
-}
-
 fn lost_settings(member: &FutureMember, target: &ServerSnapshot) -> Option<Finding> {
     let is_shared = |name: &&String| {
         !name.starts_with("volatile.")
@@ -186,7 +189,9 @@ fn lost_settings(member: &FutureMember, target: &ServerSnapshot) -> Option<Findi
             && !kinds::is_member_specific(Key::server().kind.as_str(), &["server"], name)
     };
     let keys = names(member.config()).filter(is_shared).map(|name| format!("`{name}`"));
-    let is_lost = |(key, _): &(&Key, &ObjectAnswers)| is_client(key) && !target.objects.contains_key(*key);
+    let is_lost = |(key, _): &(&Key, &ObjectAnswers)| {
+        is_client(key) && !target.objects.contains_key(*key) && member.snapshot.own_certificate.as_ref() != Some(*key)
+    };
     let clients = member.snapshot.objects.iter().filter(is_lost);
     let clients = clients.map(|(_, it)| format!("the client `{}`", it.shared["name"].as_str().unwrap_or_default()));
     let lost = some_of(keys.chain(clients).collect())?;
@@ -197,18 +202,4 @@ fn lost_settings(member: &FutureMember, target: &ServerSnapshot) -> Option<Findi
             .at(member.at.clone())
             .helping("declare what is to stay under `config` and `certificates`"),
     )
-}
-
-fn is_client(key: &Key) -> bool {
-    mapping::of(key).is_some_and(|api| api.is(Certificate::KIND))
-}
-
-fn names(map: &Value) -> impl Iterator<Item = &String> {
-    map.as_object().into_iter().flat_map(|map| map.keys())
-}
-
-fn some_of(mut all: Vec<String>) -> Option<String> {
-    let more = all.split_off(all.len().min(NAMED_MAX)).len();
-    all.extend((more > 0).then(|| format!("{more} more")));
-    (!all.is_empty()).then(|| listed(&all))
 }

@@ -3,6 +3,7 @@
 //! `reading` asks the servers, `decision` turns their answers into steps or refusals, `projection` gives the planner the cluster
 //! as it will be, and `perform` makes the steps. There is no journal: each plan asks the servers how far they have got.
 
+mod contents;
 mod decision;
 mod operations;
 mod perform;

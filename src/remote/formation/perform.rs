@@ -8,17 +8,21 @@ use base64::engine::general_purpose::STANDARD;
 use hyper::Method;
 use serde_json::{Value, json};
 
+use super::contents::without_created_keys;
 use super::operations::{is_forming, is_joining};
 use super::pins::{ClusterPins, PROOF_KEY};
 use super::step::{CLUSTER_KEY, FormationStep, LISTEN_KEY};
 use crate::enrol::has_token_field;
 use crate::info::Info;
 use crate::link::{READ_LIMIT, ServerLink};
+use crate::paths::of_collection;
 use crate::write::control::ApplyControl;
-use crate::write::executor::{delete, write};
+use crate::write::requests::{delete, write};
 use seedbed_api::paths::{self, CERTIFICATES, CLUSTER, MEMBERS, OPERATIONS, SERVER};
-use seedbed_client::{Client, ClientError};
-use seedbed_model::{Config, Key, MemberName};
+use seedbed_client::{Client, ClientError, der_of};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::network_zone::NetworkZone;
+use seedbed_model::{MemberName, with_port};
 use seedbed_sync::{Outage, TargetError, TargetErrorKind};
 
 /// How long a new member may take to answer through the cluster.
@@ -67,13 +71,23 @@ async fn join(step: &FormationStep, cluster: &Client, pins: &ClusterPins) -> For
     if let Some(listen) = &step.listen {
         set(&member.client, LISTEN_KEY, listen).await?;
     }
+    for zone in step.zones.iter().filter(|zone| !member.snapshot.objects.contains_key(&NetworkZone::key(zone))) {
+        let collection = of_collection(&NetworkZone::key(zone), None);
+        write(&member.client, Method::POST, &collection, &json!({ "name": zone })).await?;
+    }
+    if let Some(client) = &step.client {
+        let der = STANDARD.encode(der_of(&client.certificate).unwrap_or_default());
+        let entry = json!({ "type": "client", "name": client.name, "certificate": der });
+        write(cluster, Method::POST, CERTIFICATES, &entry).await?;
+    }
     let issued: Value = cluster.post(MEMBERS, &json!({ "server_name": member.name })).await?;
     let token = token(&member.name, &issued["metadata"]);
     let token_field = if has_token_field(&member.snapshot.info) { "cluster_token" } else { "cluster_password" };
     let request = json!({
         "enabled": true, "server_name": member.name, "server_address": member.address,
-        "cluster_address": server["config"][CLUSTER_KEY], "cluster_certificate": certificate, token_field: token,
-        "member_config": step.member_config.iter().flat_map(entries).collect::<Vec<Value>>(),
+        "cluster_address": with_port(text(&server["config"][CLUSTER_KEY])),
+        "cluster_certificate": certificate, token_field: token,
+        "member_config": member_config(step),
     });
     let sent = write(&member.client, Method::PUT, CLUSTER, &request).await;
     let joined = wait_for_member(step, (cluster, None), sent).await;
@@ -85,7 +99,11 @@ async fn join(step: &FormationStep, cluster: &Client, pins: &ClusterPins) -> For
 }
 
 /// After a failed join, the cluster still trusts the server, and that keeps its addresses. A corrected `address` would be refused.
-async fn undo_join(FormationStep { member, .. }: &FormationStep, cluster: &Client) {
+/// The pools and networks that Incus has created stay: deleting a shared pool would destroy the storage of the cluster.
+async fn undo_join(FormationStep { member, client, .. }: &FormationStep, cluster: &Client) {
+    if let Some(client) = client {
+        drop(delete(cluster, &format!("{CERTIFICATES}/{}", client.fingerprint)).await);
+    }
     let path = format!("{CERTIFICATES}/{}", member.snapshot.info.fingerprint);
     if cluster.get::<Value>(&path).await.is_ok_and(|entry| entry["name"] == member.name.as_str()) {
         drop(delete(cluster, &path).await);
@@ -103,9 +121,14 @@ fn token(member: &MemberName, issued: &Value) -> String {
     STANDARD.encode(content.to_string())
 }
 
-fn entries((object, config): (&Key, &Config)) -> Vec<Value> {
-    let entry = |(key, value)| json!({ "entity": object.kind, "name": object.name, "key": key, "value": value });
-    config.iter().map(entry).collect()
+fn member_config(step: &FormationStep) -> Vec<Value> {
+    let mut entries = Vec::new();
+    for (object, config) in &step.member_config {
+        for (key, value) in without_created_keys(object, config, &step.member).iter() {
+            entries.push(json!({ "entity": object.kind, "name": object.name, "key": key, "value": value }));
+        }
+    }
+    entries
 }
 
 /// Halfway, a server changes its certificate and its trust store. So the cluster tells the result if the server no longer does.

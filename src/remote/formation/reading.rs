@@ -10,6 +10,7 @@ use super::pins::ClusterPins;
 use crate::info::Info;
 use crate::link::READ_LIMIT;
 use crate::snapshot::access::ClientAccess;
+use crate::snapshot::unmanaged::{self, UnmanagedObjects};
 use crate::snapshot::{ReadExtent, ServerSnapshot};
 use seedbed_client::{Client, ClientError};
 use seedbed_manifest::MEMBER_REMOTE;
@@ -35,6 +36,8 @@ pub struct FutureMember {
     /// Where `client` connects to; empty for a socket.
     pub reached_at: Vec<SocketAddr>,
     pub snapshot: ServerSnapshot,
+    /// What it has beyond the kinds of manifests.
+    pub unmanaged: Vec<UnmanagedObjects>,
 }
 
 impl FutureMember {
@@ -126,12 +129,22 @@ async fn read_one(
     if let Some(list) = snapshot.unread.first() {
         return Err(unknown(name, remote, list));
     }
+    let unmanaged = unmanaged::read(&client, &snapshot).await.map_err(unanswered)?;
     let reached_at = match client.first_pin() {
         Some((address, _)) => tokio::net::lookup_host(address).await.into_iter().flatten().collect(),
         None => Vec::new(),
     };
     let address = with_port(declared.spec.text("address"));
-    Ok(FutureMember { name: name.into(), address, remote: remote.to_owned(), at, client, reached_at, snapshot })
+    Ok(FutureMember {
+        name: name.into(),
+        address,
+        remote: remote.to_owned(),
+        at,
+        client,
+        reached_at,
+        snapshot,
+        unmanaged,
+    })
 }
 
 /// An apply waits for such a server, as for a member that is offline.

@@ -20,6 +20,18 @@ pub struct FormationStep {
     pub listen: Option<String>,
     /// The pools and networks that a join creates, each with the keys of this member.
     pub member_config: BTreeMap<Key, Config>,
+    /// The zones that the server needs before it can create the bridges of the cluster.
+    pub zones: Vec<String>,
+    /// The client of the server's remote, which the cluster has to trust for that remote to keep working.
+    pub client: Option<TrustedClient>,
+}
+
+/// An entry of a trust store.
+pub struct TrustedClient {
+    pub fingerprint: String,
+    pub name: String,
+    /// In PEM.
+    pub certificate: String,
 }
 
 impl FormationStep {
@@ -41,6 +53,9 @@ impl FormationStep {
             field("address", None, address),
         ];
         fields.extend(self.listen.iter().map(|listen| field(LISTEN_KEY, self.member.value(LISTEN_KEY), listen)));
+        if let Some(client) = &self.client {
+            fields.push(field("trusted_client", None, &format!("{} ({:.12})", client.name, client.fingerprint)));
+        }
         for (key, config) in &self.member_config {
             fields
                 .extend(config.iter().map(|(name, value)| field(&format!("member_config.{key}.{name}"), None, value)));

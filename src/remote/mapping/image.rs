@@ -3,8 +3,9 @@
 use serde_json::{Map, Value, json};
 
 use seedbed_host::RemoteImage;
+use seedbed_kinds::image_spec::{BY_FINGERPRINT, FILE, METADATA_FILE};
 use seedbed_kinds::instance::{OciImage, is_fingerprint};
-use seedbed_model::{CollectMap as _, Spec};
+use seedbed_model::{CollectMap as _, Desired, Spec};
 
 const SIMPLESTREAMS: &str = "simplestreams";
 const OCI: &str = "oci";
@@ -17,13 +18,22 @@ pub fn read_aliases(image: &Value, spec: &mut Spec) {
     spec.0.insert("aliases".to_owned(), Value::Object(aliases(image).filter_map(entry).collect_map::<Map<_, _>>()));
 }
 
-/// The aliases of a pulled image, each in the form of an entry of the section `images`.
+/// The fields of an entry with paths on this machine, in the order of an upload. No server stores them.
+pub const FILE_FIELDS: [&str; 2] = [METADATA_FILE, FILE];
+
+/// The fingerprint in the `source` of an entry whose image comes from no server.
+pub fn fingerprint_of(entry: &Spec) -> Option<&str> {
+    entry.text("source").strip_prefix(BY_FINGERPRINT)
+}
+
+/// The aliases of an image, each in the form of an entry of the section `images`.
 pub fn declarations(image: &Value) -> Vec<Value> {
-    let Some(source) = source_of(image) else { return Vec::new() };
+    let by_fingerprint = || format!("{BY_FINGERPRINT}{}", image["fingerprint"].as_str().unwrap_or_default());
+    let source = source_of(image).map_or_else(by_fingerprint, |source| source.to_string());
     let entry = |alias: &Value| {
         json!({
-            "name": alias["name"], "description": alias["description"], "source": source.to_string(),
-            "type": image["type"],
+            "name": alias["name"], "description": alias["description"], "source": source,
+            "type": image["type"], "target": image["fingerprint"],
             "certificate": image["update_source"]["certificate"], "auto_update": image["auto_update"],
         })
     };
@@ -91,4 +101,27 @@ fn source_of(image: &Value) -> Option<RemoteImage> {
 fn oci_source_of(image: &Value) -> Option<OciImage> {
     let source = Some(&image["update_source"]).filter(|source| source["protocol"] == OCI)?;
     Some(OciImage { server: source["server"].as_str()?.to_owned(), reference: source["alias"].as_str()?.to_owned() })
+}
+
+/// The files of an image on this machine.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ImageUpload {
+    /// The whole image, or its metadata and its root. Empty if no declaration has them, as in a rollback.
+    pub paths: Vec<String>,
+    pub is_virtual_machine: bool,
+}
+
+impl ImageUpload {
+    /// The files that a set declares with this fingerprint.
+    pub fn of(fingerprint: &str, desired: &Desired) -> Self {
+        let entries = desired.objects.values().map(|declared| &declared.spec);
+        let files = entries.filter(|entry| fingerprint_of(entry) == Some(fingerprint)).map(|entry| {
+            let paths = FILE_FIELDS.iter().map(|field| entry.text(field)).filter(|path| !path.is_empty());
+            Self {
+                paths: paths.map(str::to_owned).collect(),
+                is_virtual_machine: entry.text("type") == "virtual-machine",
+            }
+        });
+        files.max_by_key(|files| files.paths.len()).unwrap_or_default()
+    }
 }

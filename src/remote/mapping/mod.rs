@@ -1,5 +1,6 @@
 //! How each kind appears in the API of LXD and Incus. Most differ only in the rows of [`ALL`].
 
+pub mod bucket_key;
 pub mod certificate;
 pub mod cluster;
 pub mod image;
@@ -12,6 +13,8 @@ pub use network::OVN;
 use serde_json::Value;
 
 use crate::info::Info;
+use seedbed_kinds::address_set::AddressSet;
+use seedbed_kinds::bucket_key::BucketKey;
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::cluster_group::ClusterGroup;
 use seedbed_kinds::instance::Instance;
@@ -20,6 +23,8 @@ use seedbed_kinds::member::Members;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::network_acl::NetworkAcl;
 use seedbed_kinds::network_forward::NetworkForward;
+use seedbed_kinds::network_integration::NetworkIntegration;
+use seedbed_kinds::network_peer::NetworkPeer;
 use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
@@ -71,6 +76,10 @@ pub struct ApiKind {
     pub read: fn(&Value, &mut Spec),
     /// Brings a declared or stored spec into one spelling, where a server accepts several.
     pub respell: fn(&mut Spec),
+    /// Moves the fields of an answer to where a spec has them.
+    pub from_answer: fn(&mut Value),
+    /// The reverse, for the fields of every request.
+    pub for_request: fn(&mut Spec),
     /// Converts a spec to the body of its `POST`.
     pub for_create: fn(&mut Spec),
     /// The beginnings of the configuration keys that name objects of later kinds. They are written after those.
@@ -91,13 +100,15 @@ const USUAL: ApiKind = ApiKind {
     named_by: "name",
     read: |_, _| {},
     respell: |_| {},
+    from_answer: |_| {},
+    for_request: |_| {},
     for_create: |_| {},
     late_keys: &[],
     early: |_, _| {},
 };
 
 /// The kinds that are read, each after the kind that contains it.
-pub static ALL: [ApiKind; 18] = [
+pub static ALL: [ApiKind; 22] = [
     ApiKind {
         kind: &Members,
         fields: &["description", "failure_domain", "roles", "groups", "config", "architecture"],
@@ -160,6 +171,22 @@ pub static ALL: [ApiKind; 18] = [
         ..USUAL
     },
     ApiKind {
+        kind: &BucketKey,
+        fields: &["description", "role", "config"],
+        extension: Some("storage_buckets"),
+        below: Some((&StorageBucket, "keys")),
+        from_answer: bucket_key::from_answer,
+        for_request: bucket_key::for_request,
+        for_create: |body| set_default(body, "role", "read-only"),
+        ..USUAL
+    },
+    ApiKind {
+        kind: &AddressSet,
+        fields: &["description", "addresses", "config"],
+        extension: Some("network_address_set"),
+        ..USUAL
+    },
+    ApiKind {
         kind: &NetworkAcl,
         fields: &["description", "ingress", "egress", "config"],
         extension: Some("network_acl"),
@@ -176,7 +203,25 @@ pub static ALL: [ApiKind; 18] = [
         respell: network::respell,
         ..USUAL
     },
+    ApiKind {
+        kind: &NetworkIntegration,
+        fields: &["description", "type", "config"],
+        extension: Some("network_integrations"),
+        for_create: |body| set_default(body, "type", OVN),
+        ..USUAL
+    },
     ApiKind { kind: &Network, is_essential: true, fields: &["description", "type", "config"], ..USUAL },
+    ApiKind {
+        kind: &NetworkPeer,
+        fields: &["description", "target_network", "target_project", "target_integration", "config"],
+        extension: Some("network_peer"),
+        newer_fields: &[("target_integration", "network_integrations")],
+        below: Some((&Network, "peers")),
+        is_in: |network, _| network["type"] == OVN,
+        from_answer: network::without_peering_status,
+        for_create: network::with_peer_type,
+        ..USUAL
+    },
     ApiKind {
         kind: &NetworkForward,
         fields: &["description", "ports", "config"],
@@ -203,7 +248,7 @@ pub static ALL: [ApiKind; 18] = [
         kind: &DeclaredImage,
         fields: &["description", SOURCE, "type", "certificate", "auto_update"],
         respell: |spec| {
-            spec.0.retain(|field, value| !is_usual(field, value));
+            spec.0.retain(|field, value| !is_usual(field, value) && !image::FILE_FIELDS.contains(&field.as_str()));
             image::respell(spec);
         },
         ..USUAL
@@ -217,6 +262,10 @@ pub static ALL: [ApiKind; 18] = [
         ..USUAL
     },
 ];
+
+fn set_default(body: &mut Spec, field: &str, value: &str) {
+    body.0.entry(field).or_insert_with(|| value.into());
+}
 
 /// A server refuses to list the buckets of any other pool. LXD 6.8 has taken them from the local drivers.
 fn has_buckets(pool: &Value, info: &Info) -> bool {
@@ -237,7 +286,8 @@ fn is_usual(field: &str, value: &Value) -> bool {
 /// The fields of a declaration that demand no rules, no ports or no restriction. To the planner, an empty field is undeclared,
 /// which would leave access as somebody has widened it.
 pub fn declared_empty(spec: &Spec) -> impl Iterator<Item = (&String, &Value)> {
-    const FIELDS: [&str; 7] = ["ingress", "egress", "entries", "ports", "backends", "restricted", "projects"];
+    const FIELDS: [&str; 8] =
+        ["addresses", "ingress", "egress", "entries", "ports", "backends", "restricted", "projects"];
     spec.0.iter().filter(|(field, value)| FIELDS.contains(&field.as_str()) && is_empty(value))
 }
 

@@ -60,3 +60,16 @@ pub fn without_rules_on_acls(acl: &mut Spec, stored: Option<&Spec>) {
         acl.0.extend(stored.into_iter().flat_map(|stored| stored.0.clone()).filter(|(_, value)| value.is_array()));
     }
 }
+
+/// A peer is `Pending` until the other network has its own. That is no step of its creation.
+pub fn without_peering_status(peer: &mut Value) {
+    if let Some(fields) = peer.as_object_mut() {
+        fields.remove("status");
+    }
+}
+
+pub fn with_peer_type(peer: &mut Spec) {
+    if !peer.text("target_integration").is_empty() {
+        peer.0.insert("type".to_owned(), "remote".into());
+    }
+}

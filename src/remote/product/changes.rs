@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::listed::ListedKeys;
 use crate::info::Info;
 use crate::mapping::{SOURCE, image};
 use seedbed_kinds::custom_volume::VolumeName;
@@ -15,8 +16,8 @@ use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, Spec};
 use seedbed_plan::{Action, Plan, PlannedChange};
 
 /// The errors of a plan for this server.
-pub fn refused(plan: &Plan, desired: &Desired, state: &ClusterState, info: &Info) -> Vec<Finding> {
-    let server = PlannedServer { desired, state, info };
+pub fn refused(plan: &Plan, desired: &Desired, state: &ClusterState, info: &Info, listed: &ListedKeys) -> Vec<Finding> {
+    let server = PlannedServer { desired, state, info, listed };
     let of_change = |change: &PlannedChange| {
         let Some(declared) = desired.objects.get(&change.key) else { return Vec::new() };
         let devices = declared.spec.0.get("devices").and_then(Value::as_object).into_iter().flatten();
@@ -41,6 +42,7 @@ struct PlannedServer<'a> {
     desired: &'a Desired,
     state: &'a ClusterState,
     info: &'a Info,
+    listed: &'a ListedKeys,
 }
 
 impl PlannedServer<'_> {
@@ -92,8 +94,10 @@ impl PlannedServer<'_> {
     fn of_interface<'d>(&self, user: &Key, device: &'d Value) -> Option<(&'d str, Finding)> {
         let variant = self.nic_type(user, device)?;
         let product = if self.info.product == "incus" { Product::Incus } else { Product::Lxd };
-        let is_lacking =
-            |name: &&String| gap_of_key(&format!("device-nic-{variant}"), name).is_some_and(|gap| gap.is_in(product));
+        let entity = format!("device-nic-{variant}");
+        let is_lacking = |name: &&String| {
+            gap_of_key(&entity, name).is_some_and(|gap| gap.is_in(product)) && !self.listed.has(&[&entity], name)
+        };
         let (name, _) = device.as_object()?.iter().find(|(name, value)| *value != "" && is_lacking(name))?;
         let text = format!("{} does not know the key `{name}` of {variant} interfaces", self.info.display_name());
         (!self.info.is_newer()).then(|| (name.as_str(), Code::ProductLacksKey.error(text)))

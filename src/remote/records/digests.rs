@@ -2,7 +2,7 @@
 //!
 //! The three-way merge needs the names of the keys, and whether their values are the same. Digests give both, and show a reader of
 //! the default project no values from other projects. A secret has no digest, because it could be guessed from one. The exception
-//! is the trust password, which the server hides: nothing else tells whether it has changed, so it gets a password hash.
+//! is a password that the server may hide: nothing else tells whether it has changed, so it gets a password hash.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 
 use seedbed_kinds::directives::{self, IMAGE};
-use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_kinds::tables::treatment::is_hidden_server_key;
 use seedbed_kinds::{self as kinds, secrets};
 use seedbed_model::{CollectMap as _, Declared, Key, Object, Spec};
 
@@ -33,6 +33,11 @@ pub fn password_hash(password: &str, salt: &str) -> String {
     hashed.map(|()| HEXLOWER.encode(&hash)).unwrap_or_default()
 }
 
+/// Whether a server may show only that this key of an object is set.
+pub fn is_hidden(key: &Key, name: &str) -> bool {
+    name.contains('.') && *key == Key::server() && is_hidden_server_key(name)
+}
+
 /// Whether the value at this path of a declaration is secret.
 pub fn is_secret(key: &Key, declaration: &Spec, path: &[&str]) -> bool {
     let is_named = path.len() > 1 && path.last().is_some_and(|name| kinds::is_secret(key.kind.as_str(), name));
@@ -44,7 +49,7 @@ pub fn of(key: &Key, declaration: &Spec, salt: &str) -> Spec {
     map_leaves(key, declaration, &|path, value| {
         let name = path.last().copied().unwrap_or_default();
         match value.as_str() {
-            Some(password) if name == TRUST_PASSWORD => password_hash(password, salt).into(),
+            Some(password) if is_hidden(key, name) => password_hash(password, salt).into(),
             Some(_) if is_secret(key, declaration, path) => json!(""),
             // A rollback declares again what `restored` could not find.
             Some(text) if text.strip_prefix(UNKNOWN).is_some_and(|it| it.len() == 2 * DIGEST_BYTES) => {
@@ -74,7 +79,7 @@ pub fn restored(object: &Object, digests: &Spec, declared: Option<&Declared>) ->
             declared.and_then(|it| path[1..].iter().try_fold(it.spec.0.get(path[0])?, |map, name| map.get(name)));
         let mut candidates =
             in_place.into_iter().chain(values.get(name).into_iter().flatten().copied()).chain(&requests);
-        let is_secret = wanted == "" || name == TRUST_PASSWORD;
+        let is_secret = wanted == "" || is_hidden(&object.key, name);
         let found = candidates.find(|value| is_secret || *wanted == digest(name, value));
         found.cloned().unwrap_or_else(|| format!("{UNKNOWN}{}", wanted.as_str().unwrap_or_default()).into())
     })

@@ -17,7 +17,6 @@ use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::instance::service::file_record::FileRecord;
 use seedbed_kinds::instance::{PowerState, power};
 use seedbed_kinds::project::Project;
-use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
@@ -260,7 +259,7 @@ impl Inventory {
             }
             self.fulfil(key, &intent);
         } else if let Some(held) = self.objects.get_mut(&stored.to_string()).and_then(|it| it.digests.as_mut()) {
-            intent.digests.iter().for_each(|intended| settle::doubt_password(held, intended));
+            intent.digests.iter().for_each(|intended| settle::doubt_passwords(held, intended));
         }
         if let Some((object, passing)) = object.zip(intent.passing.as_ref()) {
             settle::keep_stored(self.entry(&stored).digests.get_or_insert_default(), passing, object);
@@ -301,7 +300,7 @@ impl Inventory {
             }
             let declared = declarations.get(&key).or_else(|| declarations.get(&key.unlocated())).copied();
             if let Some(digests) = &entry.digests {
-                self.reveal_password(object, digests, declared);
+                self.reveal_passwords(object, digests, declared);
                 object.applied = Some(digests::restored(object, digests, declared));
             }
         }
@@ -320,14 +319,17 @@ impl Inventory {
         state
     }
 
-    fn reveal_password(&self, object: &mut Object, recorded: &Spec, declared: Option<&Declared>) {
-        let Some(password) = declared.and_then(|it| it.spec.config().get(TRUST_PASSWORD).cloned()) else { return };
-        let mut config = object.spec.config();
-        let is_hidden = config.value(TRUST_PASSWORD) == Some(HIDDEN);
-        if is_hidden && recorded.config().value(TRUST_PASSWORD) == Some(&digests::password_hash(&password, &self.salt))
-        {
-            config.insert(TRUST_PASSWORD.to_owned(), password);
-            object.spec.set_config(&config);
+    /// Replaces the hidden passwords by the declared ones, if those are the ones that were applied.
+    fn reveal_passwords(&self, object: &mut Object, recorded: &Spec, declared: Option<&Declared>) {
+        for (name, password) in declared.into_iter().flat_map(|declared| declared.spec.config_entries()) {
+            if !digests::is_hidden(&object.key, name) {
+                continue;
+            }
+            let config = object.spec.config();
+            let is_applied = || recorded.config().value(name) == Some(&digests::password_hash(password, &self.salt));
+            if config.value(name) == Some(HIDDEN) && is_applied() {
+                object.spec.set_config(&config.overlaid(&[(name, password)].into()));
+            }
         }
     }
 }

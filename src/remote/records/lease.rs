@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::LOCK_PREFIX;
 use crate::snapshot::users;
 use crate::write::control::ApplyControl;
-use crate::write::executor::{delete, write};
+use crate::write::requests::{delete, write};
 use crate::{paths, records};
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;

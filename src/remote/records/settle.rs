@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::journal::WriteIntent;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::secrets;
-use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_kinds::tables::treatment::is_hidden_server_key;
 use seedbed_model::{ClusterState, Key, Object, Spec};
 
 /// Whether the server has taken any part of a change.
@@ -45,10 +45,12 @@ pub fn keep_stored(digests: &mut Spec, other: &Spec, object: &Object) {
     }
 }
 
-/// A server hides its trust password, so it looks the same after a write. Without the hash, the next apply writes it again.
-pub fn doubt_password(held: &mut Spec, intended: &Spec) {
-    let hash = held.0.get_mut("config").and_then(|config| config.get_mut(TRUST_PASSWORD));
-    if let Some(hash) = hash.filter(|hash| hash.as_str() != intended.config().value(TRUST_PASSWORD)) {
-        *hash = json!("");
+/// A hidden password looks the same after a write. Without its hash, the next apply writes it again.
+pub fn doubt_passwords(held: &mut Spec, intended: &Spec) {
+    let intended = intended.config();
+    for (name, hash) in held.0.get_mut("config").and_then(Value::as_object_mut).into_iter().flatten() {
+        if is_hidden_server_key(name) && hash.as_str() != intended.value(name) {
+            *hash = json!("");
+        }
     }
 }

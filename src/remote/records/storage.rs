@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use super::lease::RENEWAL_INTERVAL;
 use super::{CONFIG_KEY, INVENTORY, parts, profile};
 use crate::paths;
-use crate::write::executor::write;
+use crate::write::requests::write;
 use seedbed_client::{Client, ClientError};
 use seedbed_model::{Key, ProjectName};
 use seedbed_sync::TargetError;

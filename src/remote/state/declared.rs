@@ -36,10 +36,21 @@ pub fn fitted(mut desired: Desired, snapshot: &ServerSnapshot) -> Desired {
             config.remove(super::INITIAL_SOURCE);
         }
     }
+    for (key, declared) in &mut desired.objects {
+        follow_pulled_image(key, &mut declared.spec, snapshot);
+    }
     if snapshot.info.product == "lxd" {
         desired.objects.iter_mut().for_each(|(key, declared)| use_images_of_lxd(key, &mut declared.spec, snapshot));
     }
     mapping::respelled(desired)
+}
+
+/// The image of a file may be one that the server has pulled, and for which it shows that source.
+fn follow_pulled_image(key: &Key, spec: &mut Spec, snapshot: &ServerSnapshot) {
+    let Some(fingerprint) = image::fingerprint_of(spec) else { return };
+    if let Some(alias) = snapshot.objects.get(key).filter(|alias| alias.shared["target"] == fingerprint) {
+        spec.0.insert(SOURCE.to_owned(), alias.shared[SOURCE].clone());
+    }
 }
 
 /// To the client of LXD, `images:` is another server. An alias that was pulled from the old one stays as it is.

@@ -7,7 +7,7 @@ use crate::info::Info;
 use crate::records::inventory::Inventory;
 use crate::snapshot::ServerSnapshot;
 use crate::write::calls::WriteRequest;
-use crate::write::steps;
+use crate::write::order;
 use crate::{planning, product, state};
 use seedbed_api::PlanRequest;
 use seedbed_kinds::tables::dialect::Product;
@@ -37,7 +37,7 @@ fn writes(manifest: &str, server: &ServerSnapshot) -> Vec<(String, Value)> {
     let (plan, state) = planning::plan(&PlanRequest { desired, ..PlanRequest::default() }, server, &Default::default())
         .expect("a plan");
     assert_eq!(plan.barred, []);
-    let calls = steps::of(&plan, &state, &server.info).into_iter().flat_map(|step| step.calls);
+    let calls = order::of(&plan, &state, &server.info).expect("an order").into_iter().flat_map(|step| step.calls);
     let body = |request| match request {
         WriteRequest::Post(body) | WriteRequest::Pull { image: body, .. } => body,
         WriteRequest::Edit { after, .. } => json!(after),
@@ -164,7 +164,7 @@ fn each_version_takes_its_own_keys() {
 fn a_release_is_newer_than_the_last_known_one_of_its_series() {
     for (product, known, newer) in [
         ("lxd", ["5.0.2", "5.21.7", "6.1", "6.9"], ["5.0.10", "5.21.8", "6.10", "7.0"]),
-        ("incus", ["6.0.4", "6.23", "7.0.2", "7.3"], ["6.0.7", "7.0.3", "7.4", "8.0.0"]),
+        ("incus", ["6.0.4", "6.23", "7.0.2", "7.5.1"], ["6.0.7", "7.0.3", "7.6", "8.0.0"]),
     ] {
         let is_newer = |version: &str| {
             Info { product: product.to_owned(), version: version.to_owned(), ..Info::default() }.is_newer()

@@ -7,12 +7,14 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
+use crate::mapping::image::ImageUpload;
 use crate::mapping::instance::{self, STATE};
-use crate::mapping::{self, cluster, image};
+use crate::mapping::{self, bucket_key, cluster, image};
 use crate::moves::MoveTarget;
 use crate::paths;
 use crate::snapshot::is_on_all_members;
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::bucket_key::BucketKey;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{Instance, PowerState};
 use seedbed_kinds::project::default_profile_key;
@@ -49,6 +51,17 @@ pub enum WriteRequest {
     Migrate {
         body: Value,
         source: String,
+    },
+    /// Creates an object that the server may have created by itself: a `PUT`, or else a `POST` to its collection.
+    PutOrPost {
+        body: Value,
+        collection: String,
+    },
+    /// Uploads the files of an image unless the server has it, and points an alias at it.
+    Import {
+        fingerprint: String,
+        files: ImageUpload,
+        alias: Value,
     },
     /// Pulls an image, and points an alias at it. The alias keeps its old image until the new one is there.
     Pull {
@@ -245,12 +258,16 @@ impl CallSubject<'_> {
             let edit = (before != after).then_some(WriteRequest::Edit { before, after });
             return edit.map(|edit| self.call("update", self.alias_path(), edit)).into_iter().collect();
         }
+        let alias = json!({ "name": self.key.name, "description": after.spec.text("description") });
+        if let Some(fingerprint) = image::fingerprint_of(&after.spec).map(str::to_owned) {
+            let request = WriteRequest::Import { fingerprint, files: ImageUpload::default(), alias };
+            return vec![self.call("import", self.alias_path(), request)];
+        }
         let mut source = image::request_source(after.spec.text("source"));
         source["certificate"] = after.spec.text("certificate").into();
         source["image_type"] = after.spec.text("type").into();
         let image =
             json!({ "source": source, "auto_update": after.spec.0.get("auto_update").is_some_and(|it| it == true) });
-        let alias = json!({ "name": self.key.name, "description": after.spec.text("description") });
         vec![self.call("pull", self.alias_path(), WriteRequest::Pull { image, alias })]
     }
 
@@ -275,6 +292,9 @@ impl CallSubject<'_> {
         spec.0.entry("description").or_insert_with(|| json!(""));
         spec.set_config(config);
         spec.0.retain(|field, _| fields.contains(&field.as_str()));
+        if let Some(api) = mapping::of(self.key) {
+            (api.for_request)(&mut spec);
+        }
         spec
     }
 
@@ -287,8 +307,14 @@ impl CallSubject<'_> {
             (api.for_create)(&mut body);
             body.0.insert(api.named_by.to_owned(), paths::names(self.key).1.into());
         }
-        let call =
-            self.call("create", paths::of_collection(self.key, member), WriteRequest::Post(Value::Object(body.0)));
+        let collection = paths::of_collection(self.key, member);
+        let comes_with_bucket = self.key.kind.as_str() == BucketKey::KIND && body.text("name") == bucket_key::FIRST;
+        let call = if comes_with_bucket {
+            let request = WriteRequest::PutOrPost { body: Value::Object(body.0), collection };
+            self.call("create", paths::of_object(self.key, member), request)
+        } else {
+            self.call("create", collection, WriteRequest::Post(Value::Object(body.0)))
+        };
         ApiCall { member: member.cloned(), ..call }
     }
 

@@ -6,6 +6,7 @@ use super::calls::CallSubject;
 use super::control::ApplyControl;
 use super::executor::execute;
 use super::masking::without_values;
+use super::order;
 use super::progress::ApplyProgress;
 use super::run::{self, ApplySetting};
 use super::steps::{self, WriteStep};
@@ -221,7 +222,8 @@ async fn locked(
         let snapshot = store_tidied((link, control), &request, snapshot).await?;
         return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
     }
-    let steps = steps::of(&plan, &state, &snapshot.info);
+    let mut steps = order::of(&plan, &state, &snapshot.info).map_err(TargetError::barred)?;
+    steps::add_image_files(&mut steps, &request.desired);
     let (mut prior, inventory) = (undo::prior_objects(&plan, &state), further.inventory(&snapshot)?);
     let moved = plan.moved_paths(&state);
     drop(state);
@@ -231,7 +233,7 @@ async fn locked(
             (&plan, &moved),
             (&link.client, &snapshot, &further.files),
             (&inventory, link.history_key.as_deref().and_then(HistoryKey::read)),
-            &planning::writes(&plan),
+            &crate::planned::writes(&plan),
         )
         .await;
     }

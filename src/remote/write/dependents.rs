@@ -4,13 +4,8 @@ use std::collections::BTreeSet;
 
 use super::steps::{WriteStage, WriteStep};
 use crate::mapping::instance::STATE;
-use crate::refusals;
-use seedbed_kinds::directives::IMAGE;
-use seedbed_kinds::follow_up::InstanceTurn;
-use seedbed_kinds::project::Project;
-use seedbed_kinds::remote_image::DeclaredImage;
-use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{Change, Key, ProjectName, Put};
+use crate::references::needs;
+use seedbed_model::{Change, Key, ProjectName};
 use seedbed_plan::Action;
 
 /// What has failed or was held back so far.
@@ -66,7 +61,7 @@ impl FailedChanges {
             self.names.contains(&key) || self.names.contains(&Key { project: ProjectName::default(), ..key })
         };
         let depends = self.users.contains(&planned.stored_key())
-            || matches!(&step.change, Some(Change::Put(put)) if needs(put).into_iter().any(is_needed));
+            || matches!(&step.change, Some(Change::Put(put)) if needs(&put.key, &put.spec).into_iter().any(is_needed));
         // An instance that should be running already starts as it is.
         let only_starts = || {
             step.calls.iter().all(|call| ["start", "unfreeze"].contains(&call.verb))
@@ -75,17 +70,4 @@ impl FailedChanges {
         };
         depends && !(only_starts() && is_repair())
     }
-}
-
-fn needs(put: &Put) -> Vec<Key> {
-    let project = &put.key.project;
-    let mut keys: Vec<Key> = kinds::references(&put.key, &put.spec).iter().map(Key::unlocated).collect();
-    keys.extend((!project.is_default()).then(|| Project::key(project.as_str())));
-    let image = InstanceTurn::of(&put.spec).and_then(|turn| turn.rebuild);
-    keys.push(Key::in_project(DeclaredImage::KIND, project, image.as_deref().unwrap_or(put.spec.text(IMAGE))));
-    for (path, value) in crate::records::digests::leaves(&put.spec.0) {
-        let Some((kind, list)) = refusals::kind_named_in(&path.join(".")).zip(value.as_str()) else { continue };
-        keys.extend(list.split(',').map(|name| Key::in_project(kind, project, name.trim())));
-    }
-    keys
 }

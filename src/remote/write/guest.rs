@@ -8,7 +8,7 @@ use seedbed_kinds::instance::service::COMMAND_LIMIT;
 use seedbed_kinds::instance::service::files::FILE_BYTES_MAX;
 use serde_json::json;
 
-use super::executor::{delete, send};
+use super::requests::{delete, send};
 use super::turn;
 use crate::paths;
 use crate::snapshot::guest_files::{GuestFile, PERMISSIONS};

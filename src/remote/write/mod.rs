@@ -1,19 +1,24 @@
-//! From a plan to a changed server: `steps` orders the changes, `calls` turns each into requests, `run` goes through the steps and
-//! keeps the journal, `executor` sends the requests, and `commit` does all that under the lock.
+//! From a plan to a changed server: `steps` divides the changes, `calls` turns each into requests, `order` finds a valid order, `run` goes
+//! through the steps and keeps the journal, `executor` makes the calls, `requests` sends them, and `commit` does all that under the lock.
 
 pub mod calls;
 pub mod commit;
 pub mod control;
 mod dependents;
-pub mod executor;
+mod executor;
 mod files;
 mod guest;
 mod handover;
+mod images;
 mod intent;
+mod loosening;
 pub mod masking;
+pub mod order;
 mod progress;
+pub mod requests;
 mod run;
 mod service;
 pub mod steps;
+mod subnets;
 mod trial;
 mod turn;

@@ -86,8 +86,8 @@ pub async fn all(
     let (stored, failed, tried) = (setting.before.inventory.clone(), FailedChanges::default(), BTreeSet::new());
     let (begun, paused, prepared) = (Instant::now(), Vec::new(), Vec::new());
     let mut run = ApplyRun { setting, inventory, progress, begun, stored, failed, tried, paused, prepared };
-    let (changes, deletions) =
-        steps.split_at(steps.partition_point(|it| it.stage < WriteStage::Deletions || setting.trial.is_none()));
+    let after_verdict = steps.iter().position(|step| step.stage >= WriteStage::Deletions && setting.trial.is_some());
+    let (changes, deletions) = steps.split_at(after_verdict.unwrap_or(steps.len()));
     let ended = async {
         run.go(changes).await?;
         run.judge(deletions).await?;

@@ -1,27 +1,31 @@
-//! Orders the changes of a plan for a server that takes one at a time.
+//! Divides the changes of a plan into steps for a server that takes one at a time, and gives each its usual stage.
 //!
-//! Addresses that change hands are released first. Then the plan has the order of the kinds. What an object says about a later one
-//! is written in a second step, before the instances. Restarts and rebuilds follow all other writes, one instance after the other.
-//! Then come the deletions, and last the address at which the server listens.
+//! Addresses and subnets that change hands are released first. Then the plan has the order of the kinds. What an object says about
+//! a later one is written in a second step, before the instances. Restarts and rebuilds follow all other writes, one instance after
+//! the other. Then projects are tightened, objects are deleted, and last the server gets the address at which it listens.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-use super::calls::{ApiCall, CallSubject, ObjectContent};
+use super::calls::{ApiCall, CallSubject, ObjectContent, WriteRequest};
 use super::handover::{DeviceChange, DeviceMap, all_devices, own_devices};
+use super::loosening;
+use super::subnets::SubnetChanges;
 use crate::info::Info;
+use crate::mapping::image::ImageUpload;
 use crate::mapping::instance::STATE;
-use crate::mapping::{self, ApiKind};
+use crate::mapping::{self, ApiKind, bucket_key};
 use crate::moves::MoveTarget;
-use crate::planning::{chosen_subnet, virtual_feature};
+use crate::planned::{chosen_subnet, virtual_feature, writes};
 use crate::restarts::{is_left_stopped, stopped_for};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{Instance, PowerState, power};
+use seedbed_kinds::project::{Project, default_profile_key};
 use seedbed_kinds::secrets::is_of_file;
-use seedbed_model::{Change, ClusterState, CollectMap as _, Config, Key, Object, OrderBy as _, Phase, Put};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Config, Desired, Key, Object, OrderBy as _, Phase, Put};
 use seedbed_plan::{Action, Overlay, Plan, PlannedChange, effective};
 
 /// The key with the address at which a server listens.
@@ -87,6 +91,8 @@ pub enum WriteStage {
     Instances,
     /// A restart or a rebuild, with its wave.
     Turn(usize),
+    /// The lower limits and the stricter restrictions of a project.
+    Tightening,
     Deletions,
     /// The server may be out of reach afterwards.
     Address,
@@ -94,30 +100,59 @@ pub enum WriteStage {
 
 type StepParts = Vec<(WriteStage, Vec<ApiCall>)>;
 
-pub fn of<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteStep<'a>> {
-    let mut changes = crate::planning::writes(plan);
+/// Tells the steps that import an image where its files are.
+pub fn add_image_files(steps: &mut [WriteStep<'_>], desired: &Desired) {
+    for call in steps.iter_mut().flat_map(|step| &mut step.calls) {
+        if let WriteRequest::Import { fingerprint, files, .. } = &mut call.request {
+            *files = ImageUpload::of(fingerprint, desired);
+        }
+    }
+}
+
+/// The running instances that some steps stop or restart, by their keys after the apply.
+pub fn paused_by(steps: &[WriteStep<'_>], state: &ClusterState) -> BTreeSet<Key> {
+    let pauses = steps.iter().flat_map(|step| &step.pauses);
+    pauses.filter(|pause| state.get(&pause.key).is_some_and(power::is_up)).map(|pause| pause.later.clone()).collect()
+}
+
+/// The steps of a plan in the order that usually works.
+pub(super) fn by_stage<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteStep<'a>> {
+    let mut changes = writes(plan);
     let after = Overlay::before_removals(state, changes.values()).into_state().into_owned();
     let devices: BTreeMap<&Key, DeviceChange> =
         plan.changes.iter().filter_map(|it| Some((&it.key, device_change(it, state, &after)?))).collect_map();
     let taken: BTreeSet<_> = devices.values().flat_map(DeviceChange::taken).collect();
+    let subnets = SubnetChanges::of(plan, state, &after);
     let (mut steps, mut paused, moved) = (Vec::new(), BTreeSet::new(), plan.moved_paths(state));
     for planned in &plan.changes {
         let (change, stored) = (changes.remove(&planned.key), state.get(&planned.stored_key()));
-        let subject = CallSubject { key: &planned.key, is_clustered: info.is_clustered };
+        let routed = bucket_key::routed(&planned.key, &after);
+        let subject = CallSubject { key: &routed, is_clustered: info.is_clustered };
         let mut before = stored.map(|stored| content(stored, info));
         let (mut parts, passing) = match (&mut before, devices.get(&planned.key)) {
             (Some(before), Some(devices)) => {
-                let released = devices.released(|address| taken.contains(address));
+                let released = devices.released(|held| taken.contains(held) || subnets.displace(held.0, held.1));
                 preparations(CallSubject { key: &planned.stored_key(), ..subject }, before, (devices, released))
             }
             _ => Default::default(),
         };
+        if let Some((before, released)) =
+            before.as_mut().zip(stored.and_then(|stored| subnets.released(&planned.key, stored)))
+        {
+            let held = before.clone();
+            before.spec = released;
+            let stored_subject = CallSubject { key: &planned.stored_key(), ..subject };
+            parts.push((WriteStage::Release, stored_subject.put(Some(&held), before)));
+        }
         let prepared = parts.len();
         if paused.contains(&planned.key) {
             before.iter_mut().for_each(|before| drop(before.spec.0.remove(STATE)));
         }
         parts.extend(match (&change, stored, before) {
             (Some(Change::Put(put)), _, before) => put_parts(subject, (planned, put), (stored, before), info),
+            (Some(Change::Delete { .. }), _, Some(before)) if goes_with_project(&planned.key, plan) => {
+                vec![(WriteStage::Deletions, subject.put(Some(&before), &without_devices(&before)))]
+            }
             (Some(Change::Delete { .. }), _, Some(before)) => vec![(WriteStage::Deletions, subject.delete(&before))],
             (None, Some(stored), _) if planned.action == Action::Retry => match power::is_up(stored) {
                 true => vec![(WriteStage::Turn(0), vec![subject.action("restart")])],
@@ -155,6 +190,19 @@ pub fn of<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteSte
     }
     steps.order_by(|step| step.stage);
     steps
+}
+
+/// Whether this is the default profile of a project that the plan deletes. Until then, it would keep its pools and networks in use.
+fn goes_with_project(key: &Key, plan: &Plan) -> bool {
+    let project = Project::key(key.project.as_str());
+    *key == default_profile_key(key.project.as_str())
+        && plan.changes.iter().any(|change| change.key == project && change.action == Action::Delete)
+}
+
+fn without_devices(profile: &ObjectContent) -> ObjectContent {
+    let mut emptied = profile.clone();
+    emptied.spec.0.entry("devices").and_modify(|devices| *devices = json!({}));
+    emptied
 }
 
 /// The running instances that have the volume which a change renames. Their own steps start them again.
@@ -276,16 +324,21 @@ fn put_parts(
         return [(WriteStage::Instances, calls)].into_iter().chain(turn).chain(start).collect();
     }
     let listens =
-        |it: &&ObjectContent| put.key == Key::server() && it.own.values().any(|own| own.value(HTTPS_ADDRESS).is_some());
-    let reachable = match before.as_ref().filter(listens) {
-        Some(before) => with_held(&[HTTPS_ADDRESS], Some(before), &after),
-        None => after.clone(),
+        |it: &ObjectContent| put.key == Key::server() && it.own.values().any(|own| own.value(HTTPS_ADDRESS).is_some());
+    let (meanwhile, last_stage) = match &before {
+        Some(before) if listens(before) => (with_held(&[HTTPS_ADDRESS], Some(before), &after), WriteStage::Address),
+        Some(before) if api.is(Project::KIND) => {
+            let mut loosened = after.clone();
+            loosened.spec.set_config(&loosening::between(&before.spec.config(), &after.spec.config()));
+            (loosened, WriteStage::Tightening)
+        }
+        _ => (after.clone(), WriteStage::Late),
     };
-    let early = early(api, before.as_ref(), &reachable);
+    let early = early(api, before.as_ref(), &meanwhile);
     calls.extend(subject.put(before.as_ref(), &early));
-    let late = (early != reachable).then(|| (WriteStage::Late, subject.put(Some(&early), &reachable)));
-    let address = (reachable != after).then(|| (WriteStage::Address, subject.put(Some(&reachable), &after)));
-    [(WriteStage::Early, calls)].into_iter().chain(late).chain(address).collect()
+    let late = (early != meanwhile).then(|| (WriteStage::Late, subject.put(Some(&early), &meanwhile)));
+    let last = (meanwhile != after).then(|| (last_stage, subject.put(Some(&meanwhile), &after)));
+    [(WriteStage::Early, calls)].into_iter().chain(late).chain(last).collect()
 }
 
 fn turn_part(

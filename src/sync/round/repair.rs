@@ -72,7 +72,7 @@ async fn attempt<S>(
     let Some(mut set) = without(set, unresolved.iter().cloned()) else { return Ok(None) };
     let mut plan = target.plan(PlanRequest { whole: true, ..set.clone() }, secrets).await?;
     report.errors.extend(plan.barred.iter().cloned());
-    report.withheld = state.withhold(&plan, &subjects(&report.errors, &set.desired), begun);
+    report.withheld = state.withhold(&plan, &set.desired, &subjects(&report.errors, &set.desired), begun);
     report.notes.clone_from(&plan.notes);
     if !report.withheld.is_empty() || !plan.barred.is_empty() {
         if plan.changes.iter().all(|change| report.withheld.contains_key(&change.key)) {

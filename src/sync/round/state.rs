@@ -12,22 +12,33 @@ use tokio::time::Instant;
 use super::backoff::{DELAY_MAX, ObjectBackoff, retry_delay};
 use crate::target_error::{TargetError, TargetErrorKind};
 use crate::tracker::Verdict;
+use seedbed_kinds::directives;
 use seedbed_model::{Code, CollectMap as _, Finding, Key};
+use seedbed_model::{Declared, Desired};
 use seedbed_plan::{Action, Impact, Plan, PlannedChange};
 
 /// Findings on work that a later round may finish without a change of the set.
-const OPEN: [Code; 4] = [Code::NotPruned, Code::Held, Code::NotAdopted, Code::LevelTooLow];
+const OPEN: [Code; 5] = [Code::NotPruned, Code::Held, Code::NotAdopted, Code::LevelTooLow, Code::MemberStateUnknown];
 /// Those among them that keep a declared change from being made.
-const DEFERRING: [Code; 2] = [Code::Held, Code::LevelTooLow];
+const DEFERRING: [Code; 3] = [Code::Held, Code::LevelTooLow, Code::MemberStateUnknown];
 
 /// Whether a round with these findings has left work that a later one may finish.
 pub fn is_open(findings: &[Finding]) -> bool {
     findings.iter().any(|finding| Code::is_any(&finding.code, &OPEN))
 }
 
-/// Whether a change interrupts a service. The restart of an instance does not count: its declaration has allowed it.
+/// Whether the keys of a change interrupt a service.
 pub fn interrupts(change: &PlannedChange) -> bool {
     change.impact == Impact::Restart && !change.stops().is_empty()
+}
+
+/// Whether the steps of a change stop an instance whose declaration allows no restart, as a move does.
+fn stops_without_permission(change: &PlannedChange, desired: &Desired) -> bool {
+    let forbids_restart = |declared: &Declared| !directives::allows(&declared.spec, directives::RESTART);
+    change.action == Action::Update
+        && !change.restarts.is_empty()
+        && directives::has(&change.key, directives::RESTART)
+        && desired.objects.get(&change.key).is_some_and(forbids_restart)
 }
 
 /// Why a repair leaves an object out.
@@ -157,7 +168,13 @@ impl<S> RoundState<S> {
     }
 
     /// Decides which changes of a plan a repair leaves out. `refused` are the objects with errors.
-    pub(super) fn withhold(&mut self, plan: &Plan, refused: &BTreeSet<Key>, now: Instant) -> BTreeMap<Key, Withheld> {
+    pub(super) fn withhold(
+        &mut self,
+        plan: &Plan,
+        desired: &Desired,
+        refused: &BTreeSet<Key>,
+        now: Instant,
+    ) -> BTreeMap<Key, Withheld> {
         self.objects.observe(&plan.changes, now);
         let has_ended = |note: &Finding| plan.notes.iter().all(|it| it.message != note.message);
         let is_deferred = self.open.iter().any(|note| Code::is_any(&note.code, &DEFERRING) && has_ended(note));
@@ -167,9 +184,10 @@ impl<S> RoundState<S> {
         for change in &plan.changes {
             let streak = self.objects.streak(change);
             let is_of_set = self.is_newest && (is_deferred || streak.is_some_and(|it| it.has_failed));
+            let is_severe = interrupts(change) || stops_without_permission(change, desired);
             let why = match streak.filter(|it| now < it.next()) {
                 _ if refused.contains(&change.key) || !change.barred.is_empty() => Some(Withheld::Refused),
-                _ if interrupts(change) && !is_of_set => Some(Withheld::Interrupts(change.restarts.clone())),
+                _ if is_severe && !is_of_set => Some(Withheld::Interrupts(change.restarts.clone())),
                 Some(attempt) if attempt.has_failed => Some(Withheld::Failed),
                 Some(attempt) => Some(Withheld::KeepsEnding(attempt.count, attempt.next())),
                 None => change.depends_on.iter().find(|key| missing.contains(key)).cloned().map(Withheld::Needs),

@@ -62,7 +62,7 @@ impl Rounds {
             "summary": Summary::default(),
         });
         let plan: Plan = serde_json::from_value(plan).expect("a plan");
-        let withheld = self.state.withhold(&plan, &BTreeSet::new(), self.now);
+        let withheld = self.state.withhold(&plan, &Default::default(), &BTreeSet::new(), self.now);
         let tried: Vec<PlannedChange> = plan.changes.into_iter().filter(|it| !withheld.contains_key(&it.key)).collect();
         let error = tried.contains(&create()).then(failure);
         self.state.repaired((&tried, Some(notes)), error.as_ref(), (self.now, self.now));

@@ -51,3 +51,32 @@ fn a_failed_join_leaves_no_access_and_can_be_corrected() {
         assert_formed(servers);
     });
 }
+
+#[test]
+#[ignore = "forms another cluster: make test-remote"]
+fn a_join_that_fails_at_its_second_pool_is_continued_with_zones_and_all_remotes() {
+    with_standalone(2, |servers| {
+        add_https(servers);
+        servers.sh("lxc config set cluster.https_address=10.86.0.1");
+        let with_more = |members: usize, own: &str| {
+            let pools = format!("storage_pools: [{{name: later, driver: dir, members: {{{own}}}}}, ");
+            site(members, "config: {core.https_address: ':8443'}")
+                .replace("storage_pools: [", &pools)
+                .replace("networks: [", "network_zones: [{name: a.test}]\nnetworks: [{name: br1, config: {dns.zone.forward: a.test, ipv4.address: 10.7.0.1/24, ipv6.address: none}}, ")
+        };
+        servers.write("site.yaml", &with_more(1, ""));
+        servers.sh("seedbed apply site.yaml --remote r1");
+        let manifest = with_more(2, "node2: {source: /srv/missing}");
+        servers.write("site.yaml", &manifest);
+        assert_has(&servers.try_on(1, "seedbed apply site.yaml --remote r1").1, &["the join of node2 has failed"]);
+        assert!(!servers.get("/1.0/certificates?recursion=1").to_string().contains("ci2"));
+
+        // Only Incus keeps the first pool.
+        servers.write("other.yaml", &manifest.replace("/srv/bulk2", "/srv/bulk"));
+        let (code, plan) = servers.try_on(1, "seedbed plan other.yaml --remote r1");
+        assert_eq!((code == 1, plan.contains("storage delete data")), (servers.is_incus, servers.is_incus), "{plan}");
+
+        servers.sh("mkdir srv2/missing; seedbed apply site.yaml --remote r1; seedbed plan site.yaml --remote r2");
+        assert_formed(servers);
+    });
+}

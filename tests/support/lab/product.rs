@@ -9,7 +9,7 @@ use crate::{repository_file, skip};
 const SUBIDS: &str = "echo root:1000000:1000000000 >/run/subids
 mount --bind /run/subids /etc/subuid; mount --bind /run/subids /etc/subgid";
 
-/// `lxd`, `incus` or `incus7`: the directory below `target` with the programs.
+/// `lxd`, `incus`, `incus7` or `incus-newest`: the directory below `target` with the programs.
 #[derive(Clone, Copy)]
 pub struct Product<'a>(pub &'a str);
 

@@ -15,6 +15,8 @@ use seedbed_model::{ClusterState, Code, Desired, Finding, Key, Liveness, MemberN
 use seedbed_plan::{Context, Mode, plan};
 use seedbed_remote::extensions::{ServerExtensions, extensions_of_members, lacking};
 use seedbed_remote::info::Info;
+use seedbed_remote::product::keys;
+use seedbed_remote::product::listed::ListedKeys;
 use seedbed_remote::refusals::impossible;
 use seedbed_remote::snapshot::{ReadExtent, ServerSnapshot};
 use seedbed_remote::{product, state};
@@ -26,6 +28,11 @@ pub async fn query(client: &Client, info: &Info, input: &mut Input) -> Result<Co
     let server = Info { product: product.map_or_else(String::new, named), ..info.clone() };
     if let Some(product) = product {
         product::apply_rules(input, &server, product);
+    }
+    let has_unknown_keys = info.is_trusted && input.loaded.findings.iter().any(keys::is_about_key);
+    if has_unknown_keys {
+        let listed = ListedKeys::read(client, info).await;
+        keys::forget_listed(&mut input.loaded.findings, &input.loaded.desired, &listed);
     }
     let comparison = compare(client, &server, input).await?;
     // Errors of the product concern single objects, so the valid ones are counted by the places of all errors.

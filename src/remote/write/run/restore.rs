@@ -5,7 +5,10 @@ use crate::mapping::instance;
 use crate::write::executor::{execute, undo};
 use crate::write::steps::{DeviceEdit, InstancePause, WriteStep};
 use seedbed_client::ClientError;
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::PowerState;
+use seedbed_kinds::network::Network;
+use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_model::Key;
 
 impl ApplyRun<'_> {
@@ -14,10 +17,15 @@ impl ApplyRun<'_> {
         let is_own = |key: &Key| step.is_none_or(|step| step.planned.key == *key);
         let prepared: Vec<_> = self.prepared.extract_if(.., |(key, _)| is_own(key)).collect();
         for (_, DeviceEdit { key, call }) in prepared.iter().rev() {
+            let what = match key.kind.as_str() {
+                Network::KIND => "subnet",
+                NetworkForward::KIND => "targets",
+                _ => "devices",
+            };
             let remark = match undo(&self.setting.link.client, call).await {
                 Ok(false) => continue,
-                Ok(true) => format!("{key} has its earlier devices again"),
-                Err(_) => format!("{key} could not be given its earlier devices again: check them"),
+                Ok(true) => format!("{key} has its earlier {what} again"),
+                Err(_) => format!("{key} could not be given its earlier {what} again: check that"),
             };
             self.progress.remarks.push(remark);
         }
