@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Opens and closes the lab in which scripts run their daemons. Sourcing this file provides all commands of the lab.
 # PROGRAM names the program, HOST is fake, linux, lxd or incus, and DRIVER is dir, btrfs or zfs.
+# LAB_INCUS names the directory below `target` with another Incus: incus7 or incus-newest.
 # With zfs, the pools are made below the data set ZFS_PARENT, and the caller destroys them.
 
 # enter COMMAND…: runs the command in network, mount and process namespaces of its own, which have no route out.
@@ -19,7 +20,8 @@ open_lab() {
     trap close_lab EXIT
     mount -t tmpfs -o mode=755 none /run
     export LAB=/run/lab NO_COLOR=1 GIT_CONFIG_GLOBAL=/dev/null
-    export PATH=$target/sops/bin:$target/lxd/usr/bin:$target/incus/usr/bin:$target/incus/usr/libexec/incus:$PATH:/usr/sbin:/sbin
+    local incus=$target/${LAB_INCUS:-incus}/usr
+    export PATH=$target/sops/bin:$target/lxd/usr/bin:$incus/bin:$incus/libexec/incus:$PATH:/usr/sbin:/sbin
     export SEEDBED_DIR=$LAB/node1 LXD_DIR=$LAB/node1 INCUS_DIR=$LAB/node1 LXD_CONF=$LAB/lxc HOME=$LAB
     export LAB_SECRET=hush-environment
     unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY

@@ -2,7 +2,7 @@
 
 LAWS_QUICK := $(addprefix laws-quick-,members lxd incus)
 .PHONY: laws laws-members laws-remote laws-quick $(LAWS_QUICK)
-laws: laws-members laws-remote
+laws: laws-members laws-remote laws-commits
 laws-quick: $(LAWS_QUICK)
 laws-members laws-remote $(LAWS_QUICK): test-program
 laws laws-members laws-remote: PACKAGES += age
@@ -23,6 +23,14 @@ laws-remote: lxd incus
 	    $(LAWS) --host $$host --seed $(SEED) --seconds $$(($(LAWS_SECONDS) / 2)) || failed=1; \
 	done; exit $$failed
 
+# Second commits with new seeds: 264 on standalone servers of four releases, and 64 on clusters.
+.PHONY: laws-commits
+COMMITS = tests/laws/run-commits --program $(TEST_PROGRAM)
+COMMIT_SERVERS := $(addprefix --server ,lxd incus incus7 incus-newest)
+laws-commits: test-program lxd incus incus7 incus-newest
+	$(COMMITS) $(COMMIT_SERVERS) --seed $(SEED) --seeds 22
+	$(COMMITS) $(COMMIT_SERVERS) --seed $$(($(SEED) + 100)) --seeds 8 --members 3 --commits 8
+
 # Fixed seeds. Without root only the unit tests run, unless SEEDBED_REQUIRE_ROOT is set.
 LAWS_NEED_ROOT = [ "$$(id -u)" = 0 ] || [ -n "$$SEEDBED_REQUIRE_ROOT" ] || { echo "The laws were not checked: they need root."; exit; }
 laws-quick-members:
@@ -37,4 +45,4 @@ laws-quick-lxd: lxd
 	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host lxd --releases 0 --seed 14
 
 laws-quick-incus: incus
-	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host incus --seed 8
+	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host incus --seed 8 && $(COMMITS) --server incus --seed 1 --commits 8

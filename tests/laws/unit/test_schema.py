@@ -10,10 +10,18 @@ from ..draw.history import history
 from ..site import OWNERS, Site
 
 ONLY_LXD = "only LXD and Incus have it"
+IN_COMMITS = "only LXD and Incus have it, and laws.commits draws it"
 PRINTED = "LXD prints it, and it has no effect"
 EXEMPT = {
     "certificates": "the last step of a history declares one, with `init --trust-certificates`",
     "backup_targets.read_only": "the new cluster of law 12 has it",
+    "network_address_sets": IN_COMMITS,
+    "storage_bucket_keys": IN_COMMITS,
+    "*.ownership": "laws.commits draws it",
+    "images.file": IN_COMMITS,
+    "images.metadata_file": ONLY_LXD,
+    "network_integrations": ONLY_LXD,
+    "network_peers": ONLY_LXD,
     "network_load_balancers": ONLY_LXD,
     "network_zones": ONLY_LXD,
     "network_zone_records": ONLY_LXD,

@@ -1,0 +1,1 @@
+"""Second commits on real LXD and Incus."""
