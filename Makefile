@@ -213,6 +213,7 @@ test-remote-incus7: incus7 incus-newest
 	SEEDBED_REMOTE=incus7-1 tests/cargo test --test remote -- --skip members:: --skip ovn:: --skip stand_in::
 	SEEDBED_REMOTE=incus7-1 tests/cargo test --test remote -- --ignored kinds::
 	SEEDBED_REMOTE=incus-newest-1 tests/cargo test --test remote -- --include-ignored keys:: kinds:: order::
+	PROGRAM=target/debug/seedbed tests/remote/upgrade.sh
 
 .PHONY: test-remote-oci
 test-remote-oci: PACKAGES += skopeo umoci

@@ -8,8 +8,8 @@ use crate::snapshot::members::is_evacuated;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::address_set::AddressSet;
-use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::instance::effective;
+use seedbed_kinds::instance::{Instance, PowerState};
 use seedbed_kinds::load_balancer::LoadBalancer;
 use seedbed_kinds::network_acl::NetworkAcl;
 use seedbed_kinds::network_forward::NetworkForward;
@@ -160,6 +160,9 @@ pub fn awaited_by(
             stored.is_some_and(|applied| applied.0.get("members").is_some_and(|all| all.get(member.as_str()).is_some()))
         };
         wanted.iter().copied().chain(held.iter().copied().filter(had_keys)).find(is_silent)
+    } else if changes_rules(change) {
+        let instances = state.of_kind(Instance::KIND).filter(|instance| instance.key.project.as_str() == key.name);
+        instances.flat_map(|instance| instance.placements.keys()).find(is_silent)
     } else if needs_all_members(change, snapshot) {
         snapshot.unknown.keys().next()
     } else if is_instance(key) || key.location.is_some() {
@@ -170,11 +173,12 @@ pub fn awaited_by(
     if let Some(member) = silent {
         return Some(AwaitedEvent::Answer(member.clone()));
     }
-    if !is_instance(key) || change.action == Action::Adopt {
-        return None;
-    }
-    if snapshot.is_relocating {
+    let changes_instance = is_instance(key) && change.action != Action::Adopt;
+    if snapshot.is_relocating && (changes_instance || changes_rules(change)) {
         return Some(AwaitedEvent::EndOfRelocation);
+    }
+    if !changes_instance {
+        return None;
     }
     let arrives = wanted.iter().find(|member| !held.contains(member) && is_evacuated(member, snapshot));
     let runs = |declared: &Declared| !["", PowerState::Stopped.word()].contains(&declared.spec.text(STATE));
@@ -186,6 +190,14 @@ pub fn awaited_by(
         .iter()
         .find(|member| is_evacuated(member, snapshot) && wanted.iter().all(|to| to.is_every() || to == *member));
     arrives.or(stays.filter(|_| starts)).map(|member| AwaitedEvent::Restore((*member).clone()))
+}
+
+/// Whether it changes the limits or restrictions of a project, which a server checks against all instances there.
+fn changes_rules(change: &PlannedChange) -> bool {
+    let is_rule = |path: &str| path.starts_with("config.limits.") || path.starts_with("config.restricted");
+    change.key.kind.as_str() == Project::KIND
+        && change.action != Action::Create
+        && change.fields.iter().any(|field| is_rule(&field.path))
 }
 
 /// Whether a server notifies every member of a change, and fails if one does not answer.

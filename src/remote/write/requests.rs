@@ -5,6 +5,7 @@ use hyper::Method;
 use serde_json::Value;
 
 use super::calls::edited;
+use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError};
 use seedbed_model::Spec;
 
@@ -13,6 +14,9 @@ const EDIT_RETRIES: usize = 3;
 
 /// The seconds of one wait for an operation. Incus closes a connection that is idle for 30.
 const WAIT_SECONDS: u32 = 20;
+
+/// What a member of Incus and one of LXD answer until they have started.
+const STARTING: [&str; 2] = ["Daemon is starting up", "daemon setup in progress"];
 
 /// Sends a write, and waits for its end.
 pub async fn write(client: &Client, method: Method, path: &str, body: &Value) -> Result<(), ClientError> {
@@ -60,7 +64,18 @@ pub(super) async fn send(
     etag: Option<&str>,
 ) -> Result<Value, ClientError> {
     let body = if body.is_null() { Bytes::new() } else { Bytes::from(body.to_string()) };
-    finish(client, client.send_matching(method, path, body, etag).await?.operation()).await
+    let edits_profile = method == Method::PUT && path.starts_with(&format!("{SERVER}/profiles/"));
+    match client.send_matching(method, path, body, etag).await {
+        Err(error) if edits_profile && is_of_starting_member(&error) => Ok(Value::Null),
+        answer => finish(client, answer?.operation()).await,
+    }
+}
+
+/// Whether a write has only failed to reach a member that waits for the upgrade of the others. A server stores a profile before it
+/// notifies the members, and that one reads it when it starts.
+fn is_of_starting_member(error: &ClientError) -> bool {
+    let message = error.to_string();
+    message.starts_with("failed to notify peer") && STARTING.iter().any(|answer| message.ends_with(answer))
 }
 
 /// Waits for the operation of an answer, if that has one, and returns its metadata.

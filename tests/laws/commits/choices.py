@@ -59,5 +59,6 @@ def is_open(name: str, features: set[str]) -> bool:
 def may_be_refused(old: Choices, new: Choices) -> bool:
     """Whether a commit may have no valid order: it needs data to be deleted first, or two root disks."""
     loses_instance = old["extra"] is not None and old["extra"] != new["extra"]
-    needs_room = new["extra"] is not None or old["processes"] != new["processes"]
+    grows = new["cpus"] > old["cpus"] or sum(new["memory"]) > sum(old["memory"])
+    needs_room = grows or new["extra"] is not None or old["processes"] != new["processes"]
     return loses_instance and needs_room or {old["root"], new["root"]} == {"profile", "renamed"}

@@ -102,6 +102,8 @@ def shop(choices: Choices, prefix: str) -> dict:
     ]
     nic = {"type": "nic", "network": bridge(choices, choices["access"]), "name": "eth0"}
     profile = {"name": "default", "project": "shop", "config": {"limits.cpu": choices["cpus"]}}
+    # LXD 5.0.2 cannot migrate an instance of a full project, and crashes at one with a disk of the host.
+    profile["config"]["cluster.evacuate"] = "stop"
     profile["devices"] = {"root": ROOT, "eth0": nic}
     config = {
         "features.images": "false",

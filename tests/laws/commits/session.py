@@ -107,6 +107,7 @@ class Session:
     @contextmanager
     def evacuation(self) -> Iterator[None]:
         member, path = self.now["member"], f"/1.0/instances/{self.prefix}api"
+        self.write(self.now)
         self.server.shell(f"lxc cluster evacuate {member} --force")
         before = self.server.get(path)
         require(self.changes("site.yaml", *OWNER) == [], "an evacuation is planned as a change", self.server.log[-1])
@@ -136,9 +137,7 @@ class Session:
         )
         event = self.rng.random()
         if "cluster" in self.server.features and event < 0.3:
-            # LXD 5.0.2 crashes when it evacuates an instance with a disk of the host.
-            can_evacuate = self.server.product != "lxd" or "host-disk" not in (earlier["restriction"], chosen["restriction"])
-            with self.evacuation() if event < 0.2 and can_evacuate else self.outage():
+            with self.evacuation() if event < 0.2 else self.outage():
                 self.converge(chosen, is_in_maintenance=True)
             self.converge(chosen)
             self.converge(earlier)
@@ -154,6 +153,8 @@ class Session:
     def play(self, commits: int) -> None:
         by_hand.prepare(self.server)
         self.converge(self.now)
+        if commits == 0:
+            self.check_export()
         for number in range(commits):
             self.play_commit()
             if number % COMMITS_BETWEEN_EXPORTS == COMMITS_BETWEEN_EXPORTS - 1:
