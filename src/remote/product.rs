@@ -95,10 +95,12 @@ pub fn of(info: &Info) -> Option<Product> {
 /// Replaces the findings that only Seedbed has by those of the product.
 pub fn apply_rules(input: &mut Input, info: &Info, product: Product) {
     let findings = input.written_for(Dialect::Of(product)).findings;
-    replace_rules(input, findings, info, product);
+    let of_oldest = input.written_for(Dialect::Of(Product::Lxd50)).findings;
+    replace_rules(input, findings, &of_oldest, info, product);
 }
 
-fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, info: &Info, product: Product) {
+/// `of_oldest` are the findings for a preseed of LXD 5.0, which name the sections and fields that need an extension.
+fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, of_oldest: &[Finding], info: &Info, product: Product) {
     // A comment that allows a finding of the product is needed, although the default dialect has no such finding.
     input.loaded.findings.retain(|finding| finding.code != Code::UnusedSuppression || refusals.contains(finding));
     // Only for LXD and Incus are the entries of `certificates` checked whole.
@@ -107,10 +109,9 @@ fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, info: &Info, pro
     refusals.retain(|finding| {
         is_rule(finding) && !(finding.code == Code::RemovedFromProduct && is_still_supported(finding, info, product))
     });
-    let newer = input.written_for(Dialect::Of(Product::Lxd50)).findings;
     let known = refused(&refusals);
     let is_new = |finding: &&Finding| at(finding).is_some_and(|place| !known.contains(&place));
-    let parts: Vec<Finding> = newer.iter().filter(is_new).filter_map(|finding| part(finding, info)).collect();
+    let parts: Vec<Finding> = of_oldest.iter().filter(is_new).filter_map(|finding| part(finding, info)).collect();
     refusals.extend(parts);
     let findings = &mut input.loaded.findings;
     let is_own = |code: &str| Code::is_any(code, &SEEDBED_RULES) || Dialect::is_about_seedbed(code);
@@ -126,7 +127,7 @@ fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, info: &Info, pro
 /// file may not.
 pub fn apply_api_rules(input: &mut Input, info: &Info, product: Product) {
     let findings = input.read_as(Dialect::Of(product));
-    replace_rules(input, findings, info, product);
+    replace_rules(input, findings, &[], info, product);
     input.loaded.findings.retain(|finding| !is_about_preseed_files(finding));
     keys::leave_to_plan(&mut input.loaded.findings, info);
 }
@@ -136,7 +137,7 @@ pub fn apply_api_rules(input: &mut Input, info: &Info, product: Product) {
 pub fn apply_product_rules(input: &mut Input, product: Product) {
     let mut findings = input.read_as(Dialect::Of(product));
     let older_releases = take_version_dependent(&mut findings, product);
-    replace_rules(input, findings, &unqueried_server(product), product);
+    replace_rules(input, findings, &[], &unqueried_server(product), product);
     let loaded = &mut input.loaded;
     loaded.findings.extend(older_releases);
     loaded.findings.retain(|finding| !is_about_preseed_files(finding));

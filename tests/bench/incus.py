@@ -14,8 +14,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from bench.remote import profiles
 from lab.servers import LAB, Server, enter
+
+from remote import profiles
 
 WANTED = profiles(1000)
 ROUNDS = int(os.environ.get("ROUNDS", "5"))

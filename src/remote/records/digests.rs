@@ -4,6 +4,7 @@
 //! the default project no values from other projects. A secret has no digest, because it could be guessed from one. The exception
 //! is a password that the server may hide: nothing else tells whether it has changed, so it gets a password hash.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use argon2::Argon2;
@@ -62,27 +63,42 @@ pub fn of(key: &Key, declaration: &Spec, salt: &str) -> Spec {
 
 /// The declaration of some digests. A value that is neither stored nor declared any more reads `sha256:DIGEST`.
 pub fn restored(object: &Object, digests: &Spec, declared: Option<&Declared>) -> Spec {
-    let own = object.placements.values().map(|placement| &placement.config);
-    let sources = own.clone().filter_map(|own| Some(kinds::of(&object.key)?.declared_config(&object.key.name, own)));
-    let of_declared = declared.into_iter().flat_map(|it| [json!(it.spec), json!(it.members), json!(it.here)]);
-    let of_stored = own.map(|own| json!(own)).chain(sources.map(|own| json!(own))).chain([json!(object.spec)]);
-    let seen: Vec<Value> = of_declared.chain(of_stored).collect();
-    let mut values: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
-    for (path, value) in seen.iter().filter_map(Value::as_object).flat_map(leaves) {
-        values.entry(path.last().copied().unwrap_or_default()).or_default().push(value);
-    }
+    // Most values are still where they were declared, and need no search.
+    let seen = LazyCell::new(|| known_maps(object, declared));
+    let values = LazyCell::new(|| values_by_name(&seen));
     // These are declared, and never stored as they are written.
     let requests = [json!(""), json!("auto"), json!("none"), json!(false), json!([])];
     map_leaves(&object.key, digests, &|path, wanted| {
         let name = path.last().copied().unwrap_or_default();
-        let in_place =
-            declared.and_then(|it| path[1..].iter().try_fold(it.spec.0.get(path[0])?, |map, name| map.get(name)));
-        let mut candidates =
-            in_place.into_iter().chain(values.get(name).into_iter().flatten().copied()).chain(&requests);
         let is_secret = wanted == "" || is_hidden(&object.key, name);
+        let in_declaration = declared.and_then(|it| value_at(&it.spec, path));
+        let in_object = value_at(&object.spec, path).filter(|_| !is_secret);
+        let elsewhere = std::iter::once_with(|| values.get(name)).flatten().flatten().copied();
+        let mut candidates = in_declaration.into_iter().chain(in_object).chain(elsewhere).chain(&requests);
         let found = candidates.find(|value| is_secret || *wanted == digest(name, value));
         found.cloned().unwrap_or_else(|| format!("{UNKNOWN}{}", wanted.as_str().unwrap_or_default()).into())
     })
+}
+
+fn value_at<'a>(spec: &'a Spec, path: &[&str]) -> Option<&'a Value> {
+    path[1..].iter().try_fold(spec.0.get(path[0])?, |map, name| map.get(name))
+}
+
+/// All parts of an object and of its declaration.
+fn known_maps(object: &Object, declared: Option<&Declared>) -> Vec<Value> {
+    let own = object.placements.values().map(|placement| &placement.config);
+    let sources = own.clone().filter_map(|own| Some(kinds::of(&object.key)?.declared_config(&object.key.name, own)));
+    let of_declared = declared.into_iter().flat_map(|it| [json!(it.spec), json!(it.members), json!(it.here)]);
+    let of_stored = own.map(|own| json!(own)).chain(sources.map(|own| json!(own))).chain([json!(object.spec)]);
+    of_declared.chain(of_stored).collect()
+}
+
+fn values_by_name(maps: &[Value]) -> BTreeMap<&str, Vec<&Value>> {
+    let mut values: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+    for (path, value) in maps.iter().filter_map(Value::as_object).flat_map(leaves) {
+        values.entry(path.last().copied().unwrap_or_default()).or_default().push(value);
+    }
+    values
 }
 
 /// The values that are no maps, by their paths.
