@@ -141,6 +141,7 @@ pub fn plan(
     let mut state = inventory.state(snapshot, &desired);
     evacuation::follow(&mut desired, &mut state, snapshot);
     state::implied::remove_bystanders(&mut state, &desired, &inventory);
+    state::implied::add_chosen_credentials(&mut state);
     let dropped = state::implied::add_dropped_keys(&mut state, &desired);
     state::service::add(&mut state, &desired, (&inventory, files));
     if !request.merge {

@@ -95,7 +95,7 @@ fn a_server_with_data_grows_member_by_member_over_https() {
         let shown = servers.sh(
             "seedbed plan site.yaml --out plan.json --remote r1 || [ $? = 2 ]; seedbed apply plan.json --remote r1",
         );
-        assert_has(&shown, &["loses the client `ci2`", "Converged"]);
+        assert_has(&shown, &["trusted_client=ci2", "Converged"]);
 
         servers.write("site.yaml", &site(3));
         let watched = servers.sh("seedbed watch site.yaml --once --source site --remote r1");
@@ -109,10 +109,7 @@ fn a_server_with_data_grows_member_by_member_over_https() {
             assert_eq!(servers.sh_on(n, "lxc config get core.https_address"), ":8443\n");
         }
 
-        assert_has(&servers.try_on(1, "seedbed status --remote r3").1, &["r3 does not trust this client"]);
-        let add = if servers.is_incus { "add-certificate" } else { "add" };
-        servers
-            .sh(&format!("lxc config trust {add} .config/seedbed/remotes/r3/client.crt; seedbed status --remote r3"));
+        servers.sh("seedbed status --remote r2; seedbed status --remote r3");
     });
 }
 

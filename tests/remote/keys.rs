@@ -82,7 +82,7 @@ fn settings_that_members_refuse_are_exported_and_planned() {
     with(|server| {
         let manifest = r##"
 networks: [{name: br0, config: {ipv4.address: 10.7.0.1/24, ipv6.address: none, raw.dnsmasq: conf-file=/dev/null}}]
-profiles: [{name: web, config: {cloud-init.user-data: "#cloud-config\nwrite_files: [{content: !!binary H4sIAP8=}]\na: 1\na: 2"}}]"##;
+profiles: [{name: web, config: {cloud-init.user-data: "#cloud-config\nwrite_files: [{content: !!binary H4sIAP8=}]"}}]"##;
         server.apply(manifest, "");
         server.seedbed(0, "export > all.yaml");
         server.seedbed(0, "plan all.yaml");

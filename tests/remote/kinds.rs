@@ -63,8 +63,7 @@ network_zone_records: [{zone: a.test, name: '@', entries: [{type: TXT, value: on
         let sets =
             "network_address_sets: [{name: office, description: one, addresses: [198.51.100.0/24, '2001:db8::1']}]
 network_acls: [{name: admin, ingress: [{action: allow, source: $office}]}]";
-        let integrations =
-            "network_integrations: [{name: region, config: {user.a: one, ovn.client_key: 'env:MEMBER'}}]";
+        let integrations = "network_integrations: [{name: region, config: {user.a: one, user.token: 'env:MEMBER'}}]";
         for (manifest, extension, path) in [
             (apex, "network_dns_records", "network-zones/a.test/records/@"),
             (sets, "network_address_set", "network-address-sets/office"),

@@ -82,7 +82,8 @@ fn an_export_plans_nothing_and_rebuilds_the_server() {
     with(|server| {
         fill(server);
         let before = content(server);
-        assert_eq!(server.seedbed(0, "export >site.yaml"), "");
+        let omissions = server.seedbed(0, "export >site.yaml");
+        assert!(omissions.lines().all(crate::versions::round_trip::names_omitted_kind), "{omissions}");
         server.seedbed(0, "validate site.yaml");
         server.seedbed(0, "plan site.yaml");
         assert_has(&server.seedbed(0, "drift site.yaml"), &["No drift"]);
@@ -92,7 +93,7 @@ fn an_export_plans_nothing_and_rebuilds_the_server() {
         let export = server.read("site.yaml");
         server.apply(&export, "");
         assert_same(&before, &content(server));
-        assert_eq!(server.seedbed(0, "export"), export);
+        assert_eq!(server.seedbed(0, "export"), omissions + &export);
 
         let empty = Server::start().expect("a second server");
         empty.import_image("tiny");

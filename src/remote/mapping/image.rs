@@ -105,13 +105,13 @@ fn oci_source_of(image: &Value) -> Option<OciImage> {
 
 /// The files of an image on this machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ImageUpload {
+pub struct DeclaredImageFiles {
     /// The whole image, or its metadata and its root. Empty if no declaration has them, as in a rollback.
     pub paths: Vec<String>,
     pub is_virtual_machine: bool,
 }
 
-impl ImageUpload {
+impl DeclaredImageFiles {
     /// The files that a set declares with this fingerprint.
     pub fn of(fingerprint: &str, desired: &Desired) -> Self {
         let entries = desired.objects.values().map(|declared| &declared.spec);

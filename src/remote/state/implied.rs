@@ -41,7 +41,7 @@ pub fn is_dropped(object: &Object, name: &str) -> bool {
 /// Removes the bucket keys and the aliases of imported images that no manifest has declared. They go with their bucket or image.
 pub fn remove_bystanders(state: &mut ClusterState, desired: &Desired, inventory: &Inventory) {
     let is_unrecorded = |object: &&Object| {
-        let has_container = object.key.kind.as_str() == BucketKey::KIND || fingerprint_of(&object.spec).is_some();
+        let has_container = is_bucket_key(&object.key) || fingerprint_of(&object.spec).is_some();
         has_container && inventory.get(&object.key).is_none()
     };
     let mut bystanders: Vec<Key> =
@@ -53,4 +53,20 @@ pub fn remove_bystanders(state: &mut ClusterState, desired: &Desired, inventory:
     for key in &bystanders {
         state.objects.remove(key);
     }
+}
+
+/// Counts the credentials that a server has chosen for a bucket key as applied, if its declaration has listed them without values.
+pub fn add_chosen_credentials(state: &mut ClusterState) {
+    for object in state.objects.values_mut().filter(|object| is_bucket_key(&object.key)) {
+        let Some(applied) = &mut object.applied else { continue };
+        let mut chosen = object.spec.config();
+        chosen.retain(|name, _| kinds::secrets::marked(applied).any(|marked| marked == name));
+        if !chosen.is_empty() {
+            applied.set_config(&chosen.overlaid(&applied.config()));
+        }
+    }
+}
+
+fn is_bucket_key(key: &Key) -> bool {
+    key.kind.as_str() == BucketKey::KIND
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use crate::mapping::image::ImageUpload;
+use crate::mapping::image::DeclaredImageFiles;
 use crate::mapping::instance::{self, STATE};
 use crate::mapping::{self, bucket_key, cluster, image};
 use crate::moves::MoveTarget;
@@ -60,7 +60,7 @@ pub enum WriteRequest {
     /// Uploads the files of an image unless the server has it, and points an alias at it.
     Import {
         fingerprint: String,
-        files: ImageUpload,
+        files: DeclaredImageFiles,
         alias: Value,
     },
     /// Pulls an image, and points an alias at it. The alias keeps its old image until the new one is there.
@@ -260,7 +260,7 @@ impl CallSubject<'_> {
         }
         let alias = json!({ "name": self.key.name, "description": after.spec.text("description") });
         if let Some(fingerprint) = image::fingerprint_of(&after.spec).map(str::to_owned) {
-            let request = WriteRequest::Import { fingerprint, files: ImageUpload::default(), alias };
+            let request = WriteRequest::Import { fingerprint, files: DeclaredImageFiles::default(), alias };
             return vec![self.call("import", self.alias_path(), request)];
         }
         let mut source = image::request_source(after.spec.text("source"));

@@ -8,7 +8,7 @@ use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
 use super::requests::{edit, finish, put_or_post, reported, send};
-use crate::mapping::image::ImageUpload;
+use crate::mapping::image::DeclaredImageFiles;
 use crate::paths;
 use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError, reader_body};
@@ -30,7 +30,7 @@ pub async fn import(
     client: &Client,
     path: &str,
     fingerprint: &str,
-    files: &ImageUpload,
+    files: &DeclaredImageFiles,
     alias: &Value,
 ) -> Result<(), ClientError> {
     let query = query_of(path);
@@ -42,7 +42,12 @@ pub async fn import(
 }
 
 /// The server refuses files that no longer have the fingerprint of the plan.
-async fn upload(client: &Client, query: &str, fingerprint: &str, files: &ImageUpload) -> Result<(), ClientError> {
+async fn upload(
+    client: &Client,
+    query: &str,
+    fingerprint: &str,
+    files: &DeclaredImageFiles,
+) -> Result<(), ClientError> {
     let mut request = Request::post(format!("{SERVER}/images?{query}"));
     for header in paths::file_headers("fingerprint") {
         request = request.header(header, fingerprint);

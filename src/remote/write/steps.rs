@@ -13,7 +13,7 @@ use super::handover::{DeviceChange, DeviceMap, all_devices, own_devices};
 use super::loosening;
 use super::subnets::SubnetChanges;
 use crate::info::Info;
-use crate::mapping::image::ImageUpload;
+use crate::mapping::image::DeclaredImageFiles;
 use crate::mapping::instance::STATE;
 use crate::mapping::{self, ApiKind, bucket_key};
 use crate::moves::MoveTarget;
@@ -104,7 +104,7 @@ type StepParts = Vec<(WriteStage, Vec<ApiCall>)>;
 pub fn add_image_files(steps: &mut [WriteStep<'_>], desired: &Desired) {
     for call in steps.iter_mut().flat_map(|step| &mut step.calls) {
         if let WriteRequest::Import { fingerprint, files, .. } = &mut call.request {
-            *files = ImageUpload::of(fingerprint, desired);
+            *files = DeclaredImageFiles::of(fingerprint, desired);
         }
     }
 }

@@ -23,7 +23,13 @@ def parse_options() -> argparse.Namespace:
     add("--members", type=int, choices=[1, 3], default=1)
     add("--seed", type=int, default=int(time.time()), metavar="N", help="the first seed; default: the time")
     add("--seeds", type=int, default=1, metavar="COUNT", help="each gets a new server")
-    add("--commits", type=int, default=12, metavar="COUNT", help="for each seed, or 0 for only an export; default: %(default)s")
+    add(
+        "--commits",
+        type=int,
+        default=12,
+        metavar="COUNT",
+        help="for each seed, or 0 for only an export; default: %(default)s",
+    )
     add("--jobs", type=int, default=2, metavar="N", help="play this many seeds at once; default: %(default)s")
     add("--out", type=Path, default="target/laws", metavar="DIR", help="where the logs go; default: %(default)s")
     options = parser.parse_args()

@@ -40,7 +40,7 @@ fn members_are_evacuated_and_restored_beside_a_controller() {
         eventually("the rest is applied", || {
             server.read("watch.log").contains("1 part of the manifests is not in force")
         });
-        assert_has(&server.read("watch.log"), &["instance/there is left out", "cluster restore node2"]);
+        assert_has(&server.read("watch.log"), &["instance/there is left out", "node2, which is evacuated"]);
         assert_eq!(place(server, "anywhere"), json!([false, "Stopped"]));
         assert_eq!(
             [place(server, "evacuee"), place(server, "sleeper")],

@@ -1,4 +1,4 @@
 //! What differs between the versions of LXD and Incus.
 
-mod round_trip;
+pub mod round_trip;
 mod stand_in;

@@ -63,10 +63,16 @@ fn remove_incidental(value: &mut Value) {
     map.values_mut().for_each(remove_incidental);
 }
 
+/// Whether a line of an export names data or trust, which no export has.
+pub fn names_omitted_kind(line: &str) -> bool {
+    ["the imported images are", "the snapshots are", "the trust store is"].iter().any(|start| line.starts_with(start))
+}
+
 /// Exports a server as `site.yaml`, and returns the text. Its plan has nothing but adoptions.
 #[track_caller]
 pub fn export(server: &Server, remote: &str) -> String {
-    assert_eq!(server.sh(&format!("seedbed export --remote {remote} >site.yaml")), "");
+    let omissions = server.sh(&format!("seedbed export --remote {remote} >site.yaml"));
+    assert!(omissions.lines().all(names_omitted_kind), "{omissions}");
     server.sh(&format!("seedbed plan site.yaml --remote {remote} --format json >plan.json"));
     let plan: Value = serde_json::from_str(&server.read("plan.json")).expect("JSON");
     let changes = plan["changes"].as_array().expect("a list");
