@@ -309,7 +309,10 @@ fn exclusive_ownership_makes_drift_of_an_added_key_and_a_source_removes_it() {
         assert_eq!([config("locked"), config("open")], [json!({"user.x": "y"}), json!({"user.added": "1"})]);
 
         add(node, "site", &dir, &[]);
-        wait_owner(node, "profile/locked", Some("site"));
+        for key in ["profile/locked", "profile/open"] {
+            node.run_ok(&["adopt", key, "--source", "site"]);
+        }
+        wait_message(node, "site", "Ready", "in force");
         add_key("locked");
         wait_for("the repair", TIMEOUT, || config("locked") == json!({"user.x": "y"}));
     });

@@ -33,3 +33,5 @@ storage_pools:
 - driver: dir
   name: [x]
 - name: data
+projects:
+- {name: web, config: {features.networks: true}}

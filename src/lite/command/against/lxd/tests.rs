@@ -35,8 +35,8 @@ projects:
 /// Replays the recorded answers of a real LXD 5.0.2 or Incus 6.0.4.
 async fn repeat(listener: UnixListener, recorded: String) {
     let answers: BTreeMap<String, Value> = serde_json::from_str(&recorded).expect("recorded answers");
-    // The recordings have no list of ACLs.
-    let no_acls = serde_json::json!({"type": "sync", "status": "Success", "status_code": 200, "metadata": []});
+    // The recordings have no list of ACLs, and none of keys.
+    let nothing = serde_json::json!({"type": "sync", "status": "Success", "status_code": 200, "metadata": []});
     while let Ok((mut stream, _)) = listener.accept().await {
         let (read, mut write) = stream.split();
         let mut lines = BufReader::new(read).lines();
@@ -46,7 +46,8 @@ async fn repeat(listener: UnixListener, recorded: String) {
                 path = request.split(' ').next().unwrap_or_default().to_owned();
             }
             if line.is_empty() {
-                let answer = answers.get(&path).or(path.starts_with("/1.0/network-acls?").then_some(&no_acls));
+                let is_unrecorded = path.starts_with("/1.0/network-acls?") || path == "/1.0/metadata/configuration";
+                let answer = answers.get(&path).or(is_unrecorded.then_some(&nothing));
                 let body = answer.unwrap_or_else(|| panic!("not recorded: {path}")).to_string();
                 let head = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n", body.len());
                 write.write_all((head + &body).as_bytes()).await.expect("written");
