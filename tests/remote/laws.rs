@@ -111,8 +111,8 @@ fn an_export_plans_nothing_and_rebuilds_the_server() {
 fn an_edit_by_hand_is_drift_with_its_key_until_the_next_apply() {
     with(|server| {
         fill(server);
-        let (before, export) = (content(server), server.seedbed(0, "export"));
-        server.write("site.yaml", &export);
+        server.seedbed(0, "export >site.yaml");
+        let (before, export) = (content(server), server.read("site.yaml"));
         server.sh("lxc config set web limits.memory=1GiB");
         assert_has(&server.seedbed(2, "drift site.yaml"), &["instance/web", "config.limits.memory", "64MiB", "1GiB"]);
         server.apply(&export, "");

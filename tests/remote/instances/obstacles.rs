@@ -26,7 +26,8 @@ fn a_plan_refuses_what_is_bound_to_fail_and_nothing_is_stopped() {
         refused(&manifest.replace("root: {type: disk, path: /, pool: data}", ""), &["would lose its root disk"]);
         let root = "root: {type: disk, path: /, pool: data}";
         let own_root = manifest.replace(root, "").replace("rebuild: allow", &format!("devices: {{{root}}}"));
-        refused(&own_root, &["relies on the root disk of a profile", "second apply"]);
+        server.apply(&own_root, "--source site");
+        server.apply(&manifest, "--source site");
         if server.is_incus {
             let protected = "restart: allow, config: {security.protection.start: 'true', environment.A: b}";
             refused(&manifest.replace("rebuild: allow", protected), &["security.protection.start"]);
