@@ -123,11 +123,15 @@ instances: [{name: exclusive, image: tiny, state: running, ownership: exclusive}
 }
 
 #[test]
-fn drift_masks_the_password_in_user_data_that_was_added_by_hand() {
+fn drift_and_plan_mask_the_passwords_that_were_added_by_hand() {
     with(|server| {
         server.apply("profiles: [{name: locked, ownership: exclusive}]", "");
         server.sh("lxc profile set locked cloud-init.user-data='password: hush' user.api_token=hush");
-        let shown = server.seedbed(2, "drift");
-        assert!(shown.contains("password: (secret)") && !shown.contains("hush"), "{shown}");
+        server.sh("lxc profile set locked user.url=postgres://app:hush@db/shop");
+        for command in ["drift", "plan site.yaml"] {
+            let shown = server.seedbed(2, command);
+            assert_has(&shown, &["password: (secret)", "config.user.url"]);
+            assert!(!shown.contains("hush"), "{shown}");
+        }
     });
 }

@@ -110,7 +110,7 @@ pub fn waits_for_member(plan: &Plan, session: &Session) -> bool {
     notes(plan, session).iter().any(|note| is_postponed(note) && note.code != Code::OtherVersion)
 }
 
-/// Whether a declared object is left out for now.
+/// Whether a declared object is left out of the plan.
 pub fn skips_objects(plan: &Plan, session: &Session) -> bool {
     notes(plan, session).iter().any(|note| is_postponed(note))
 }

@@ -133,7 +133,8 @@ fn changes(
             (before, after) => (before.cloned(), after.cloned()),
         };
         let mut field = FieldChange { computed: computed.contains(path), ..FieldChange::new(path, before, after) };
-        if kinds::is_secret(key.kind.as_str(), path) || is_own && path.starts_with(ENVIRONMENT) {
+        let has_password = field.before.iter().chain(&field.after).any(|value| masked_text::has_url_password(value));
+        if has_password || kinds::is_secret(key.kind.as_str(), path) || is_own && path.starts_with(ENVIRONMENT) {
             field.mask();
         }
         field
