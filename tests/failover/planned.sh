@@ -31,7 +31,8 @@ switch_while_pushing() {
     expect 0 'no data was lost' seedbed failover $db --yes
     touch arrived
     wait $pusher
-    expect 0 "$2" seedbed list $db
+    # A round of replication freezes a running instance for its snapshots, and the first one follows at once.
+    if [ "$2" = RUNNING ]; then eventually RUNNING seedbed list $db; else expect 0 "$2" seedbed list $db; fi
     [ "$2" = RUNNING ] || expect 0 '' seedbed start $db
     runs_on "$1"
     inside $db 'ls /pushed-* /srv/pushed-*' >found
