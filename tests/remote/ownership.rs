@@ -119,6 +119,7 @@ instances: [{name: exclusive, image: tiny, state: running, ownership: exclusive}
             assert_eq!(after[field], before[field]);
         }
         assert_eq!(server.get("/1.0/network-acls/web")["ingress"], serde_json::json!([]));
+        assert_has(&server.seedbed(1, "rollback"), &["it only repaired drift"]);
     });
 }
 

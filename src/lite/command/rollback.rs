@@ -1,6 +1,7 @@
 //! `seedbed rollback [REVISION]`: `apply --revision`, by default to the apply before the last one.
 
 use clap::Args;
+use serde_json::Value;
 
 use super::apply::{self, ApplyArgs, CommitArgs};
 use super::history;
@@ -36,6 +37,9 @@ pub async fn run(args: &RollbackCommandArgs, session: &Session) -> Result<Exit, 
 /// The revision of the apply before the last one.
 async fn before_last(session: &Session) -> Result<u64, Failure> {
     let applies = history::all(session).await?;
+    if applies[0]["is_repair"] == true {
+        return Err(repair_refusal(&applies));
+    }
     let is_rollback = |text: &str| ROLLBACKS.iter().any(|start| text.starts_with(start));
     // The history of LXD or Incus has this text as the reason.
     if applies[0][if session.lxd().is_some() { "reason" } else { "why" }].as_str().is_some_and(is_rollback) {
@@ -45,4 +49,18 @@ async fn before_last(session: &Session) -> Result<u64, Failure> {
         Failure::new(Exit::Failed, "the history has no earlier apply to return to")
             .hint("to list the applies: seedbed history")
     })
+}
+
+/// LXD and Incus have no record of the manual changes that a repair has replaced. `applies` has the newest first.
+fn repair_refusal(applies: &Value) -> Failure {
+    let text = format!(
+        "cannot roll back the apply {}: it only repaired drift, and the manual changes that it replaced are not recorded",
+        applies[0]["revision"]
+    );
+    let mut earlier = applies.as_array().into_iter().flatten().skip_while(|apply| apply["is_repair"] == true);
+    let hint = match earlier.nth(1) {
+        Some(apply) => format!("to undo the last change of the manifests: seedbed rollback {}", apply["revision"]),
+        None => "to list the applies: seedbed history".to_owned(),
+    };
+    Failure::new(Exit::Failed, text).hint(hint)
 }

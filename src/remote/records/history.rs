@@ -157,6 +157,7 @@ impl PastApply {
         };
         json!({
             "revision": self.revision, "at": at, "by": self.by, "why": why, "times": self.times.unwrap_or(1),
+            "is_repair": self.is_repair,
             "reason": self.reason, "summary": summary, "counts": self.counts, "objects": objects, "changes": changes,
         })
     }
