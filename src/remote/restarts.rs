@@ -7,13 +7,16 @@ use serde_json::json;
 use crate::maintenance::postponed;
 use crate::mapping::instance::STATE;
 use crate::moves::MoveTarget;
+use crate::planned::writes;
 use crate::records::inventory::Inventory;
 use crate::snapshot::ServerSnapshot;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::instance::{Expanded, PowerState, expanded, is_read_at_start_on_lxd, needs_restart, power};
+use seedbed_kinds::instance::{
+    Expanded, PowerState, concerns_lease, expanded, is_read_at_start_on_lxd, needs_restart, outdates_lease, power,
+};
 use seedbed_kinds::profile::is_heritable;
 use seedbed_model::{ClusterState, Config, Desired, Key, Object, ReasonCode, decode};
-use seedbed_plan::{Action, Impact, Plan, PlannedChange, effective};
+use seedbed_plan::{Action, Impact, Overlay, Plan, PlannedChange, effective};
 
 /// Names the restart of a running instance whose root moves to another pool.
 pub fn name_moves(plan: &mut Plan, state: &ClusterState) {
@@ -37,6 +40,30 @@ pub fn name_needed(plan: &mut Plan, state: &ClusterState) {
             heirs.chain([&change.key]).filter(|key| !restarted.contains(key)).filter_map(|key| state.get(key));
         let needing = running.filter(|it| needs_restart(it, (&change.key, &paths), is_read_at_start_on_lxd));
         change.restart_needed = needing.map(|instance| instance.key.clone()).collect();
+    }
+    name_outdated_leases(plan, &restarted, state);
+}
+
+/// Adds the instances that keep an outdated address until their restart. The plan restarts those in `restarted`.
+fn name_outdated_leases(plan: &mut Plan, restarted: &BTreeSet<Key>, state: &ClusterState) {
+    let is_relevant = |change: &PlannedChange| {
+        change.action == Action::Update && change.fields.iter().any(|field| concerns_lease(&field.path))
+    };
+    if !plan.changes.iter().any(is_relevant) {
+        return;
+    }
+    let writes = writes(plan);
+    let after = Overlay::before_removals(state, writes.values()).into_state();
+    let runs_on = |key: &Key| {
+        let stays_up = after.get(key).is_some_and(|instance| instance.spec.text(STATE) != PowerState::Stopped.word());
+        effective::is_instance(key) && !restarted.contains(key) && state.get(key).is_some_and(power::is_up) && stays_up
+    };
+    for change in plan.changes.iter_mut().filter(|change| is_relevant(change)) {
+        for key in change.used_by.iter().chain([&change.key]) {
+            if runs_on(key) && outdates_lease(key, state, &after) && !change.restart_needed.contains(key) {
+                change.restart_needed.push(key.clone());
+            }
+        }
     }
 }
 

@@ -71,6 +71,40 @@ instances:
 }
 
 #[test]
+fn a_new_address_restarts_an_instance_that_allows_it_and_is_named_for_the_others() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |subnet: u8, host: u8| {
+            format!(
+                "{BASE}- {{name: lan, devices: {{eth0: {{type: nic, network: br0}}}}}}
+networks: [{{name: br0, config: {{ipv4.address: 10.5.{subnet}.1/24, ipv6.address: none}}}}]
+instances:
+- {{name: leasing, image: tiny, profiles: [default, lan], state: running}}
+- {{name: resting, image: tiny, profiles: [default, lan], state: stopped}}
+- name: fixed
+  image: tiny
+  state: running
+  restart: allow
+  devices: {{eth0: {{type: nic, network: br0, ipv4.address: 10.5.{subnet}.{host}}}}}"
+            )
+        };
+        let has_address = |address: &str| {
+            let wanted = format!("lxc exec fixed -- ip -4 addr | grep -q ' {address}/'");
+            server.sh(&format!("for try in $(seq 100); do {wanted} && exit; sleep 0.2; done; exit 1"));
+        };
+        let is_outdated = |name: &str| server.seedbed(0, &format!("status instance/{name}")).contains("need a restart");
+        server.apply(&manifest(1, 9), "");
+        has_address("10.5.1.9");
+        let output = server.apply(&manifest(1, 10), "");
+        assert!(!output.contains("restart needed"), "{output}");
+        has_address("10.5.1.10");
+        assert_has(&server.apply(&manifest(2, 10), ""), &["restart needed: leasing"]);
+        has_address("10.5.2.10");
+        assert_eq!(["fixed", "leasing", "resting"].map(is_outdated), [false, true, false]);
+    });
+}
+
+#[test]
 fn a_pruning_source_refuses_the_revert_of_renames_until_it_says_where_the_data_is() {
     with(|server| {
         server.import_image("tiny");

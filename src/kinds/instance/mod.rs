@@ -94,6 +94,7 @@ pub use expand::{Expanded, expand, expand_with};
 pub use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_image_keys};
 pub use names::dns_name;
 pub use names::machine_name;
+pub use networking::leases::{concerns_lease, outdates_lease};
 pub use oci::OciImage;
 pub use origin::InstanceIdentity;
 pub use origin::{OtherInstance, RootOrigin};

@@ -6,7 +6,7 @@
 use data_encoding::HEXLOWER;
 use seedbed_kinds::instance::service::{FILES, HEALTH, files};
 use seedbed_kinds::instance::{
-    Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, power,
+    Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, outdates_lease, power,
 };
 use sha2::{Digest as _, Sha256};
 
@@ -269,7 +269,9 @@ fn to_restart<'a>(
             .get(&instance.key)
             .is_some_and(|it| ["", PowerState::Running.word()].contains(&it.spec.text("state")));
         let [now, next] = [before, &after].map(|state| read_at_start(&instance.key, state, input.hosts));
-        (stays_up && (now != next || awaits_restart(instance) && !allowed_before(instance))).then_some((instance, next))
+        let loses_address = input.hosts == HostedBy::Lxd && outdates_lease(&instance.key, before, &after);
+        let is_outdated = now != next || loses_address || awaits_restart(instance) && !allowed_before(instance);
+        (stays_up && is_outdated).then_some((instance, next))
     });
     restarted.collect()
 }

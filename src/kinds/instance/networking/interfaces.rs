@@ -54,7 +54,7 @@ pub fn resolved(all: &Expanded, inputs: &Inputs) -> BTreeMap<String, Config> {
     nics
 }
 
-fn is_nic(device: &Config) -> bool {
+pub(super) fn is_nic(device: &Config) -> bool {
     device.value("type") == Some("nic")
 }
 

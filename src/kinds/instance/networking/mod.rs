@@ -3,4 +3,5 @@
 pub mod addresses;
 pub mod filters;
 pub mod interfaces;
+pub mod leases;
 pub mod traffic;

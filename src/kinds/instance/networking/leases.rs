@@ -1,0 +1,52 @@
+//! The IPv4 addresses that a guest leases from the DHCP server of its bridge. Pure.
+//!
+//! LXD and Incus do not tell a running guest that its lease is outdated, so it keeps the address until it renews the lease.
+//! They do announce a new IPv6 prefix, and restart the link for a new IPv6 address.
+
+use std::collections::BTreeMap;
+
+use crate::instance::{effective, expanded};
+use seedbed_model::{ClusterState, Key};
+
+const ADDRESS: &str = "ipv4.address";
+
+/// What decides the lease of one interface.
+struct LeaseTerms {
+    bridge: Key,
+    /// The address of the bridge, with the length of its prefix.
+    gateway: String,
+    fixed_address: Option<String>,
+}
+
+/// Whether an instance that runs on from `before` to `after` is left with an outdated address or gateway.
+pub fn outdates_lease(instance: &Key, before: &ClusterState, after: &ClusterState) -> bool {
+    let later = terms(instance, after);
+    terms(instance, before).iter().any(|(device, old)| {
+        // On another bridge it is a new interface.
+        let Some(new) = later.get(device).filter(|new| new.bridge == old.bridge) else { return false };
+        new.gateway != old.gateway || new.fixed_address.is_some() && new.fixed_address != old.fixed_address
+    })
+}
+
+/// Whether a change of this path, in an instance, a profile or a network, may outdate a lease.
+pub fn concerns_lease(path: &str) -> bool {
+    path.ends_with(ADDRESS) || path == "profiles"
+}
+
+/// The terms of each interface that is on a managed bridge with a subnet, by the name of its device.
+fn terms(instance: &Key, state: &ClusterState) -> BTreeMap<String, LeaseTerms> {
+    let Some(spec) = state.get(instance).and_then(|stored| stored.spec.read().ok()) else { return BTreeMap::new() };
+    let mut all = BTreeMap::new();
+    for (name, device) in expanded(instance, &spec, state).devices {
+        if !super::interfaces::is_nic(&device) || !super::interfaces::is_bridged(&device) {
+            continue;
+        }
+        let Some(network) = device.value("network").or(device.value("parent")) else { continue };
+        let bridge = effective(&Key::in_project("network", &instance.project, network), state);
+        let config = state.get(&bridge).map(|stored| stored.spec.config()).unwrap_or_default();
+        let Some(gateway) = config.value(ADDRESS).filter(|address| address.contains('/')) else { continue };
+        let fixed_address = device.value(ADDRESS).filter(|address| *address != "none").map(str::to_owned);
+        all.insert(name, LeaseTerms { bridge, gateway: gateway.to_owned(), fixed_address });
+    }
+    all
+}
