@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use openraft::RaftMetrics;
 use openraft::async_runtime::{Instant as _, WatchReceiver as _};
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
+use openraft::raft::AppendEntriesRequest;
 use tokio::time::Instant;
 
 use super::error::StoreError;
 use super::inner::Inner;
 use super::leader_contact::ContactTimes;
+use super::raft::released_wire::AppendReply;
 use super::raft::types::Config;
 use seedbed_model::{SILENT_MS_MAX, StaleReason};
 
@@ -32,8 +33,8 @@ pub(super) fn committed(request: &AppendEntriesRequest<Config>) -> Option<u64> {
 }
 
 /// Records an append from the leader, unless the answer was that a newer leader exists.
-pub(super) fn heard(store: &Inner, committed: Option<u64>, answer: &AppendEntriesResponse<Config>) {
-    if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
+pub(super) fn heard(store: &Inner, committed: Option<u64>, answer: &AppendReply) {
+    if !matches!(answer, AppendReply::HigherVote(_)) {
         let applied = store.machine.progress().borrow().index();
         store.contact.lock().record_append(Instant::now(), committed, applied);
     }

@@ -104,7 +104,7 @@ async fn attempt(store: &Inner, leader: Peer, proposal: Proposal) -> Result<Prop
 /// Proposes commands on this member, and returns an outcome for each.
 pub(super) async fn propose(store: &Inner, proposals: Vec<Result<Proposal, String>>) -> Vec<ProposalOutcome> {
     let readable: Vec<Proposal> = proposals.iter().flatten().map(Proposal::for_log).collect();
-    let mut results = match store.raft.client_write_many(readable).await {
+    let mut results = match store.raft.client_write_many(readable, openraft::raft::WriteOption::default()).await {
         // A stopping openraft returns one error and ends the stream. `fuse` makes it safe to read on after that.
         Ok(results) => results.fuse(),
         Err(fatal) => {

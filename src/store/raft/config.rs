@@ -24,7 +24,7 @@ pub fn of(timing: &Timing) -> Result<RaftConfig, StoreError> {
         allow_log_reversion: Some(true),
         // After a power cut has rolled back its state, a former leader must not answer reads as if it still led.
         enable_leader_restore: Some(false),
-        backoff: "50ms 100ms 200ms ...500ms".to_owned(),
+        backoff: Some("50ms 100ms 200ms ...500ms".to_owned()),
         ..RaftConfig::default()
     };
     config.validate().map_err(|error| StoreError::Membership {

@@ -16,10 +16,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
+use openraft::raft::AppendEntriesRequest;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
+use super::released_wire::{AppendReply, last_entry};
 use super::types::{Config, Vote};
 use seedbed_model::{LogFault, MemberId, millis};
 
@@ -29,7 +30,7 @@ const STUCK_AFTER: Duration = Duration::from_secs(10);
 const REFUSING_AFTER: Duration = Duration::from_secs(5);
 
 type Request = AppendEntriesRequest<Config>;
-type Response = AppendEntriesResponse<Config>;
+type Response = AppendReply;
 
 /// What this member knows about the logs of the other members.
 #[derive(Clone, Default)]
@@ -61,8 +62,7 @@ struct Replica {
 impl Replicas {
     /// Records the answer to an append or a heartbeat.
     pub fn answered(&self, id: u64, request: &Request, response: &Response) {
-        let sent = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
-        let sent = sent.map_or(0, |id| id.index);
+        let sent = last_entry(request).map_or(0, |id| id.index);
         let mut logs = self.lock();
         let Logs { replicas, confirmed_before } = &mut *logs;
         let replica = replicas.entry(id).or_default();

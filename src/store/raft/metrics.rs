@@ -30,7 +30,7 @@ pub async fn follow(store: Owner, mut metrics: WatchReceiverOf<Config, RaftServe
 fn update(store: &Inner, metrics: &RaftServerMetrics<Config>) {
     let nodes = metrics.membership_config.membership().nodes();
     store.network.addresses.replace(nodes.map(|(id, node)| (*id, node.addr.clone())).collect_map());
-    store.network.pacing.set_learners(metrics.membership_config.membership().learner_ids());
+    store.network.pacing.set_learners(metrics.membership_config.membership().non_write_voter_ids());
     let now = Leadership::of(metrics);
     store.leadership.send_if_modified(|old| {
         let is_new = !old.is_equivalent_to(&now);

@@ -12,6 +12,7 @@ pub mod members;
 pub mod metrics;
 pub mod network;
 pub mod pacing;
+pub mod released_wire;
 pub mod rpc_server;
 pub mod stopping;
 pub mod transport;

@@ -12,7 +12,7 @@ use futures_util::stream::{self, BoxStream, Stream, StreamExt as _};
 use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{AnyError, OptionalSend, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
@@ -24,6 +24,7 @@ use super::append_limit::AppendLimit;
 use super::learner_link::{CALL_LIMIT_MIN, LearnerLink, LearnerLinks};
 use super::log_match::Replicas;
 use super::pacing::Pacing;
+use super::released_wire::{AppendReply, Candidacy, last_entry};
 use super::transport::{Rpc, Transport, TransportError};
 use super::types::{Config, Node, RaftSnapshot, Vote};
 use super::wire::{self, SnapshotHead};
@@ -146,9 +147,9 @@ impl RaftNetworkV2<Config> for PeerClient {
         &mut self,
         request: AppendEntriesRequest<Config>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Config>, RPCError<Config>> {
+    ) -> Result<AppendResult<Config>, RPCError<Config>> {
         let is_current =
-            request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id) >= request.leader_commit;
+            last_entry(&request) >= request.leader_commit;
         match self.is_for_heartbeats {
             true => self.network.pacing.before_heartbeat(self.peer.id.0).await,
             false if is_current => self.network.pacing.appended(self.peer.id.0),
@@ -169,9 +170,9 @@ impl RaftNetworkV2<Config> for PeerClient {
         if answer.is_err() && AppendLimit::is_exhausted(bytes, begun.elapsed()) {
             tracing::warn!(member = %id, bytes, "a member receives less than 50 kB/s, which can block writes");
         }
-        let response = wire::read(&answer?).map_err(network_error)?;
-        replicas.answered(id, &request, &response);
-        Ok(response)
+        let reply: AppendReply = wire::read(&answer?).map_err(network_error)?;
+        replicas.answered(id, &request, &reply);
+        reply.into_result(&request).ok_or_else(|| network_error(wire::message("a conflict with the start of the log")))
     }
 
     /// The pause of a learner comes before its next request is built, which then has all entries since.
@@ -179,7 +180,7 @@ impl RaftNetworkV2<Config> for PeerClient {
         &'s mut self,
         requests: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<Config>, RPCError<Config>>>, RPCError<Config>>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult<Config>, RPCError<Config>>>, RPCError<Config>>>
     where
         S: Stream<Item = AppendEntriesRequest<Config>> + OptionalSend + Unpin + 'static,
     {
@@ -198,7 +199,7 @@ impl RaftNetworkV2<Config> for PeerClient {
         request: VoteRequest<Config>,
         option: RPCOption,
     ) -> Result<VoteResponse<Config>, RPCError<Config>> {
-        let answer = self.call(Rpc::Vote, wire::json(self.peer.id, &request), option.hard_ttl()).await?;
+        let answer = self.call(Rpc::Vote, wire::json(self.peer.id, &Candidacy::of(&request)), option.hard_ttl()).await?;
         wire::read(&answer).map_err(network_error)
     }
 
@@ -207,7 +208,7 @@ impl RaftNetworkV2<Config> for PeerClient {
         request: VoteRequest<Config>,
         option: RPCOption,
     ) -> Result<VoteResponse<Config>, RPCError<Config>> {
-        let answer = self.call(Rpc::PreVote, wire::json(self.peer.id, &request), option.hard_ttl()).await?;
+        let answer = self.call(Rpc::PreVote, wire::json(self.peer.id, &Candidacy::of(&request)), option.hard_ttl()).await?;
         wire::read(&answer).map_err(network_error)
     }
 

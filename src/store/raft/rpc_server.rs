@@ -8,6 +8,7 @@ use openraft::error::{Infallible, RaftError};
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 
 use super::epoch::Epoch;
+use super::released_wire::{AppendReply, Candidacy, last_entry};
 use super::transport::Rpc;
 use super::types::{Config, LogId, RaftSnapshot, SnapshotMeta, Vote};
 use super::wire::{self, SnapshotHead};
@@ -36,7 +37,8 @@ pub async fn answer(store: &Inner, rpc: Rpc, body: &Bytes) -> Result<Bytes, Stor
             check_epoch(store, request.vote)?;
             check_applied(store, &request).await?;
             let committed = freshness::committed(&request);
-            let answer = store.raft.append_entries(request).await.map_err(fatal)?;
+            let sent = last_entry(&request);
+            let answer = AppendReply::of(store.raft.append_entries(request).await.map_err(fatal)?, sent);
             freshness::heard(store, committed, &answer);
             wire::answer(&answer)
         }
@@ -62,9 +64,9 @@ pub async fn answer(store: &Inner, rpc: Rpc, body: &Bytes) -> Result<Bytes, Stor
 }
 
 fn vote_request(store: &Inner, body: &[u8]) -> Result<VoteRequest<Config>, StoreError> {
-    let request: VoteRequest<Config> = wire::read(body)?;
-    check_epoch(store, request.vote)?;
-    Ok(request)
+    let candidacy: Candidacy = wire::read(body)?;
+    check_epoch(store, candidacy.vote)?;
+    Ok(candidacy.into_request(store.log.vote()))
 }
 
 /// Refuses a caller of another epoch.
