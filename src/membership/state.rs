@@ -7,6 +7,7 @@ use tokio::sync::{Mutex, Notify, watch};
 
 use crate::error::DaemonError;
 use crate::form::missed_calls::MissedCalls;
+use crate::health::full_pools::FullPools;
 use crate::state_dir::StateDir;
 use crate::stores::StoreOpener;
 use seedbed_model::MemberName;
@@ -36,6 +37,7 @@ pub struct Membership {
     pub shutdown_requested: Arc<Notify>,
     /// Whether the last scheduled backup of the database has failed, which is part of this member's health.
     pub backup_has_failed: Arc<AtomicBool>,
+    pub(crate) full_pools: FullPools,
     pub(crate) missed_calls: Arc<MissedCalls>,
     start_loops: StartLoops,
     /// The loops of the current store, with the name that they work under.
@@ -54,6 +56,7 @@ impl Membership {
             members_changed: Arc::default(),
             shutdown_requested: Arc::default(),
             backup_has_failed: Arc::default(),
+            full_pools: FullPools::default(),
             missed_calls: Arc::default(),
             start_loops,
             loops: Mutex::default(),

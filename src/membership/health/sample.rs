@@ -24,7 +24,9 @@ pub struct HealthReport {
 
 /// Measures now.
 pub async fn measure(membership: &Arc<Membership>) -> HealthReport {
-    HealthReport { sample: sample(membership).await, conditions: failed_snapshots(membership).into_iter().collect() }
+    let mut conditions = membership.full_pools.conditions(&membership.server);
+    conditions.extend(failed_snapshots(membership));
+    HealthReport { sample: sample(membership).await, conditions }
 }
 
 fn failed_snapshots(membership: &Membership) -> Option<MemberCondition> {
