@@ -4,6 +4,7 @@ use crate::before_move;
 use crate::standby::files::SnapshotSet;
 use seedbed_api::ApiError;
 use seedbed_kinds::instance::PowerState;
+use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::replication::{ReplicatedPart, Replication, Takeover};
 use seedbed_kinds::standby::InstanceFiles;
 use seedbed_model::{Change, ClusterState, Expect, Object, Put, Stage, Timestamp};
@@ -65,6 +66,14 @@ pub fn without_move<'a>(record: &Replication, state: &'a ClusterState) -> Result
     before_move::state(record, state).map_err(|why| refused(record, &why))
 }
 
+/// The power of an instance that an evacuation has stopped. The end of that starts only the instances that are still on its member.
+fn power_before_evacuation(instance: &Object, state: &ClusterState) -> Option<PowerState> {
+    let evacuations = Evacuation::all(state);
+    let stopped =
+        evacuations.iter().find_map(|evacuation| evacuation.entry(instance).filter(|entry| entry.stays.is_some()))?;
+    Some(stopped.power).filter(|power| *power != PowerState::Stopped)
+}
+
 /// The entry, without its precondition on the record. That of a switchover `is_planned`.
 pub fn entry(
     record: &Replication,
@@ -79,6 +88,7 @@ pub fn entry(
         it.takeover.earlier_failover = Some(Takeover::last_failover(it.object).unwrap_or_default());
     }
     let power = record.resumes_as.filter(|power| *power != PowerState::Stopped);
+    let power = power.or_else(|| power_before_evacuation(files.instance, state));
     let (mut expect, mut changes) = failover::entry(&all, (&record.active, replica_at), power);
     for volume in files.blank {
         let there = volume.key.unlocated().located(&record.standby);

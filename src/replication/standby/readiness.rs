@@ -2,6 +2,8 @@
 
 use crate::standby::files::{self, SnapshotSet};
 use crate::state::ReplicationService;
+use seedbed_kinds::instance::{InstanceSpec, expand_with};
+use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::replication::{ReplicatedPart, Replication, ReplicationPhase};
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Resource as _, effective_key_of};
@@ -41,6 +43,11 @@ pub async fn machine_fault(service: &ReplicationService, record: &Replication) -
         )
     };
     let direct = referred(&instance);
+    for parent in parent_interfaces(&instance, &direct) {
+        if server.host.network.link(&parent).await.is_ok_and(|link| link.is_none()) {
+            return Some(format!("{me} has no interface `{parent}`, which is the parent of one of its devices"));
+        }
+    }
     let shared = direct
         .iter()
         .flat_map(referred)
@@ -50,4 +57,13 @@ pub async fn machine_fault(service: &ReplicationService, record: &Replication) -
     let failing =
         shared.chain(pools).find(|it| it.placements.get(me).is_some_and(|it| it.phase == PlacementPhase::Errored))?.key;
     Some(format!("{failing} fails on {me}"))
+}
+
+/// The interfaces of the machine that the devices of an instance name. `referred` has its profiles.
+fn parent_interfaces(instance: &Object, referred: &[Object]) -> Vec<String> {
+    let Ok(spec) = instance.spec.read::<InstanceSpec>() else { return Vec::new() };
+    let profile = |name: &String| referred.iter().find(|object| is_heritable(&object.key) && object.key.name == *name);
+    let devices = expand_with(&spec, spec.profiles.iter().filter_map(profile).map(|profile| &profile.spec)).devices;
+    let interfaces = devices.values().filter(|device| device.value("type") == Some("nic"));
+    interfaces.filter_map(|device| device.value("parent")).map(str::to_owned).collect()
 }
