@@ -2,6 +2,7 @@
 
 mod capture;
 mod environment;
+mod locks;
 mod output;
 mod readers;
 mod restic;

@@ -10,8 +10,8 @@ use tokio::io::AsyncReadExt as _;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::environment;
 use super::output::{Complaints, read_output};
+use super::{environment, locks};
 use crate::process::boot_id;
 use crate::run::{program, start_failure};
 use crate::volumes::pipe::{CHUNK_BYTES, pipe};
@@ -109,7 +109,15 @@ impl<'a> Restic<'a> {
     }
 
     /// Removes the locks of Seedbed's calls that have ended since this machine booted, and those that nobody has renewed for 30 minutes.
+    /// It removes none while that would [send a signal to another program](locks).
     pub async fn unlock(&self) -> Result<(), HostError> {
+        for id in self.query("list the locks of", &["list", "locks"]).await?.text.lines() {
+            // A lock may be gone by now.
+            let Ok(lock) = self.query("read a lock of", &["cat", "lock", id]).await else { continue };
+            if locks::names_stranger(&lock.text, &host_name()) {
+                return Ok(());
+            }
+        }
         self.query("unlock", &["unlock"]).await.map(drop)
     }
 
@@ -284,11 +292,15 @@ impl<'a> Restic<'a> {
 
 /// restic takes a lock for stale if that has its own host name and the id of no process. So the host name stands for the
 /// namespace of these ids, which no other machine has, whatever it is called.
-fn in_namespaces(mounts: &[(PathBuf, PathBuf)]) -> Command {
+fn host_name() -> String {
     let namespace = std::fs::metadata("/proc/self/ns/pid").map(|it| it.ino()).unwrap_or_default();
+    format!("seedbed-{}-{namespace}", boot_id().trim())
+}
+
+fn in_namespaces(mounts: &[(PathBuf, PathBuf)]) -> Command {
     let mut command = program("unshare");
     command.arg("--uts").args(["--mount", "--propagation=slave"].into_iter().filter(|_| !mounts.is_empty()));
-    command.args(["sh", "-c", IN_NAMESPACES, "sh", &format!("seedbed-{}-{namespace}", boot_id().trim())]);
+    command.args(["sh", "-c", IN_NAMESPACES, "sh", &host_name()]);
     command.args(mounts.iter().flat_map(|(from, to)| [from, to])).args(["--", RESTIC]);
     command
 }
