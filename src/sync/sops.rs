@@ -20,10 +20,11 @@ const USER_VARIABLES: [&str; 8] = [
     "XDG_CONFIG_HOME",
     "GNUPGHOME",
     "SOPS_AGE_KEY",
-    "SOPS_AGE_KEY_CMD",
+    KEY_COMMAND,
     KEY_FILE,
     "SOPS_AGE_SSH_PRIVATE_KEY_FILE",
 ];
+const KEY_COMMAND: &str = "SOPS_AGE_KEY_CMD";
 const KEY_FILE: &str = "SOPS_AGE_KEY_FILE";
 /// How a file names a key service. Its author chooses that server, so `sops` gets no tokens to send there.
 const KEY_SERVICES: [&str; 4] = ["vault_address", "vault_url", "arn:aws", "resource_id"];
@@ -93,11 +94,12 @@ impl<'a> Decryptor<'a> {
         words.push(copy.path().to_string_lossy().into_owned());
         let program =
             Program { name: words.remove(0), args: words, env, dir: PathBuf::from("/"), limit: LIMIT, user: None };
+        let has_key_command = matches!(self.keys, SopsKeys::OfUser) && (self.env)(KEY_COMMAND).is_some();
         // The error output may quote a part of the file or of the key.
         program.run().await.map_err(|error| match error {
             ProgramError::Start(..) | ProgramError::Late(..) => error.to_string(),
             ProgramError::Failed(..) | ProgramError::Silent(..) => {
-                format!("`sops` cannot decrypt it: {}", likely_cause(&value.text))
+                format!("`sops` cannot decrypt it: {}", likely_cause(&value.text, has_key_command))
             }
         })
     }
@@ -111,9 +113,11 @@ impl<'a> Decryptor<'a> {
     }
 }
 
-fn likely_cause(file: &str) -> &'static str {
+fn likely_cause(file: &str, has_key_command: bool) -> &'static str {
     if KEY_SERVICES.iter().any(|field| file.contains(field)) {
         "it gets no tokens of Vault or a cloud from the environment; encrypt the file for an age key too"
+    } else if has_key_command {
+        "the command in SOPS_AGE_KEY_CMD gets no other variables of your shell; if it needs them, put its output into SOPS_AGE_KEY"
     } else {
         "the key does not fit, or the file is damaged; run `sops --decrypt` on it to see why"
     }
