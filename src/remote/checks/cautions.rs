@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use seedbed_api::PlanRequest;
-use seedbed_model::{Change, Code, Finding, Key};
+use seedbed_kinds::instance::service::files;
+use seedbed_model::{Change, Code, Finding, Key, printable};
 use seedbed_plan::{Action, Plan, PlannedChange};
 
 use crate::records::inventory::Inventory;
@@ -32,7 +33,21 @@ pub fn of_plan(plan: &Plan, request: &PlanRequest, inventory: &Inventory, snapsh
         }
     }
     warnings.extend(plan.changes.iter().filter_map(|it| of_oci_rebuild(it, request, snapshot)));
+    warnings.extend(plan.changes.iter().flat_map(of_hidden_files));
     warnings
+}
+
+/// The declared files in directories on which the init of most images mounts a tmpfs. They are written before it starts.
+fn of_hidden_files(change: &PlannedChange) -> Vec<Finding> {
+    let written = change.fields.iter().filter(|field| field.after.is_some());
+    let paths = written.filter_map(|field| files::path_of_text(&field.path));
+    let warning = |path: &str| {
+        let directory = ["/tmp/", "/run/", "/dev/"].into_iter().find(|directory| path.starts_with(directory))?;
+        let text =
+            format!("{}: a mount on {directory} may hide {} when the instance boots", change.key, printable(path));
+        Some(Code::InvalidFile.warning(text).helping("declare the file in a directory that lasts, such as /usr/local"))
+    };
+    paths.filter_map(warning).collect()
 }
 
 /// Incus copies the command of an OCI image into the instance when it creates that, and a rebuild keeps the copy.
