@@ -55,6 +55,12 @@ impl Declarations {
         Self { objects, top: top.map(Path::to_owned) }
     }
 
+    /// Whether a set that was read again gives its objects the same values.
+    pub fn has_values_of(&self, ready: &Desired) -> bool {
+        let is_same = |kept: &Declared, read: &Declared| kept.spec == read.spec && kept.members == read.members;
+        ready.objects.iter().all(|(key, read)| self.objects.get(key).is_some_and(|kept| is_same(kept, read)))
+    }
+
     pub fn desired(&self) -> Desired {
         Desired { objects: self.objects.iter().map(|(key, it)| (key.clone(), Declared::clone(it))).collect_map() }
     }

@@ -211,6 +211,9 @@ impl<H: LoopHost> Round<'_, H> {
             });
         }
 
+        // No digest covers the secrets of commands, and a changed one needs a trial too.
+        let tried = settled.and_then(|set| set.declared.as_ref()).filter(|_| self.settings.spec.rollback().is_some());
+        let is_in_force = is_in_force && tried.is_none_or(|tried| tried.has_values_of(&desired));
         let set = SourceSet {
             digest: digest.to_string(),
             manifests: Some(manifests),
