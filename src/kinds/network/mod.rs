@@ -37,6 +37,11 @@ pub use seedbed_host::{Cidr, Family};
 use seedbed_model::{Code, Config, Finding, Key, MemberName, PlacementPolicy, Spec};
 pub use settings::is_domain;
 
+/// Whether a key is that of a network, or of one of the kinds that configure networks, such as ACLs and forwards.
+pub fn is_or_belongs_to_one(key: &Key) -> bool {
+    key.kind.as_str().starts_with(Network::KIND)
+}
+
 /// The kind.
 pub struct Network;
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use seedbed_model::{Code, Finding, Key, MemberName, Timestamp, read_duration};
+use seedbed_model::{Code, Condition, Finding, Key, MemberName, Timestamp, read_duration};
 use serde::{Deserialize, Serialize};
 
 use super::confirmation::{AppliedObjects, PendingConfirmation, RemainingChange};
@@ -34,6 +34,10 @@ pub struct Trial {
     /// The members that were silent before. Nothing waits for them.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub silent: BTreeSet<MemberName>,
+    /// The conditions that were failing, or of silent members, before their objects were on trial. `None` in a trial of an earlier
+    /// release.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub known: Option<BTreeSet<KnownCondition>>,
     /// The changes of which the verdict says nothing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub untried: Vec<RemainingChange>,
@@ -43,6 +47,17 @@ pub struct Trial {
     pub until: Timestamp,
     /// The verdict; `None` while the trial is open.
     pub verdict: Option<TrialVerdict>,
+}
+
+/// The condition of an object on a member at the start of a trial.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct KnownCondition {
+    /// The object.
+    pub key: Key,
+    /// The member.
+    pub member: MemberName,
+    /// Tells it from every later condition. It is from the member's clock, and is compared with no other time.
+    pub since: Timestamp,
 }
 
 /// How a trial has ended.
@@ -77,6 +92,18 @@ impl Trial {
     /// The key of the record with the objects as an open apply has left them.
     pub fn written_key(apply: &str) -> Key {
         Key::new(Self::WRITTEN_KIND, apply)
+    }
+
+    /// Whether the condition of an object on a member is still that from before the trial.
+    pub fn has_known(&self, key: &Key, member: &MemberName, condition: &Condition) -> bool {
+        let Some(known) = &self.known else { return condition.since < self.begun };
+        known.contains(&KnownCondition { key: key.clone(), member: member.clone(), since: condition.since })
+    }
+
+    /// The same trial with its verdict, and without what only an open one needs.
+    #[must_use]
+    pub fn ended(&self, verdict: TrialVerdict) -> Self {
+        Self { verdict: Some(verdict), keys: Vec::new(), witnesses: BTreeSet::new(), known: None, ..self.clone() }
     }
 
     /// A warning for each change that is [untried](Self::untried).

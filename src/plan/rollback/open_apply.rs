@@ -223,6 +223,5 @@ impl OpenApply {
 /// The changes that store the verdict of a trial.
 fn ended(trial: &Trial, verdict: TrialVerdict) -> Vec<Change> {
     let written = trial.applies.iter().map(|apply| Change::Forget { key: Trial::written_key(apply) });
-    let ended = Trial { verdict: Some(verdict), keys: Vec::new(), witnesses: BTreeSet::new(), ..trial.clone() };
-    written.chain([record(Trial::key(&trial.source), spec_of(&ended))]).collect()
+    written.chain([record(Trial::key(&trial.source), spec_of(&trial.ended(verdict)))]).collect()
 }

@@ -53,7 +53,7 @@ fn map(config: &Config) -> Map<String, Value> {
     config.iter().map(|(key, value)| (key.clone(), Value::String(value.clone()))).collect_map()
 }
 
-/// Merges maps key by key and all other values as a whole.
+/// Merges maps key by key. All other values are merged as a whole, and so is a device that was added, removed or replaced.
 fn fields(
     was: &Map<String, Value>,
     wrote: &Map<String, Value>,
@@ -73,9 +73,12 @@ fn fields(
         };
         // Members determine these keys, so they are no manual change.
         let is_worked_out = name.starts_with("volatile.");
+        // The keys of one device mean nothing in another one, or without their device.
+        let kind = |device: Option<&Value>| device.map(|device| device["type"].clone());
+        let is_whole = path == "devices." && (kind(old) != kind(mid) || kind(mid) != kind(new));
         let value = if mid == new || is_worked_out {
             old.cloned()
-        } else if let (Some(old), Some(mid), Some(new)) = (inner(old), inner(mid), inner(new)) {
+        } else if !is_whole && let (Some(old), Some(mid), Some(new)) = (inner(old), inner(mid), inner(new)) {
             let inner = fields(&old, &mid, &new, &format!("{path}{name}."), both);
             (!inner.is_empty()).then_some(Value::Object(inner))
         } else {

@@ -14,11 +14,11 @@ use seedbed_kinds::instance::service::files;
 use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::records::confirmation::RemainingChange;
-use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::records::trial::{KnownCondition, Trial};
 use seedbed_kinds::{self as kinds, Prune};
 use seedbed_model::{
-    ClusterState, Code, ConditionState, Desired, Finding, Key, MemberName, Object, PartialState, Phase, Placement,
-    ReadSet, ReasonCode, printable,
+    ClusterState, Code, Condition, ConditionState, Desired, Finding, Key, MemberName, Object, PartialState, Phase,
+    Placement, ReadSet, ReasonCode, printable,
 };
 
 /// How far an object of a trial is. The worst one decides.
@@ -49,6 +49,39 @@ pub fn read_set(trial: &Trial, superseded: &BTreeSet<Key>, known: &PartialState)
     let mut reads = of_users(&inherited, known);
     reads.keys.extend(keys.into_iter().chain(trial.witnesses.iter().cloned()));
     reads
+}
+
+/// The objects whose conditions the verdict reads.
+fn judged(trial: &Trial, state: &ClusterState) -> BTreeSet<Key> {
+    let (mut keys, inherited) = subjects(trial, &BTreeSet::new());
+    keys.extend(users(&inherited, state).into_values().flatten());
+    keys.extend(trial.witnesses.iter().cloned());
+    keys
+}
+
+/// The read set of [`add_known`].
+pub fn of_known(trial: &Trial, known: &PartialState) -> ReadSet {
+    read_set(trial, &BTreeSet::new(), known)
+}
+
+/// Records [what is known](Trial::known) of the objects that a trial judges, and has not judged `before` its latest apply. `state`
+/// is from before that apply.
+pub fn add_known(trial: &mut Trial, before: &Trial, state: &ClusterState) {
+    let all = judged(trial, state);
+    let earlier = judged(before, state);
+    let Some(known) = &mut trial.known else { return };
+    for object in all.difference(&earlier).filter_map(|key| state.get(key)) {
+        for (member, placement) in object.assigned() {
+            if fails(&placement.condition) || trial.silent.contains(member) {
+                let since = placement.condition.since;
+                known.insert(KnownCondition { key: object.key.clone(), member: member.clone(), since });
+            }
+        }
+    }
+}
+
+fn fails(condition: &Condition) -> bool {
+    condition.state == ConditionState::Stalled || condition.reason == ReasonCode::Unhealthy
 }
 
 /// The progress of the changed objects, and of those that inherit from them.
@@ -87,7 +120,7 @@ pub fn untried(trial: &Trial, (superseded, state): (&BTreeSet<Key>, &ClusterStat
             () if it.condition.reason == ReasonCode::RestartNeeded => {
                 Some("it is in force only after a restart; to try such changes, declare `restart: allow`".to_owned())
             }
-            () if trial.silent.contains(member) && it.condition.since < trial.begun => {
+            () if trial.silent.contains(member) && trial.has_known(&object.key, member, &it.condition) => {
                 Some(format!("{member} does not answer"))
             }
             () if it.lacks_health() || it.condition.state == ConditionState::Stalled => {
@@ -114,20 +147,20 @@ fn of_object(object: &Object, trial: &Trial, lacks_inherited: bool) -> TrialProg
     let key = &object.key;
     // A member that has reported since is back, and counts again.
     let counts = |(member, it): &(&MemberName, &Placement)| {
-        !trial.silent.contains(*member) || it.condition.since >= trial.begun && it.observed == object.generation
+        !trial.silent.contains(*member)
+            || !trial.has_known(key, member, &it.condition) && it.observed == object.generation
     };
     if InstanceTurn::waits(&object.spec) && object.assigned().any(|it| counts(&it)) {
         return TrialProgress::Queued(format!("{key} waits for its wave"));
     }
     let of_members = object.assigned().filter(counts).map(|(member, placement)| {
         let (condition, is_current) = (&placement.condition, placement.observed == object.generation);
-        let fails = condition.state == ConditionState::Stalled || condition.reason == ReasonCode::Unhealthy;
         let cause = Some(condition.cause()).filter(|cause| is_current && !cause.is_empty());
         let text = format!("{key} on {member}: {}", cause.unwrap_or("the member has not reported on the change"));
         match () {
             // It has failed before the apply, which has not touched it.
-            () if is_current && fails && condition.since < trial.begun => TrialProgress::Done,
-            () if is_current && fails => TrialProgress::Failed(text),
+            () if is_current && fails(condition) && trial.has_known(key, member, condition) => TrialProgress::Done,
+            () if is_current && fails(condition) => TrialProgress::Failed(text),
             () if !placement.has_made(object.generation) || placement.lacks_health() => TrialProgress::Pending(text),
             () if FollowUp::is_open(&object.spec) || lacks_inherited => TrialProgress::Pending(text),
             () => TrialProgress::Done,

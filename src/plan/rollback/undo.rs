@@ -10,7 +10,7 @@ use super::prior_state::PriorState;
 use super::remainder::Rollback;
 use super::revert::revert_with_subjects;
 use super::three_way::merged;
-use super::{earlier_disks, follow_data, refusals, remainder};
+use super::{earlier_disks, follow_data, leftovers, refusals, remainder};
 use crate::context::{AddedEntry, Context, HostedBy};
 use crate::headline::some_of;
 use crate::kept::restore::reattached;
@@ -289,11 +289,14 @@ fn reach(
     rng: &mut dyn Rng,
 ) -> Result<(Rollback, bool), Vec<Finding>> {
     let mut is_early = false;
+    let created = past.created_since(state);
     loop {
         let findings = match revert_with_subjects((&past, hosts), state, context, rng) {
             Ok(plan) => {
                 left.extend(remainder::of(&plan, (&past, hosts), state));
-                return Ok((Rollback { plan, left }, is_early));
+                let mut rollback = Rollback { plan, left };
+                leftovers::stop(&mut rollback, &created, state);
+                return Ok((rollback, is_early));
             }
             Err(findings) if past.count() == 0 => return Err(findings.all),
             Err(findings) => findings,

@@ -1,16 +1,19 @@
 //! The instances that a trial watches beside the changed objects.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed_kinds::Resource as _;
+use seedbed_kinds::data::DataId;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::instance::service::order;
 use seedbed_kinds::instance::{Instance, power};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{Change, ClusterState, Key, Object, PartialState, ReadSet};
+use seedbed_kinds::{Resource as _, network};
+use seedbed_model::{Change, ClusterState, Key, Object, PartialState, Put, ReadSet};
+use serde_json::Value;
 
+use crate::change::{Action, PlannedChange};
 use crate::report::Plan;
 use crate::rules::effective::is_inherited;
 use crate::rules::references::users;
@@ -32,6 +35,9 @@ pub fn add_witnesses(trial: &mut Trial, plan: &Plan, state: &ClusterState) {
             .any(|it| matches!(it, Change::Put(put) if put.key == *key && InstanceTurn::waits(&put.spec)))
     };
     let dependents = dependents(&reached, state);
+    // Instances may need each other without saying so.
+    let puts = plan.puts();
+    let watches_all = plan.changes.iter().any(|change| costs_data(change) || reaches_network(change, &puts, state));
     let sources: BTreeSet<&String> =
         plan.changes.iter().filter_map(|it| state.get(&it.stored_key())?.management.source.as_ref()).collect();
     for instance in state.of_kind(Instance::KIND).filter(|it| power::is_up(it) && it.is_converged()) {
@@ -47,10 +53,30 @@ pub fn add_witnesses(trial: &mut Trial, plan: &Plan, state: &ClusterState) {
         };
         trial.witnesses.insert(key.clone());
         // A dependent with a turn is probed anew, after those that it depends on.
-        if !check.min_healthy.is_zero() || dependents.contains(key) && !has_turn(key) {
+        if !check.min_healthy.is_zero() || (watches_all || dependents.contains(key)) && !has_turn(key) {
             trial.watch_time = trial.watch_time.max(check.min_healthy).max(check.detection_time());
         }
     }
+}
+
+fn costs_data(change: &PlannedChange) -> bool {
+    change.is_rebuild() || change.action == Action::Delete && DataId::applies_to(&change.key)
+}
+
+/// Whether a change may cut connections: it is one of a network or of its parts, or of an interface or a proxy.
+fn reaches_network(change: &PlannedChange, puts: &BTreeMap<&Key, &Put>, state: &ClusterState) -> bool {
+    if network::is_or_belongs_to_one(&change.key) {
+        return change.action != Action::Adopt;
+    }
+    let Some(stored) = state.get(&change.stored_key()) else { return false };
+    let connects = |device: &str| {
+        let planned = puts.get(&change.key).map(|put| &put.spec);
+        let mut specs = planned.into_iter().chain([&stored.spec]);
+        let is_connection = |device: &Value| ["nic", "proxy"].iter().any(|kind| device["type"] == *kind);
+        specs.any(|spec| spec.0.get("devices").is_some_and(|all| is_connection(&all[device])))
+    };
+    let device = |path: &str| Some(path.strip_prefix("devices.")?.split('.').next()?.to_owned());
+    change.fields.iter().any(|field| field.path == "profiles" || device(&field.path).is_some_and(|it| connects(&it)))
 }
 
 /// These objects and their users, also through profiles and networks.

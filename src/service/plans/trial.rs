@@ -13,7 +13,7 @@ use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::tables::level;
 use seedbed_model::{Code, Finding, Key, Object, Write};
-use seedbed_plan::{Plan, add_witnesses, of_witnesses, some_of};
+use seedbed_plan::{Plan, add_known, add_witnesses, of_known, of_witnesses, some_of};
 
 /// The trial that an apply asks for.
 #[derive(Clone, Copy, Debug)]
@@ -86,8 +86,14 @@ pub fn add(
         ));
     }
     let silent = plan.offline.iter().map(|it| it.member.clone()).collect();
-    let mut trial =
-        open.unwrap_or_else(|| Trial { source: terms.source.to_owned(), begun: write.at, silent, ..Trial::default() });
+    let before = open.unwrap_or_else(|| Trial {
+        source: terms.source.to_owned(),
+        begun: write.at,
+        silent,
+        known: Some(BTreeSet::new()),
+        ..Trial::default()
+    });
+    let mut trial = before.clone();
     trial.silent.retain(|member| plan.offline.iter().any(|it| it.member == *member));
     add_witnesses(&mut trial, plan, &replica.store().part(&of_witnesses).map_err(store_failed)?);
     let keys: BTreeSet<Key> = plan.changes.iter().map(|change| change.key.clone()).chain(trial.keys).collect();
@@ -96,12 +102,14 @@ pub fn add(
         plan.add_written(write);
     }
     trial.applies.push(name);
-    let trial = Trial {
+    let mut trial = Trial {
         keys: keys.into_iter().collect(),
         until: write.at.after(terms.time),
         reason: reason.to_owned(),
         ..trial
     };
+    let state = replica.store().part(&|known| of_known(&trial, known)).map_err(store_failed)?;
+    add_known(&mut trial, &before, &state);
     write.changes.push(records::record(key, records::spec_of(&trial)?));
     Ok(())
 }
