@@ -24,7 +24,8 @@ pub fn rename(record: &Object, to: &MemberName, state: &ClusterState) -> Result<
     // New generations refuse the writes that were decided with the old name, and would place objects on it again.
     let is_placed =
         |object: &Object| object.phase != Phase::Deleting && object.assigned().any(|(name, _)| *name == from);
-    for object in state.objects.values().filter(|object| is_placed(object) || object.key == Key::membership()) {
+    let others = state.objects.values().filter(|object| !has_member_in_id(object, &from));
+    for object in others.filter(|object| is_placed(object) || object.key == Key::membership()) {
         expect.push(Expect::unchanged(object));
         changes.push(Change::Put(redeclared(object, &from, to)));
     }
@@ -74,15 +75,16 @@ pub fn redeclared(object: &Object, from: &MemberName, to: &MemberName) -> Put {
     }
     let mut applied = object.applied.clone();
     applied.iter_mut().for_each(|applied| declared.write(applied));
-    let mut put = Put { applied, ..as_stored(object) };
-    // The key of a volume changes with the name of its member, and its id must not.
-    if object.key.location.is_some() && data::holds_data(object) {
-        data::inherit(&mut put.spec, object);
-    }
-    put
+    Put { applied, ..as_stored(object) }
 }
 
-/// Renames a member in the records that mention it: groups, sources, kept data, and holds on its volumes.
+/// Whether an object has data whose key has the name of this member. Its id must outlast that name.
+fn has_member_in_id(object: &Object, member: &MemberName) -> bool {
+    object.key.location.as_ref() == Some(member) && object.phase != Phase::Deleting && data::holds_data(object)
+}
+
+/// Renames a member in the records that mention it: groups, sources, kept data, and holds on its volumes. Its volumes
+/// store their ids.
 pub fn rename_in_records(from: &MemberName, to: &MemberName, state: &ClusterState) -> (Vec<Expect>, Vec<Change>) {
     let (mut expect, mut changes) = (Vec::new(), Vec::new());
     for object in state.objects.values() {
@@ -95,6 +97,11 @@ pub fn rename_in_records(from: &MemberName, to: &MemberName, state: &ClusterStat
 }
 
 fn with_new_name(object: &Object, from: &MemberName, to: &MemberName) -> Option<Put> {
+    if from != to && has_member_in_id(object, from) {
+        let mut put = redeclared(object, from, to);
+        data::inherit(&mut put.spec, object);
+        return Some(put);
+    }
     let mut put = as_stored(object);
     if let Some(mut kept) = KeptData::of(object).filter(|it| it.member == *from) {
         let keys = kept.parts.iter_mut().map(|part| &mut part.key).chain([&mut kept.object]);
