@@ -11,6 +11,7 @@ use seedbed_api::ApiError;
 use seedbed_host::backups::BackupRepository;
 use seedbed_kinds::backup_target::{BackupTarget, BackupTargetSpec};
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::data::OPEN_APPLY_KINDS;
 use seedbed_kinds::instance::{self, Expanded, Instance};
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
@@ -24,7 +25,9 @@ use seedbed_service::blocking::block_in_place;
 use seedbed_service::{Replica, store_failed};
 
 /// The kinds that backups depend on.
-pub const KINDS: [&str; 8] = [
+pub const KINDS: [&str; 10] = [
+    OPEN_APPLY_KINDS[0],
+    OPEN_APPLY_KINDS[1],
     BackupTarget::KIND,
     BackupStatus::KIND,
     AwaitedRestore::KIND,

@@ -13,6 +13,7 @@ use seedbed_host::backups::RepositoryTask;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::backup_target::{BackupTarget, BackupTargetSpec};
 use seedbed_kinds::backups::{AwaitedRestore, BackupActivity, BackupRestore, BackupStatus, Retention, TARGET};
+use seedbed_kinds::data::open_applies;
 use seedbed_model::{ClusterState, Object, Timestamp};
 use seedbed_service::machine::failed;
 use seedbed_service::operations::handle::Outcome;
@@ -43,7 +44,9 @@ pub fn due(
     now: Timestamp,
 ) -> RetentionWork {
     // A restore may be reading an old backup, and in a damaged repository an old one may be the best.
+    // The rules of an open apply may still be rolled back.
     if spec.read_only
+        || !open_applies(state, None).is_empty()
         || target.is_failing(BackupActivity::Verification)
         || with_data(state).any(BackupRestore::is_open)
         || state.of_kind(AwaitedRestore::KIND).next().is_some()

@@ -49,7 +49,7 @@ pub struct ListedBackup {
     pub image: String,
     /// The [cluster that has written it](writer); empty in the backups of release 6b3c8e9a.
     pub writer: String,
-    /// The last revision at which a failover or a restore has given earlier files to one of its objects.
+    /// The last revision at which a failover, a restore or a rebuild has given other files to one of its objects.
     pub rewound_at: u64,
     /// The digest of its exclusions; empty without any.
     pub excluded: String,
@@ -166,11 +166,9 @@ pub fn exclusion_tag(excluded: &[String]) -> Option<String> {
     (!excluded.is_empty()).then(|| format!("excluded={}", digest(&excluded.join(","))))
 }
 
-/// See [`ListedBackup::rewound_at`]. A rebuild does not count: whoever asks for one gives the root up.
+/// See [`ListedBackup::rewound_at`].
 fn rewound_at(object: &Object) -> Option<Revision> {
-    let mut spec = object.spec.clone();
-    spec.0.retain(|field, value| field != "restore" || value["snapshot"].as_u64().is_some_and(|it| it > 0));
-    data::last_overwrite(&spec).max(Takeover::last_failover(object))
+    data::last_overwrite(&object.spec).max(Takeover::last_failover(object))
 }
 
 impl ListedBackup {

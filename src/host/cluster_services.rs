@@ -52,6 +52,14 @@ pub trait Retirements: Send + Sync {
     /// When the state cannot be read.
     fn place(&self, key: &Key, uid: Revision, request: Option<Revision>) -> Result<Option<DesiredVolume>, HostError>;
 
+    /// Whether an object is being removed, and its files are kept.
+    ///
+    /// # Errors
+    /// When the state cannot be read.
+    fn is_retired(&self, key: &Key, uid: Revision) -> Result<bool, HostError> {
+        self.place(key, uid, None).map(|kept| kept.is_some())
+    }
+
     /// Whether a change of the object may still be rolled back automatically.
     fn is_on_trial(&self, _key: &Key) -> bool {
         false

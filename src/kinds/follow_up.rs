@@ -84,6 +84,9 @@ pub struct InstanceTurn {
     /// The rollouts and waves of the unfinished turns that this one has replaced. Their later waves wait for it too.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub replaced: Vec<(Revision, usize)>,
+    /// The instances of earlier waves that were deleted before they had passed. It waits until each exists again, and is ready.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub awaits: Vec<Key>,
 }
 
 /// A value of an instance that an apply has changed.

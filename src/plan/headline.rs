@@ -15,7 +15,8 @@ impl Plan {
         if self.is_empty() && self.barred.is_empty() {
             return self.nothing();
         }
-        let deletions = match self.consequences.iter().filter(|it| it.kind == ConsequenceKind::DataDeleted).count() {
+        let losses = self.consequences.iter().filter(|it| it.kind == ConsequenceKind::DataDeleted);
+        let deletions = match losses.filter(|it| !it.deletes_backups()).count() {
             0 => "to delete".to_owned(),
             with_data => format!("to delete ({with_data} with data)"),
         };
@@ -44,7 +45,9 @@ impl Plan {
         ];
         let some = all.iter().filter(|(count, _)| *count > 0);
         let mut parts: Vec<String> = some.map(|(count, what)| format!("{count} {what}")).collect();
-        if self.summary.delete == 0 {
+        if self.consequences.iter().any(|it| it.deletes_backups()) {
+            parts.push("backups to delete".to_owned());
+        } else if self.summary.delete == 0 {
             parts.push("nothing to delete".to_owned());
         }
         // Not all that is wrong is wrong with one object.

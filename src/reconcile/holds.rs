@@ -2,7 +2,7 @@
 
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::hold::{Hold, outdated};
-use seedbed_model::{Change, Command, Expect, Timestamp, Write};
+use seedbed_model::{Change, Expect, Timestamp, Write};
 use seedbed_store::{Store, StoreError};
 
 /// Removes them, all in one entry. If one of them was renewed meanwhile, the entry is refused, and the next round tries
@@ -23,5 +23,5 @@ pub(super) async fn sweep(store: &Store, at: Timestamp) -> Result<(), StoreError
         expect: old.iter().map(|hold| Expect::unchanged(hold)).collect(),
         changes: old.iter().map(|hold| Change::Forget { key: hold.key.clone() }).collect(),
     };
-    store.submit(Command::Write(write)).await.map(drop)
+    crate::loss_check::submit(store, write).await.map(drop)
 }

@@ -17,7 +17,7 @@ use super::open_applies;
 use super::pending_joins::{self, PendingJoins};
 use seedbed_host::Clock;
 use seedbed_kinds::Rng;
-use seedbed_model::{Command, Reply};
+use seedbed_model::Reply;
 use seedbed_plan::roles::{RoleLimits, better_leader, voters};
 use seedbed_plan::{read_set, resume_pending};
 use seedbed_store::{Leadership, Store, StoreError};
@@ -138,7 +138,7 @@ impl Leader {
         // The request id depends only on the state, so that a retry is applied once.
         let request = format!("finish-{}-{}", leadership.term, state.revision);
         let write = ready.write(request, now, "reconciler".to_owned());
-        match self.store.submit(Command::Write(write)).await? {
+        match crate::loss_check::submit(&self.store, write).await? {
             Reply::Applied { .. } | Reply::Nothing => Ok(()),
             Reply::Refused { faults } => {
                 tracing::debug!(?faults, "the state has changed while the create was planned; it is planned again");

@@ -13,6 +13,7 @@ pub mod inherited;
 mod leader;
 mod leader_duty;
 mod levels;
+pub mod loss_check;
 mod member;
 
 mod after_boot;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use seedbed_kinds::member::id_of;
-use seedbed_model::{Change, Command, Expect, Key, MemberId, Object, Phase, Timestamp, Write};
+use seedbed_model::{Change, Expect, Key, MemberId, Object, Phase, Timestamp, Write};
 use seedbed_store::{Role, Store, StoreError};
 
 /// The time after which a join has failed: a joiner commits within some 50 s, or gives up.
@@ -87,7 +87,7 @@ async fn forget(store: &Store, record: &Object, at: Timestamp) -> Result<(), Sto
         changes: vec![Change::Forget { key }],
     };
     // A refusal is fine, too: the joiner has committed after all.
-    store.submit(Command::Write(write)).await.map(drop)
+    crate::loss_check::submit(store, write).await.map(drop)
 }
 
 #[cfg(test)]

@@ -231,7 +231,15 @@ impl Row {
         if !FollowUp::is_open(&object.spec) {
             return self;
         }
+        let awaiting;
         let (state, message) = match InstanceTurn::of(&object.spec) {
+            Some(turn) if !turn.awaits.is_empty() => {
+                awaiting = format!(
+                    "its wave waits, because {} was deleted before it was ready: create that again, or apply another change",
+                    turn.awaits[0]
+                );
+                (State::Stopped, awaiting.as_str())
+            }
             Some(turn) if stopped.get(&turn.rollout).is_some_and(|wave| *wave < turn.wave) => {
                 match turn.keeps_running {
                     true => (
@@ -309,7 +317,9 @@ fn stopped_turns(objects: &[Object], silent: &BTreeMap<MemberName, Timestamp>) -
     for (object, turn) in objects.iter().filter_map(|object| Some((object, InstanceTurn::of(&object.spec)?))) {
         let mut cells =
             object.assigned().filter_map(|(member, _)| Cell::of(object, member, silent.get(member).copied(), false));
-        if cells.any(|cell| cell.state == State::Offline || turn.is_due && cell.state.is_blocked()) {
+        if !turn.awaits.is_empty()
+            || cells.any(|cell| cell.state == State::Offline || turn.is_due && cell.state.is_blocked())
+        {
             stopped
                 .entry(turn.rollout)
                 .and_modify(|wave: &mut usize| *wave = turn.wave.min(*wave))

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::instances::replace;
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
-use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::instance::{Instance, addressed_interfaces, machine_name};
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_model::{Expect, Key, Object, PartialState, Phase, Revision};
@@ -88,6 +88,11 @@ impl OpenFollowUps {
 
     async fn take_turn(&self, server: &ServerCore, instance: &Object) -> Result<(), ApiError> {
         let Some(step) = turns::next_step(instance, self.objects.values()) else { return Ok(()) };
+        for awaited in InstanceTurn::of(&instance.spec).unwrap_or_default().awaits {
+            if !server.replica.store().get(&awaited).map_err(store_failed)?.as_ref().is_some_and(turns::has_passed) {
+                return Ok(());
+            }
+        }
         let state = server.host.containers.state(&machine_name(&instance.key)).await;
         let change = turns::take(step, instance, state.ok().and_then(|state| addressed_interfaces(&state)));
         commit_once(server, BY, (vec![Expect::unchanged(instance)], vec![change])).await.map(drop)

@@ -40,6 +40,14 @@ impl Retention {
         if keeps_any { Ok(rules) } else { Err(format!("`{text}` would keep no backup")) }
     }
 
+    /// Whether these rules may delete a backup that the `earlier` ones keep. Without rules, all backups stay.
+    pub fn is_shorter_than(&self, earlier: Option<&Self>) -> bool {
+        let Some(earlier) = earlier else { return true };
+        let count =
+            |wanted: &str| self.periods.iter().find(|(period, _)| *period == wanted).map_or(0, |(_, count)| *count);
+        self.within_hours < earlier.within_hours || earlier.periods.iter().any(|(period, had)| count(period) < *had)
+    }
+
     /// Whether release 6b3c8e9a would refuse these rules.
     pub(crate) fn is_of_level_3(&self) -> bool {
         self.within_hours.is_some() || self.periods.iter().any(|(_, count)| *count == 0)

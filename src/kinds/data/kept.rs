@@ -68,6 +68,9 @@ pub struct Retirement {
     /// The names that the object had before its last one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_names: Vec<String>,
+    /// Whether a restore of the database has dropped the object. No actuator sets its files aside then, so the collector does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_forgotten: bool,
 }
 
 /// How an object gives up its files.
@@ -182,6 +185,13 @@ impl KeptData {
         let Some(retirement) = &self.retirement else { return false };
         let is_at_rest = matches!(self.stage, KeptStage::Kept | KeptStage::Deleting);
         is_at_rest && retirement.has_default_time && retirement.after_apply_ms.is_none()
+    }
+
+    /// Whether the collector has yet to set aside the files of a [forgotten](Retirement::is_forgotten) object.
+    pub fn is_to_be_collected(&self) -> bool {
+        self.bytes.is_none()
+            && self.stage != KeptStage::Kept
+            && self.retirement.as_ref().is_some_and(|it| it.is_forgotten)
     }
 
     /// Whether it has files in the storage pool with this key.

@@ -40,6 +40,9 @@ fn retention_text(server: &Spec) -> Option<&str> {
     server.0.get("config")?.get(KEEP_DELETED)?.as_str()
 }
 
+/// The kinds that [`open_applies`] reads.
+pub const OPEN_APPLY_KINDS: [&str; 2] = [Trial::KIND, PendingConfirmation::KIND];
+
 /// The applies that the cluster may still roll back by itself, by their names in the history. With a key, the trials that have not
 /// changed that object are left out.
 pub fn open_applies(state: &ClusterState, changed: Option<&Key>) -> Vec<String> {

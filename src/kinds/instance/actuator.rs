@@ -112,6 +112,7 @@ impl Actuator<MemberServices> for InstanceActuator {
             other,
             reserved,
             is_unready,
+            leaves_kept_data: runs && member.cluster.retirements.is_retired(&local.key, local.uid)?,
         }))
     }
 
@@ -185,6 +186,7 @@ impl Actuator<MemberServices> for InstanceActuator {
                 Ok(())
             }
             Step::ShutDown => shut_down_for_restart(host, local).await,
+            Step::ShutDownForGood => shut_down(host, &findable(local)).await,
             Step::ShutDownEarlier => match &local.spec.origin {
                 Some(origin) => shut_down(host, &bare_other(local, origin.other())).await,
                 None => Ok(()),
@@ -224,7 +226,9 @@ impl Actuator<MemberServices> for InstanceActuator {
     }
 
     fn notice(&self, local: &Local<InstanceSpec>, have: &ObservedInstance) -> Option<Notice> {
-        if let Some(notice) = have.health.as_ref().and_then(|health| probing::notice(local, health)) {
+        if let Some(notice) =
+            have.health.as_ref().and_then(|health| probing::notice(local, have.container.as_ref(), health))
+        {
             return Some(notice);
         }
         let lost = have.root.as_ref().map(|root| local.spec.lost_snapshots(root)).unwrap_or_default();

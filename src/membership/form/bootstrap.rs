@@ -16,7 +16,8 @@ use seedbed_kinds::member::Member;
 use seedbed_model::{
     Change, ClusterState, Command, Config, Desired, Expect, Key, MemberName, Reply, Revision, SyncPolicy, Write,
 };
-use seedbed_plan::{Context, Mode, Plan, plan};
+use seedbed_plan::{AcceptedLosses, Context, Mode, Plan, plan};
+use seedbed_reconcile::loss_check;
 use seedbed_service::objects::records;
 use seedbed_service::{LocalMember, Pair, ServerCore, SystemRng, store_failed};
 use seedbed_store::{MemoryState, Peer};
@@ -35,14 +36,16 @@ pub async fn bootstrap(
     let state = node.store.state().map_err(store_failed)?;
     let shared = shared_certificate::new_pair()?;
     let naming = naming(server, part, &node, (&state, &shared), by)?;
-    let plan = dry_run(server, part, &desired, state, &naming)?;
+    let (plan, losses) = dry_run(server, part, &desired, state, &naming)?;
     if let Command::Write(write) = plan.write(String::new(), naming.at, String::new()) {
         service::commit::host_check::check_founder(server, &part.name, &write.changes).await?;
     }
+    let mut write = in_one_entry(naming, &plan);
+    loss_check::admit(&node.store, &mut write, &losses).map_err(store_failed)?.map_err(ApiError::conflict)?;
     let listen = listen_keys(&desired, part);
     listen_on(server, &listen).await?;
     membership.dir.set_pair("cluster", Some(&shared)).map_err(failed)?;
-    let outcome = commit(membership, part, &node, naming, &plan, listen).await;
+    let outcome = commit(membership, part, &node, write, listen).await;
     match outcome {
         Ok(revision) => {
             server.credentials.set_cluster(Some(shared));
@@ -115,7 +118,7 @@ fn dry_run(
     desired: &Desired,
     state: ClusterState,
     naming: &Write,
-) -> Result<Plan, ApiError> {
+) -> Result<(Plan, AcceptedLosses), ApiError> {
     let revision = Revision(state.revision.0 + 1);
     let mut memory = MemoryState::default();
     memory.state = state;
@@ -123,25 +126,25 @@ fn dry_run(
     let liveness = server.replica.liveness();
     let context =
         Context { here: &part.name, liveness: &liveness, mode: Mode::Merge, sync_policy: Some(&SyncPolicy::default()) };
-    plan(desired, &memory.state, &context, &mut SystemRng).map_err(|findings| {
+    let plan = plan(desired, &memory.state, &context, &mut SystemRng).map_err(|findings| {
         ApiError::bad_request("the manifest cannot be applied: nothing was changed").with_findings(findings)
-    })
+    })?;
+    let losses = plan.losses(&memory.state);
+    Ok((plan, losses))
 }
 
 async fn commit(
     membership: &Arc<Membership>,
     part: &MemberFormation,
     node: &Arc<LocalMember>,
-    naming: Write,
-    plan: &Plan,
+    write: Write,
     listen: Config,
 ) -> Result<Revision, ApiError> {
     let peer = Peer { id: node.id, address: part.address.clone() };
     node.store.set_address(peer.clone()).await.map_err(store_failed)?;
     let owner = DatabaseOwner { id: node.id, address: peer.address, name: Some(part.name.clone()), listen };
     membership.dir.set_owner(&membership.dir.database(), &owner).map_err(failed)?;
-    let command = in_one_entry(naming, plan);
-    match node.store.submit(command).await.map_err(store_failed)? {
+    match node.store.submit(Command::Write(write)).await.map_err(store_failed)? {
         Reply::Applied { revision } => {
             node.store.sync().await.map_err(store_failed)?;
             take_name(membership, node, &part.name).await;
@@ -154,7 +157,7 @@ async fn commit(
 
 /// Joins the naming and the plan in one entry. Preconditions of the plan on records that the naming changes are left
 /// out: the plan was made after that change.
-fn in_one_entry(naming: Write, plan: &Plan) -> Command {
+fn in_one_entry(naming: Write, plan: &Plan) -> Write {
     let Write { request, at, by, origin, mut expect, mut changes } = naming;
     let changed: Vec<Key> = expect.iter().map(|it| it.key.clone()).collect();
     let named = |key: &Key| key.kind.as_str() == Key::MEMBER || key.location.is_some() || changed.contains(key);
@@ -162,7 +165,7 @@ fn in_one_entry(naming: Write, plan: &Plan) -> Command {
         expect.extend(planned.expect.into_iter().filter(|it: &Expect| !named(&it.key)));
         changes.extend(planned.changes);
     }
-    Command::Write(Write { request, at, by, origin, expect, changes })
+    Write { request, at, by, origin, expect, changes }
 }
 
 async fn take_name(membership: &Arc<Membership>, node: &Arc<LocalMember>, name: &MemberName) {

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::lost_files::{AWAITS_RESTORE, awaits_restore};
+use super::retention::{self, DELETES_BACKUPS};
 use crate::change::{Action, FieldChange, PlannedChange};
 use crate::overlay::Overlay;
 use seedbed_kinds::Resource as _;
@@ -49,7 +50,7 @@ pub struct Consequence {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum ConsequenceKind {
-    /// The files of an instance or a volume are deleted.
+    /// The files of an instance or a volume are deleted, or backups that a longer rule has kept.
     DataDeleted,
     /// The root of an instance is replaced by that of an image, or a lost volume is made again without its files.
     RootReplaced,
@@ -81,7 +82,16 @@ impl Consequence {
     /// Whether it matters how much the object holds.
     #[doc(hidden)]
     pub fn depends_on_size(&self) -> bool {
-        !matches!(self.kind, ConsequenceKind::Renamed | ConsequenceKind::InterfaceReplaced | ConsequenceKind::HostPower)
+        let is_of_settings = matches!(
+            self.kind,
+            ConsequenceKind::Renamed | ConsequenceKind::InterfaceReplaced | ConsequenceKind::HostPower
+        );
+        !is_of_settings && !self.deletes_backups()
+    }
+
+    /// Whether retention deletes backups because of the change. Released clients could not read another kind.
+    pub(crate) fn deletes_backups(&self) -> bool {
+        self.message.starts_with(DELETES_BACKUPS)
     }
 
     /// Adds how much the object holds.
@@ -164,6 +174,8 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) 
             found.push(new(ConsequenceKind::InterfaceReplaced, text));
         }
     }
+    let shortened = retention::shortened(change, stored, state, after);
+    found.extend(shortened.into_iter().map(|text| new(ConsequenceKind::DataDeleted, text)));
     let interfaces = replaced_interfaces(change, stored, state, after);
     found.extend(interfaces.into_iter().map(|text| new(ConsequenceKind::InterfaceReplaced, text)));
     let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));

@@ -8,3 +8,4 @@ pub mod liveness;
 pub mod lockout;
 pub mod lost_files;
 pub mod moves;
+mod retention;

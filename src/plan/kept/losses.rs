@@ -12,6 +12,8 @@ use serde::Deserialize;
 
 use crate::impact::consequence::{Consequence, ConsequenceKind};
 use seedbed_kinds::data;
+use seedbed_kinds::data::guards::{self, DELETE_PROTECTION};
+use seedbed_kinds::directives::{self, REBUILD};
 use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
 
 /// The field of a change that says how long its lost data is kept.
@@ -42,6 +44,8 @@ pub struct DataLoss<'a> {
     pub cause: LossCause,
     /// The request that overwrites them. A deletion has none, and neither has a rebuild that waits for its turn.
     pub request: Option<Revision>,
+    /// Whether the declarations of the object let a plan do that, whatever the plan says.
+    pub is_permitted: bool,
 }
 
 impl AcceptedLosses {
@@ -68,7 +72,8 @@ impl AcceptedLosses {
         if let Self::Listed(times, _) = self { *times.get(id)? } else { None }
     }
 
-    pub(super) fn allow(&self, DataLoss { object, id, cause, .. }: &DataLoss<'_>) -> Result<(), String> {
+    pub(super) fn allow(&self, loss: &DataLoss<'_>, state: &ClusterState) -> Result<(), String> {
+        let DataLoss { object, id, cause, is_permitted, .. } = loss;
         let key = &object.key;
         let is_accepted = match self {
             Self::Unchecked => true,
@@ -85,6 +90,18 @@ impl AcceptedLosses {
         if object.management.protect && *cause != LossCause::Overwritten {
             return Err(format!(
                 "{key} is protected, and keeps its data; to remove the protection: seedbed protect {key} --off"
+            ));
+        }
+        if !matches!(self, Self::Listed(..)) {
+            return Ok(());
+        }
+        if *cause == LossCause::Deleted && guards::is_protected(object, &object.spec, state) {
+            return Err(format!("{key} is protected, and keeps its data: unset {DELETE_PROTECTION} first"));
+        }
+        if !is_permitted {
+            let directive = if *cause == LossCause::Deleted { "delete" } else { REBUILD };
+            return Err(format!(
+                "{key} would lose its data ({id}) without `{directive}: allow`: nothing was changed; please report this"
             ));
         }
         Ok(())
@@ -124,7 +141,7 @@ impl Plan {
         let is_loss =
             |it: &&mut Consequence| matches!(it.kind, ConsequenceKind::DataDeleted | ConsequenceKind::RootReplaced);
         let keeps_nothing = state.get(&Key::server()).is_some_and(|server| data::keeps_nothing(&server.spec));
-        for consequence in self.consequences.iter_mut().filter(is_loss) {
+        for consequence in self.consequences.iter_mut().filter(is_loss).filter(|it| !it.deletes_backups()) {
             let change = self.changes.iter().find(|it| it.key == consequence.key);
             let is_there = |it: &&PlannedChange| state.get(&it.stored_key()).is_some_and(|it| !it.is_lost());
             let Some((id, _)) = change.filter(is_there).and_then(|it| it.loss(state)) else { continue };
@@ -190,20 +207,35 @@ pub(super) fn of_entry<'a>(changes: &[Change], state: &'a ClusterState) -> Resul
                 object.key
             )
         };
-        let loss = match change {
+        let next = match change {
             Change::Put(put)
                 if !object.is_lost() && DataId::in_spec(&put.key, object.uid, &put.spec).as_ref() != Some(&id) =>
             {
                 return Err(orphaned());
             }
             Change::Put(put) if is_left_behind(object, put, state) => return Err(being_moved(&object.key)),
-            Change::Put(put) => overwritten(&object.spec, &put.spec),
-            Change::Forget { .. } => overwritten(&object.spec, &heir(object, changes).ok_or_else(orphaned)?.spec),
-            _ => Some((LossCause::Deleted, None)),
+            Change::Put(put) => Some(put),
+            Change::Forget { .. } => Some(heir(object, changes).ok_or_else(orphaned)?),
+            _ => None,
         };
-        losses.extend(loss.map(|(cause, request)| (&object.key, DataLoss { object, id, cause, request })));
+        let loss = next.map_or(Some((LossCause::Deleted, None)), |put| overwritten(&object.spec, &put.spec));
+        let Some((cause, request)) = loss else { continue };
+        let is_permitted = match next {
+            None => object.management.may_delete,
+            // The entry that has stored the turn was checked.
+            Some(_) if request.is_some() => InstanceTurn::rebuild_in(&object.spec).is_some(),
+            Some(put) => may_rebuild(object, put),
+        };
+        losses.insert(&object.key, DataLoss { object, id, cause, request, is_permitted });
     }
     Ok(losses.into_values().collect())
+}
+
+/// Whether a put may give an instance a turn with a rebuild. A rollback needs no permission to exchange kept roots.
+fn may_rebuild(instance: &Object, put: &Put) -> bool {
+    let mut declarations = put.applied.iter().chain(&instance.applied);
+    let is_exchange = InstanceTurn::of(&put.spec).is_some_and(|turn| turn.kept.is_some() || turn.kept_for.is_some());
+    is_exchange || declarations.any(|declared| directives::allows(declared, REBUILD))
 }
 
 /// Whether a put changes a volume that is being moved, so that its copy would lack the change.

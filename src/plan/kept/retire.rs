@@ -60,7 +60,7 @@ pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState,
         return Ok(());
     }
     let losses = losses::of_entry(&write.changes, state)?;
-    losses.iter().try_for_each(|loss| accepted.allow(loss))?;
+    losses.iter().try_for_each(|loss| accepted.allow(loss, state))?;
     check_access(&write.changes, accepted, state)?;
     pass_holds_on(write, state);
     if level < RETIRING {
@@ -70,7 +70,8 @@ pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState,
         |key: &Key| *key == Key::server() || [Trial::KIND, PendingConfirmation::KIND].contains(&key.kind.as_str());
     let after = Overlay::after(state, write.changes.iter().filter(|it| subject(it).is_some_and(is_term)));
     let terms = RetirementTerms { accepted, before: state, after: &after, at: write.at };
-    let retired: Vec<KeptData> = losses.iter().filter_map(|loss| terms.record(loss)).collect();
+    let retired: Vec<KeptData> =
+        losses.iter().filter_map(|loss| terms.record(loss).transpose()).collect::<Result<_, _>>()?;
     let remembered: Vec<Change> = retired.iter().chain(&failovers(&write.changes)).map(remember).collect();
     write.changes.extend(retired.iter().map(KeptData::put).chain(remembered));
     Ok(())
@@ -103,12 +104,12 @@ struct RetirementTerms<'a> {
 
 impl RetirementTerms<'_> {
     /// The record of a loss; `None` if its files are not kept.
-    fn record(&self, loss: &DataLoss<'_>) -> Option<KeptData> {
+    fn record(&self, loss: &DataLoss<'_>) -> Result<Option<KeptData>, String> {
         let DataLoss { object, cause, request, .. } = *loss;
         let is_planned = matches!(self.accepted, AcceptedLosses::Listed(..));
         // A rebuild is retired by the entry that requests it, in its turn.
         if request.is_none() && !(cause == LossCause::Deleted && is_planned) {
-            return None;
+            return Ok(None);
         }
         let held_by = if is_planned { data::open_applies(self.after.state(), Some(&object.key)) } else { Vec::new() };
         let servers = [self.before.get(&Key::server()).map(|server| &server.spec), self.after.spec(&Key::server())];
@@ -122,15 +123,21 @@ impl RetirementTerms<'_> {
             Some(time) => Some(self.at.after(time)),
             None if matches!(self.accepted, AcceptedLosses::Exchanged(_)) => None,
             None if is_held => Some(self.at),
-            None => return None,
+            None => return Ok(None),
         };
         let mut members = object.placements.iter().filter(|(_, it)| it.assignment != Assignment::Lost);
-        let (member, _) = members.find(|(member, _)| has_only_copy(member, object))?;
-        Some(KeptData {
+        let Some((member, _)) = members.find(|(member, _)| has_only_copy(member, object)) else { return Ok(None) };
+        let volume = data::volume_of(object, self.before).ok_or_else(|| {
+            format!(
+                "{} has no root disk, so its files cannot be kept: nothing was changed; add the disk again",
+                object.key
+            )
+        })?;
+        Ok(Some(KeptData {
             object: object.key.clone(),
             uid: object.uid,
             member: member.clone(),
-            parts: vec![ReplicatedPart { key: object.key.clone(), volume: data::volume_of(object, self.before)? }],
+            parts: vec![ReplicatedPart { key: object.key.clone(), volume }],
             at: self.at,
             stage: KeptStage::Pending,
             bytes: None,
@@ -144,8 +151,9 @@ impl RetirementTerms<'_> {
                 after_apply_ms: time.filter(|_| is_held).map(millis),
                 has_default_time,
                 earlier_names: data::predecessors(object).into_iter().map(|it| it.key.name).collect(),
+                is_forgotten: false,
             }),
-        })
+        }))
     }
 }
 

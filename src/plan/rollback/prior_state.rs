@@ -1,5 +1,6 @@
 //! The objects as they were before some applies, and their declarations.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changed_paths::changed_between;
@@ -11,7 +12,7 @@ use crate::export::declare;
 use crate::kept::roots::replacing_declaration;
 use crate::rules::order::order;
 use crate::succession::earlier_name;
-use seedbed_kinds::data::{DataId, holds_data};
+use seedbed_kinds::data::{DataId, guards, holds_data};
 use seedbed_kinds::directives::{self, IMAGE, PRUNE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune};
@@ -124,6 +125,20 @@ impl PriorState {
         let is_named: BTreeSet<Key> = keys.iter().cloned().collect();
         keys.extend(self.objects.keys().filter(|key| !is_named.contains(*key)).cloned());
         keys
+    }
+
+    /// The same objects with the protection that they have in `state`.
+    pub(super) fn protected(&self, state: &ClusterState) -> Cow<'_, Self> {
+        let mut protected = Cow::Borrowed(self);
+        for was in self.existing() {
+            let Some(now) = self.successor(was, state).or(state.get(&was.key)) else { continue };
+            let mut object = was.clone();
+            guards::keep_protection(&mut object, now, state);
+            if object != *was {
+                protected.to_mut().set(object);
+            }
+        }
+        protected
     }
 
     /// The previous objects as declarations. Members that have left since then are omitted.

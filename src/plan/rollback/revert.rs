@@ -41,6 +41,7 @@ pub(super) fn revert_with_subjects(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, PlanFindings> {
+    let past = &*past.protected(state);
     let created = past.created_since(state);
     let (plan, mut findings) = compute(
         PlanGoal { removed: &created, past: Some(past), ..PlanGoal::of(&past.desired(state), hosts) },
@@ -71,6 +72,7 @@ pub(super) fn revert_with_subjects(
 
 /// [`revert`] for LXD or Incus. Its errors are in [`Plan::barred`].
 pub fn revert_for_lxd(past: &PriorState, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
+    let past = &*past.protected(state);
     let created = past.created_since(state);
     let plan = for_display(compute(
         PlanGoal { removed: &created, past: Some(past), ..PlanGoal::of(&past.desired(state), HostedBy::Lxd) },
@@ -182,16 +184,13 @@ impl Plan {
     /// Restores the previous declarations as well. The next manifest would otherwise unset keys that it never declared.
     fn restore_declarations(&mut self, past: &PriorState, state: &ClusterState) {
         let previous = |key: &Key| past.object(key).flatten();
-        let is_protected = |it: &&PlannedChange| state.get(&it.stored_key()).is_some_and(|now| now.management.protect);
-        let protected: BTreeSet<Key> = self.changes.iter().filter(is_protected).map(|it| it.key.clone()).collect();
         let has_other_data = |it: &&PlannedChange| {
             let now = state.get(&it.stored_key()).filter(|now| !now.management.may_delete);
             now.zip(previous(&it.key)).is_some_and(|(now, previous)| DataId::of(now) != DataId::of(previous))
         };
         let replaced: BTreeSet<Key> = self.changes.iter().filter(has_other_data).map(|it| it.key.clone()).collect();
-        // No rollback removes protection, or gives `delete: allow` to other data of the same name.
+        // No rollback gives `delete: allow` to other data of the same name.
         let management = |previous: &Object| Management {
-            protect: previous.management.protect || protected.contains(&previous.key),
             may_delete: previous.management.may_delete && !replaced.contains(&previous.key),
             ..previous.management.clone()
         };

@@ -2,6 +2,7 @@
 
 pub mod arrange;
 pub mod canary;
+pub mod deleted;
 mod earlier;
 pub(super) mod parts;
 pub mod planned_waves;

@@ -11,6 +11,7 @@ use seedbed_kinds::instance::{
 use sha2::{Digest as _, Sha256};
 
 use super::canary::instance_waves;
+pub use super::deleted::has_passed;
 use super::earlier;
 use crate::change::{FieldChange, Impact, PlannedChange, WAVE, unchanged};
 use crate::context::{HostedBy, PlanInput};
@@ -19,6 +20,7 @@ use crate::maintenance::held;
 use crate::overlay::Overlay;
 use crate::rules::{effective, start_order};
 use seedbed_kinds::Problem;
+use seedbed_kinds::data::guards::is_protected;
 use seedbed_kinds::data::holds_data;
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RESTART};
 use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
@@ -51,7 +53,7 @@ pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec,
     if directives::has(key, REBUILD) && problem.code == Code::ImpossibleChange && problem.path == [IMAGE] {
         let (image, name, project) = (declared.text(IMAGE), &key.name, key.project.option());
         problem.help = vec!["to replace its root and keep its volumes, declare it with `rebuild: allow`".to_owned()];
-        if input.state.get(key).is_some_and(|stored| is_protected(stored, &stored.spec, input)) {
+        if input.state.get(key).is_some_and(|stored| is_protected(stored, &stored.spec, input.state)) {
             problem.help.push(format!("it is protected: {UNPROTECT}"));
         } else if !image.is_empty() && input.hosts == HostedBy::Seedbed {
             let by_hand = format!("seedbed stop {name}{project}; seedbed rebuild '{image}' {name}{project}");
@@ -61,13 +63,6 @@ pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec,
 }
 
 const UNPROTECT: &str = "apply it without `protect` and `security.protection.delete` first";
-
-/// Whether an instance with this spec must keep its root.
-fn is_protected(stored: &Object, spec: &Spec, input: &PlanInput<'_>) -> bool {
-    let config = spec.read().map(|spec| expanded(&stored.key, &spec, input.state).config).unwrap_or_default();
-    stored.management.protect
-        || config.value("security.protection.delete").and_then(seedbed_model::read_bool) == Some(true)
-}
 
 /// Adds the restarts that the changes need, and puts them, the rebuilds and the changed files into waves. `before` is the state without the renames
 /// of the plan, in which every instance still finds its profiles.
@@ -136,7 +131,9 @@ fn queue<'a>(state: &'a ClusterState, changes: &mut [(PlannedChange, Change)]) -
     for (planned, change) in changes {
         let (Change::Put(put), Some(stored)) = (change, state.get(&planned.key)) else { continue };
         let Some(turn) = InstanceTurn::of(&put.spec) else { continue };
-        let stays = |it: &InstanceTurn| it.keeps_running && turn.keeps_running && !restarted.contains(&it.rollout);
+        let stays = |it: &InstanceTurn| {
+            it.keeps_running && turn.keeps_running && it.awaits.is_empty() && !restarted.contains(&it.rollout)
+        };
         let turn = InstanceTurn::of(&stored.spec).filter(stays).unwrap_or(turn);
         queue.extend(put.placements.keys().next().filter(|_| turn.rollout.is_zero()).map(|it| (stored, it.clone())));
         InstanceTurn { earlier: earlier::values(stored, &put.spec, &deleted, state), ..turn }.write(&mut put.spec);
@@ -205,7 +202,7 @@ fn name_rebuild(
         planned.fields.push(FieldChange::new(REBUILD, before, None));
         return Ok(());
     };
-    if is_protected(stored, spec, input) {
+    if is_protected(stored, spec, input.state) {
         let finding = Code::ImpossibleChange
             .error(format!("{} is protected, and a rebuild would delete its root", stored.key))
             .helping(UNPROTECT);
@@ -324,7 +321,7 @@ pub fn take(step: TurnStep, instance: &Object, addressed: Option<Vec<String>>) -
                 Some(addressed_interfaces) => InstanceTurn { needs_address: true, addressed_interfaces, ..turn },
                 None => turn,
             };
-            InstanceTurn { is_due: true, ..turn }.write(&mut put.spec);
+            InstanceTurn { is_due: true, awaits: Vec::new(), ..turn }.write(&mut put.spec);
         }
         (TurnStep::End, _) | (_, None) => drop(put.spec.0.remove(FOLLOW_UP)),
     }

@@ -14,9 +14,12 @@ use crate::kept::returning::Returning;
 use crate::overlay::Overlay;
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::certificate::{Certificate, is_declared_only_for_lxd};
+use seedbed_kinds::data::guards::{DELETE_PROTECTION, is_protected};
 use seedbed_kinds::data::{KeptRecord, KeptRestore, KeptStage};
 use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
+use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Prune, Resource as _, data};
 use seedbed_model::{
     ApplyMode, Change, ClusterState, Code, CollectMap as _, Declared, Desired, Finding, Key, Management, Object, Phase,
@@ -76,6 +79,9 @@ pub fn prune(
             None => drop(pruned.insert(key, object)),
             Some(why) => notes.push(note(format!("{key} is no longer declared, but stays: {why}"))),
         }
+    }
+    if input.hosts == HostedBy::Seedbed {
+        notes.extend(keep_occupied_pools(&mut pruned, input.state));
     }
     if !pruned.is_empty() {
         // A reference that the plan removes no longer counts as a use.
@@ -188,6 +194,9 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     if object.management.protect {
         return Some(format!("it is protected; to remove the protection: seedbed protect {} --off", object.key));
     }
+    if input.hosts == HostedBy::Seedbed && data::holds_data(object) && is_protected(object, &object.spec, input.state) {
+        return Some(format!("it is protected; to remove the protection, unset {DELETE_PROTECTION}"));
+    }
     let companion = kinds::companion(&object.key).and_then(|companion| input.state.get(&companion));
     if let Some(companion) = companion.filter(|companion| companion.management.protect) {
         return Some(format!("{} is protected; to remove the protection: seedbed protect {0} --off", companion.key));
@@ -224,6 +233,27 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     let silent = offline(&placed, input.context.here, input.context.liveness);
     let names: Vec<&str> = silent.iter().map(|silent| silent.member.as_str()).collect();
     (!names.is_empty()).then(|| format!("{} does not answer", names.join(", ")))
+}
+
+/// A member removes only an empty pool, so one with a pruned root or volume waits for a later round. So does the profile with
+/// the root disk, without which that round would not know where the root is.
+fn keep_occupied_pools(pruned: &mut BTreeMap<Key, &Object>, state: &ClusterState) -> Vec<Finding> {
+    let leaving: Vec<&Object> = pruned.values().copied().filter(|object| data::holds_data(object)).collect();
+    let mut pools = BTreeMap::new();
+    for object in leaving.into_iter().filter(|object| !object.is_lost()) {
+        let Some(pool) = data::volume_of(object, state).map(|volume| StoragePool::key(&volume.id.pool)) else {
+            continue;
+        };
+        if pruned.remove(&pool).is_some() {
+            pools.insert(pool.clone(), &object.key);
+        }
+        if pools.contains_key(&pool) {
+            let is_its = |profile: &Key| object.references.iter().any(|named| named.name == profile.name);
+            pruned.retain(|key, user| !(is_heritable(key) && is_its(key) && user.references.contains(&pool)));
+        }
+    }
+    let waits = |(pool, user)| note(format!("{pool} is no longer declared, but stays until {user} is removed from it"));
+    pools.into_iter().map(waits).collect()
 }
 
 // An object with a remaining user stays, and so do the objects that it uses in turn.

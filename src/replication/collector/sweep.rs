@@ -18,6 +18,7 @@ use seedbed_kinds::{Resource as _, data};
 use seedbed_model::{ClusterState, MemberName, Phase};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::machine::failed;
+use seedbed_service::objects::retirements::has_open_apply;
 use seedbed_service::store_failed;
 use seedbed_store::TopicSubscription;
 use serde_json::Value;
@@ -104,11 +105,15 @@ impl BackgroundLoop for SweepLoop {
         if self.known.is_empty() && sets.is_empty() {
             return Ok(NextRound::After(RECHECK));
         }
-        let mut objects = server.replica.store().changes(&ALL_KINDS);
+        let mut objects = server.replica.store().changes(&[ALL_KINDS.as_slice(), &data::OPEN_APPLY_KINDS].concat());
         objects.mark_seen();
         self.objects = Some(objects);
         let state = records::read_current(&server.replica, &ALL_KINDS).await?;
         renames::follow(&self.service, &state).await?;
+        // The rollback of an open apply may need a replica again.
+        if has_open_apply(&server.replica, None) {
+            return Ok(NextRound::After(RECHECK));
+        }
         let mut needed = needed(&me, &state);
         let last_copies = self.last_copies(&needed, &state).await?;
         needed.extend(last_copies.iter().map(|part| part.volume.id.clone()));

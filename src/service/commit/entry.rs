@@ -10,6 +10,7 @@ use seedbed_api::ApiError;
 use seedbed_model::{Change, Command, Expect, FailedPrecondition, Reply, Revision, Write};
 use seedbed_plan::lxd::Stamp;
 use seedbed_plan::{AcceptedLosses, receiving_members};
+use seedbed_reconcile::loss_check;
 
 /// The preconditions and the changes of an entry. All of the changes are applied, or none.
 pub type Changes = (Vec<Expect>, Vec<Change>);
@@ -46,7 +47,9 @@ pub fn submit<'a>(
         super::level_check::admit(&server.replica, &write)?;
         super::ciphertext_check::admit(&server.replica.store(), &write)?;
         server.marks.mark_copies(&server.replica.node(), &mut write).map_err(store_failed)?;
-        super::loss_check::admit(&server.replica.store(), &mut write, losses)?;
+        loss_check::admit(&server.replica.store(), &mut write, losses)
+            .map_err(store_failed)?
+            .map_err(ApiError::conflict)?;
         write
             .expect
             .extend(receiving_members(&write.changes, &|key| server.replica.store().get(key)).map_err(store_failed)?);

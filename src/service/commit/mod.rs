@@ -13,7 +13,6 @@ mod entry;
 pub mod host_check;
 mod instance_check;
 pub mod level_check;
-mod loss_check;
 pub(crate) mod marks;
 mod progress;
 pub mod removal_check;

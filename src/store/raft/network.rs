@@ -12,8 +12,8 @@ use futures_util::stream::{self, BoxStream, Stream, StreamExt as _};
 use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse,
 };
 use openraft::{AnyError, OptionalSend, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::RwLock;
@@ -148,8 +148,7 @@ impl RaftNetworkV2<Config> for PeerClient {
         request: AppendEntriesRequest<Config>,
         option: RPCOption,
     ) -> Result<AppendResult<Config>, RPCError<Config>> {
-        let is_current =
-            last_entry(&request) >= request.leader_commit;
+        let is_current = last_entry(&request) >= request.leader_commit;
         match self.is_for_heartbeats {
             true => self.network.pacing.before_heartbeat(self.peer.id.0).await,
             false if is_current => self.network.pacing.appended(self.peer.id.0),
@@ -199,7 +198,8 @@ impl RaftNetworkV2<Config> for PeerClient {
         request: VoteRequest<Config>,
         option: RPCOption,
     ) -> Result<VoteResponse<Config>, RPCError<Config>> {
-        let answer = self.call(Rpc::Vote, wire::json(self.peer.id, &Candidacy::of(&request)), option.hard_ttl()).await?;
+        let answer =
+            self.call(Rpc::Vote, wire::json(self.peer.id, &Candidacy::of(&request)), option.hard_ttl()).await?;
         wire::read(&answer).map_err(network_error)
     }
 
@@ -208,7 +208,8 @@ impl RaftNetworkV2<Config> for PeerClient {
         request: VoteRequest<Config>,
         option: RPCOption,
     ) -> Result<VoteResponse<Config>, RPCError<Config>> {
-        let answer = self.call(Rpc::PreVote, wire::json(self.peer.id, &Candidacy::of(&request)), option.hard_ttl()).await?;
+        let answer =
+            self.call(Rpc::PreVote, wire::json(self.peer.id, &Candidacy::of(&request)), option.hard_ttl()).await?;
         wire::read(&answer).map_err(network_error)
     }
 

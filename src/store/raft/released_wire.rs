@@ -68,7 +68,8 @@ impl Candidacy {
 
     /// The request for openraft. A handover that names no leader counts as one of the leader with the voter's `own` vote.
     pub fn into_request(self, own: Option<Vote>) -> VoteRequest<Config> {
-        let leadership_transfer_from = if self.leadership_transfer { self.leadership_transfer_from.or(own) } else { None };
+        let leadership_transfer_from =
+            if self.leadership_transfer { self.leadership_transfer_from.or(own) } else { None };
         VoteRequest { vote: self.vote, last_log_id: self.last_log_id, leadership_transfer_from }
     }
 }
@@ -99,8 +100,12 @@ mod tests {
     fn the_answers_to_appends_keep_their_released_form() {
         let previous = log_id(1, 2, 7);
         let vote = Vote::new_committed(1, 2);
-        let request =
-            AppendEntriesRequest::<Config> { vote, prev_log_id: Some(previous), entries: Vec::new(), leader_commit: None };
+        let request = AppendEntriesRequest::<Config> {
+            vote,
+            prev_log_id: Some(previous),
+            entries: Vec::new(),
+            leader_commit: None,
+        };
         let higher = json!({"HigherVote": {"leader_id": {"term": 1, "node_id": 2}, "committed": true}});
         for (result, released) in [
             (Ok(Some(previous)), json!("Success")),

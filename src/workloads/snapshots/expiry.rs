@@ -16,6 +16,7 @@ use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::loop_context::LoopContext;
 use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::objects::retirements::has_open_apply;
 use seedbed_service::server::ServerCore;
 
 /// How often it looks. LXD looks as often.
@@ -30,6 +31,10 @@ impl BackgroundLoop for SnapshotExpiry {
     async fn round(&mut self) -> Result<NextRound, ApiError> {
         let LoopContext { server, node } = &self.0;
         let me = server.replica.node().name.clone();
+        // An apply that may still be rolled back may have shortened their time.
+        if has_open_apply(&server.replica, None) {
+            return Ok(NextRound::After(EVERY));
+        }
         for kind in [Instance::KIND, StorageVolume::KIND] {
             remove_expired(server, &node.store.list(kind).map_err(store_failed)?, &me).await;
         }

@@ -19,6 +19,7 @@ use super::output;
 use crate::Local;
 use crate::custom_volume::VolumeName;
 use crate::data::Predecessor;
+use crate::instance::desired::desired;
 use crate::instance::{InstanceSpec, expand, machine_name};
 use seedbed_host::health::run_command;
 use seedbed_model::{Config, ReasonCode, Revision};
@@ -87,8 +88,9 @@ impl<'a> MemberFiles<'a> {
         let Some((path, failure)) = sync.run_commands(&written, !self.local.spec.health.is_empty()).await? else {
             return outcome;
         };
-        let (doing, cause) =
-            (format!("run `on_change` of {path}"), output::shown(&failure, &output::secrets_of(self.local)));
+        let doing = format!("run `on_change` of {path}");
+        let container = self.host.containers.observe(&desired(self.local)?).await?;
+        let cause = output::of_member(&failure, self.local, container.as_ref());
         // Its init may not take commands yet.
         outcome.and(Err(match self.host.containers.stability(&self.name).uptime < Stability::STABLE_AFTER {
             true => HostError::transient(doing, ReasonCode::CommandFailed, cause),

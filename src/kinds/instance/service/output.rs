@@ -9,6 +9,7 @@ use crate::instance::expand::expand;
 use crate::registry::Local;
 use crate::secrets;
 use crate::tables::key_table::is_secret_key;
+use seedbed_host::ObservedContainer;
 use seedbed_host::health::CheckFailure;
 use seedbed_model::{Config, Spec, printable};
 
@@ -19,9 +20,18 @@ const VALUE_BYTES_MIN: usize = 4;
 /// The same for the words in a secret, such as the password in a line of a file.
 const WORD_BYTES_MIN: usize = 8;
 
-/// The values that must not be shown of an instance on its member.
-pub(super) fn secrets_of(local: &Local<InstanceSpec>) -> Vec<String> {
-    secret_values(local.spec.files.values(), &expand(&local.spec, &local.inputs).config, local.declared.as_ref())
+/// [`shown`] for an instance on its member. The earlier values of its variables are not known, so they could not be masked.
+pub(super) fn of_member(
+    failure: &CheckFailure,
+    local: &Local<InstanceSpec>,
+    container: Option<&ObservedContainer>,
+) -> String {
+    let has_earlier_values = container.is_some_and(|it| it.needs_restart.iter().any(|part| part == "environment"));
+    if has_earlier_values && !failure.output.trim().is_empty() {
+        return format!("{} (no output is shown until its restart: it runs with earlier variables)", failure.cause);
+    }
+    let config = expand(&local.spec, &local.inputs).config;
+    shown(failure, &secret_values(local.spec.files.values(), &config, local.declared.as_ref()))
 }
 
 /// The values that must not be shown. All variables count, because a member does not read what profiles mark as secret.

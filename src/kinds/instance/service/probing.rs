@@ -6,7 +6,7 @@ use crate::instance::steps::Step;
 use crate::instance::{InstanceSpec, PowerState};
 use crate::registry::{Local, Notice};
 use seedbed_host::health::{CheckReport, HealthState};
-use seedbed_host::{ContainerStep, MemberServices, Power};
+use seedbed_host::{ContainerStep, MemberServices, ObservedContainer, Power};
 use seedbed_model::ReasonCode;
 use std::sync::Arc;
 
@@ -27,6 +27,7 @@ pub async fn before_step(member: &MemberServices, local: &Local<InstanceSpec>, s
         Step::Container(ContainerStep::Kill) if local.spec.state == Some(PowerState::Stopped) => None,
         Step::Container(ContainerStep::Stop { .. } | ContainerStep::Kill | ContainerStep::Freeze)
         | Step::ShutDown
+        | Step::ShutDownForGood
         | Step::Files(_) => Some(name.clone()),
         Step::ShutDownEarlier => local.spec.origin.as_ref().map(|it| it.other().name.clone()),
         _ => None,
@@ -40,7 +41,11 @@ pub async fn before_step(member: &MemberServices, local: &Local<InstanceSpec>, s
 }
 
 /// What the member reports of an instance that is not healthy.
-pub fn notice(local: &Local<InstanceSpec>, health: &CheckReport) -> Option<Notice> {
+pub fn notice(
+    local: &Local<InstanceSpec>,
+    container: Option<&ObservedContainer>,
+    health: &CheckReport,
+) -> Option<Notice> {
     let (reason, message) = match &health.state {
         HealthState::Healthy => return None,
         HealthState::Starting => {
@@ -48,10 +53,9 @@ pub fn notice(local: &Local<InstanceSpec>, health: &CheckReport) -> Option<Notic
             let time = time.map(|it| format!(" for {it:?}")).unwrap_or_default();
             (ReasonCode::Starting, format!("its health check has not passed{time} yet"))
         }
-        HealthState::Unhealthy(failure) => (
-            ReasonCode::Unhealthy,
-            format!("its health check fails: {}", output::shown(failure, &output::secrets_of(local))),
-        ),
+        HealthState::Unhealthy(failure) => {
+            (ReasonCode::Unhealthy, format!("its health check fails: {}", output::of_member(failure, local, container)))
+        }
     };
     Some(Notice { reason: reason.as_str(), message })
 }

@@ -13,6 +13,7 @@ use super::expand::expand;
 use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
 use super::{readiness, snapshots};
+use crate::data::guards::DELETE_PROTECTION;
 use crate::data::{DataSource, SourceFields};
 use crate::registry::{Local, Notice};
 use seedbed_host::health::CheckReport;
@@ -51,6 +52,8 @@ pub struct ObservedInstance {
     pub pending_files: Option<String>,
     /// Its health, if it has a check and runs.
     pub health: Option<CheckReport>,
+    /// Whether it runs and is being deleted, and the cluster keeps its root.
+    pub leaves_kept_data: bool,
 }
 
 impl ObservedInstance {
@@ -299,16 +302,17 @@ pub fn absent(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> R
     }
     // Neither a copy that has failed nor what a move leaves behind is the data that is to be protected.
     let has_data = local.known || earlier.is_some() || root.is_some_and(|root| root.is_made);
-    if has_data
-        && !local.inputs.is_moving()
-        && is_on(&expand(&local.spec, &local.inputs).config, "security.protection.delete")
-    {
+    if has_data && !local.inputs.is_moving() && is_on(&expand(&local.spec, &local.inputs).config, DELETE_PROTECTION) {
         let doing = format!("remove the instance `{}`", local.key.name);
         return Err(HostError::permanent(doing, ReasonCode::Protected, "Instance is protected")
             .hinting("set security.protection.delete to false first"));
     }
     let mut steps = Vec::new();
-    if container.is_some_and(|container| container.power != Power::Stopped) {
+    if let Some(container) = container.filter(|container| container.power != Power::Stopped) {
+        // Its programs save their state, which returns with the files.
+        if have.leaves_kept_data && container.power == Power::Running {
+            steps.push(Step::ShutDownForGood);
+        }
         steps.push(Step::Container(ContainerStep::Kill));
     }
     steps.extend(root.map(|_| Step::Release(have.volume.clone())));

@@ -31,6 +31,8 @@ pub enum Step {
     RemoveEarlier,
     /// Asks the container to end, and kills it after its timeout.
     ShutDown,
+    /// The same for an instance that is being deleted.
+    ShutDownForGood,
     /// The same for the container that it had under its earlier name.
     ShutDownEarlier,
     /// Waits until it is ready.
@@ -57,7 +59,7 @@ impl fmt::Display for Step {
             Self::Container(step) => step.fmt(f),
             Self::Delay(delay) => write!(f, "let the next one wait {} s", delay.as_secs()),
             Self::RemoveEarlier => f.write_str("remove what is left under its earlier name"),
-            Self::ShutDown => f.write_str("shut it down"),
+            Self::ShutDown | Self::ShutDownForGood => f.write_str("shut it down"),
             Self::ShutDownEarlier => f.write_str("shut it down under its earlier name"),
             Self::AwaitReady => f.write_str("wait until it is ready"),
             Self::AwaitOthers => f.write_str("wait for the instances that it starts after"),
@@ -70,6 +72,6 @@ impl fmt::Display for Step {
 impl Step {
     pub(crate) fn starts_or_ends(&self) -> bool {
         matches!(self, Self::Container(ContainerStep::Start | ContainerStep::Stop { .. } | ContainerStep::Kill))
-            || *self == Self::ShutDown
+            || matches!(self, Self::ShutDown | Self::ShutDownForGood)
     }
 }
