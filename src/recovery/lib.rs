@@ -9,6 +9,7 @@ mod archive;
 mod epoch_query;
 mod fetch;
 mod follow;
+mod forgotten;
 mod install;
 mod loops;
 mod prepare;

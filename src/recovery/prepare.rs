@@ -7,12 +7,15 @@ use super::epoch_query::{EpochReply, query_epochs};
 use super::install::Staged;
 use super::scratch::Scratch;
 use super::{addresses, archive};
+use crate::forgotten;
 use crate::present::with_present;
 use crate::report::differences;
 use crate::rewrite::{cancel_open_requests, changed, members, name_of};
 use seedbed_api::{ApiError, RecoveryReport, RestoreOptions};
 use seedbed_client::{Client, Identity};
+use seedbed_kinds::data::KeptRecord;
 use seedbed_kinds::member::id_of;
+use seedbed_kinds::tables::level::RETIRING;
 use seedbed_membership::error::api_error;
 use seedbed_membership::state_dir::StateDir;
 use seedbed_membership::{certificate, initial_records};
@@ -132,6 +135,12 @@ impl Preparer<'_> {
                 draft.effects.push(
                     "Members, the names and places of instances and volumes, the trust password and revocations stay as they are.".to_owned(),
                 );
+                draft
+                    .effects
+                    .push("So do protection, holds, owners, and the rules for backups and replicas.".to_owned());
+                if draft.level >= RETIRING {
+                    draft.state = forgotten::keep(draft.state, present, self.now);
+                }
             }
             draft.losses.extend(differences(present, &draft.state));
         } else if is_clustered(present) {
@@ -248,6 +257,12 @@ impl Preparer<'_> {
         let noted = LostRevisions::add(&state, from);
         state = changed(state, vec![noted], self.now);
         effects.extend(cancel_open_requests(&mut state, self.now));
+        let files = if KeptRecord::all(&state).any(|record| record.kept.is_to_be_collected()) {
+            "No files are deleted: forgotten instances are shut down, and their roots and forgotten volumes become kept data. \
+             Forgotten snapshots and images stay as they are."
+        } else {
+            "No files are deleted: forgotten instances, volumes, snapshots and images stay as they are."
+        };
         let pair = if is_clustered(&state) { Some(self.shared_pair(&mut effects)?) } else { None };
         let membership = &mut state.objects.get_mut(&Key::membership()).ok_or_else(unknown)?.spec;
         if let Some(pair) = &pair {
@@ -257,9 +272,7 @@ impl Preparer<'_> {
         copy.regroup(id_of(&me), &peers, level).map_err(store_failed)?;
         let mut staged = Staged::new(self.dir, scratch, &copy, &me)?;
         staged.pair = pair;
-        effects.push(
-            "No files are deleted: forgotten instances, volumes, snapshots and images stay as they are.".to_owned(),
-        );
+        effects.push(files.to_owned());
         effects.push("Each member keeps the database that it had: seedbed backup list".to_owned());
         Ok(PreparedRecovery {
             report: RecoveryReport { member: name_of(&me), revision: from, losses, effects },

@@ -14,6 +14,7 @@ use seedbed_service::cluster::listen::listen_keys;
 use seedbed_service::objects::records;
 
 mod data_places;
+mod guards;
 
 /// The kinds that describe the members.
 const OF_MEMBERS: [&str; 4] = [Key::MEMBER, Evacuation::KIND, Vacancy::KIND, Finalization::KIND];
@@ -33,6 +34,7 @@ pub fn with_present(old: ClusterState, present: &ClusterState, at: Timestamp) ->
         }
     }
     data_places::follow(&mut state, present);
+    guards::keep(&mut state, present);
     let mut changes: Vec<Change> = state.objects.values().filter_map(|object| placed_on_all(object, present)).collect();
     let unconfirmed = records::spec_of(&review).ok().filter(|_| !review.objects.is_empty());
     changes.extend(unconfirmed.map(|spec| records::record(PublicAccessReview::key(), spec)));

@@ -1,11 +1,14 @@
 //! Makes an old state fit to go on from. Pure.
 
 use seedbed_kinds::data::{KeptData, KeptRecord};
-use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::records::confirmation::{PendingConfirmation, RemainingChange};
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
+use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::token::Token;
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp, Write};
+use seedbed_model::{
+    Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Spec, Timestamp, Write,
+};
 use seedbed_store::MemoryState;
 
 /// The records of the members that have joined.
@@ -36,6 +39,7 @@ pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<Str
         state.objects.retain(|key, _| !records.contains(key));
         notes.push("The apply that waited to be confirmed is kept.".to_owned());
     }
+    notes.extend(end_trials(state));
     if state.of_kind(Token::KIND).next().is_some() {
         state.objects.retain(|key, _| key.kind.as_str() != Token::KIND);
         notes.push("All tokens are revoked.".to_owned());
@@ -53,6 +57,24 @@ pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<Str
         notes.extend(kinds::of(&object.key).and_then(|kind| kind.after_recovery(object, now)));
     }
     notes
+}
+
+/// Nobody knows how a trial has ended in the lost history, and its deadline has passed. So its applies stay, as untried.
+fn end_trials(state: &mut ClusterState) -> Option<String> {
+    let mut has_ended = false;
+    for record in state.objects.values_mut().filter(|record| record.key.kind.as_str() == Trial::KIND) {
+        let Some(mut trial) = record.spec.read::<Trial>().ok().filter(|trial| trial.verdict.is_none()) else {
+            continue;
+        };
+        let why = "the database was restored during its trial";
+        trial.untried =
+            trial.keys.iter().map(|key| RemainingChange { key: key.clone(), why: why.to_owned() }).collect();
+        record.spec = Spec::of(&trial.ended(TrialVerdict::Passed)).unwrap_or_default();
+        record.generation = record.generation.next();
+        has_ended = true;
+    }
+    state.objects.retain(|key, _| key.kind.as_str() != Trial::WRITTEN_KIND);
+    has_ended.then(|| "The applies that were on trial are kept, without a verdict.".to_owned())
 }
 
 fn keep_data(object: &mut Object) -> Vec<String> {

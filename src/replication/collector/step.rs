@@ -1,6 +1,8 @@
 //! One step of the collector for one record.
 
-use seedbed_host::{ContainerMedium, ContainerStep, DesiredContainer, Host, HostError, ObservedVolume};
+use seedbed_host::{
+    ContainerMedium, ContainerStep, DesiredContainer, Host, HostError, ObservedVolume, VolumeKind, shut_down,
+};
 use seedbed_kinds::Resource;
 use seedbed_kinds::data::{KeptData, KeptRecord, KeptStage, disposal};
 use seedbed_kinds::instance::machine_name;
@@ -54,6 +56,16 @@ async fn set_aside(host: &Host, kept: &KeptData, users: KeptUsers) -> Result<boo
         }
         return Ok(true);
     };
+    if kept.is_to_be_collected() {
+        let container = DesiredContainer::bare(machine_name(&kept.object), kept.uid);
+        if part.volume.id.kind == VolumeKind::Container
+            && host.containers.observe(&container).await?.is_some_and(|it| it.medium == ContainerMedium::Ours)
+        {
+            shut_down(host, &container).await?;
+            end_container(host, &kept.object, kept.uid).await?;
+        }
+        disposal::set_aside(host, &part.volume, &kept.volume(part)).await?;
+    }
     let has_them = |it: ObservedVolume| match retirement.request {
         // The new files pass through the same place.
         Some(request) => it.is_made && it.fulfilled < request,
