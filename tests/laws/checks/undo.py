@@ -1,7 +1,9 @@
 """Law 10. After any way back, every witness is where it was. Acts by hand outlast it, and kept data does not leak."""
 
+from collections.abc import Iterator
 from functools import partial
 
+from ..observe.plans import Plan
 from ..violation import Violation
 from .data import kinds
 
@@ -70,6 +72,16 @@ def ends_as_due(what, is_due, history):
     """`history` has the entries since the change began."""
     if is_due != any(it["by"] == "cluster" for it in history):
         yield broken(f"{what} is {'not ' if is_due else ''}rolled back")
+
+
+def shorter_rule_is_announced(key: str, plan: Plan) -> Iterator[Violation]:
+    if not any(it["message"].startswith("deletes backups") for it in plan.consequences):
+        yield broken(f"the plan does not say that {key} keeps fewer backups")
+
+
+def backups_stay(key: str, made: list[str], listed: list[str]) -> Iterator[Violation]:
+    if not set(made) <= set(listed):
+        yield broken(f"a rule that was rolled back has deleted a backup of {key}")
 
 
 def retention_is_announced(plan, before, keeps_data):

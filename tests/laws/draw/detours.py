@@ -23,6 +23,8 @@ ROUTES = {
     ("apply", "restore database"): 4,
     ("apply", "restore kept"): 3,
 }
+# The endings of a healthy trial in which the database is backed up.
+RESTORES = ["restore in trial", "restore after trial"]
 
 
 def added(seed, draw, count):
@@ -59,6 +61,7 @@ class DetourDraw(random.Random):
         super().__init__(f"detours {seed}")
         self.retention = self.choice([None, None, None, "2s", *[LONG_RETENTION] * 4])
         self.keeps_data = self.retention == LONG_RETENTION
+        self.extras = random.Random(f"restores and rules {seed}")
         self.site, self.members, self.name = Site(), draw.members, draw.name
 
     def episode(self, file):
@@ -83,15 +86,26 @@ class DetourDraw(random.Random):
     def detour(self, file):
         routes = {it: weight for it, weight in ROUTES.items() if self.keeps_data or it[1] != "restore kept"}
         opening, ending = self.choices(list(routes), list(routes.values()))[0]
+        if self.extras.random() < 0.15:
+            opening, ending = "trial", self.extras.choice(RESTORES)
         change = self.choice(self.changes(file, opening, ending))
         role, other = self.sample(["db", "web"], 2) if change not in ("prune volume", "change pool") else ("db", "web")
         edits = [["set", f"{file}-{it}", "config/user.release", self.name()] for it in (role, other)]
         acts = self.acts(change, opening, ending, role, other)
+        if self.may_shorten_rule(file, opening, ending) and (change == "keys" or role == "web"):
+            edits.append(["set", f"{file}-db", "config/backups.keep", "1"])
+            acts = [("back_up", "db"), *acts]
         by_hand = [[verb, f"{file}-{it}", self.choice(self.members)] for verb, it in acts]
         step = {"do": "detour", "opening": opening, "ending": ending, "by_hand": by_hand}
         yield step | {"edits": edits + self.edits(change, file, role), "sentinel": f"{file}-{other}"}
-        if ending in ("pass", "confirm") or (ending == "restore database" and change in DISPLACEMENTS):
+        if ending in ("pass", "confirm", *RESTORES) or (ending == "restore database" and change in DISPLACEMENTS):
             yield {"do": "revert", "back": 1}
+
+    def may_shorten_rule(self, file: str, opening: str, ending: str) -> bool:
+        """Whether the database of a file has a rule for its backups, and the detour is rolled back while it is open."""
+        entry = self.site.entries.get(f"{file}-db")
+        has_rule = entry is not None and entry.body.get("config", {}).get("backups.keep") == "2"
+        return has_rule and opening != "apply" and ending not in ("pass", "confirm", *RESTORES)
 
     def changes(self, file, opening, ending):
         """The changes whose result the manual states for a route."""
@@ -100,7 +114,7 @@ class DetourDraw(random.Random):
             return losses
         if opening == "apply":
             losses = [it for it in losses if self.keeps_data and (it, ending) != ("rebuild", "restore database")]
-        return ["keys", "keys", *losses, *([] if opening == "confirmation" else DISPLACEMENTS)]
+        return ["keys", "keys", *losses, *([] if opening == "confirmation" or ending in RESTORES else DISPLACEMENTS)]
 
     def edits(self, change, file, role):
         identity, volume = f"{file}-{role}", f"{file}-volume"
@@ -127,6 +141,8 @@ class DetourDraw(random.Random):
 
     def acts(self, change, opening, ending, role, other):
         """Acts that stand in the way of no rollback, and leave the sentinel of a trial running."""
+        if ending in RESTORES:
+            return []
         untouched = [role, other] if change == "keys" else [other]
         free = [it for it in untouched if it != other or "trial" not in opening]
         places = [("rename", it) for it in free + [role] * (change == "rebuild" and ending != "restore kept")]

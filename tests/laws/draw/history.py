@@ -213,4 +213,13 @@ def history(seed, host, length=LENGTH, detour_count=DETOURS, release_count=RELEA
     if host != "fake" and release_count:
         draw.steps.append(requests.step(seed, draw.is_remote, release_count))
     draw.step("rebuild_from_export")
-    return {"seed": seed, "host": host, "driver": driver, "members": draw.members, "steps": draw.steps}
+    drawn = {"seed": seed, "host": host, "driver": driver, "members": draw.members, "steps": draw.steps}
+    return drawn | {"skews": {} if draw.is_remote or not detour_count else skews(seed, draw.members)}
+
+
+def skews(seed: int, members: list[str]) -> dict[str, int]:
+    """In two of five clusters, the clock of one member is wrong by up to the seconds that the manual allows."""
+    stream = random.Random(f"skews {seed}")
+    if len(members) == 1 or stream.random() < 0.6:
+        return {}
+    return {stream.choice(members): stream.choice([-4, -4, -2, 4])}

@@ -36,6 +36,8 @@ def play(history, patience):
     world = World(history["host"], history["members"], patience)
     error, found_at = None, {}
     try:
+        for member, seconds in history.get("skews", {}).items():
+            world.lab.must(f"echo {seconds:+} >{member}.skew")
         world.lab.must(f"cluster {' '.join(world.members)}")
         world.baseline = world.look()
         for number, step in enumerate(history["steps"]):

@@ -3,6 +3,7 @@
 from dataclasses import dataclass, field
 
 from ..checks import converged, dead_end, undo
+from ..draw.detours import RESTORES
 from ..observe.plans import Plan
 from ..observe.view import View
 from ..promise import Promise
@@ -39,7 +40,7 @@ class Detour:
     def stays(self):
         """Names and members outlast a restore of the database, so the operator sends such a change again."""
         displaces = bool(self.plan.renames() or self.plan.marked("moved"))
-        return self.ending in ("pass", "confirm") or (self.ending == "restore database" and displaces)
+        return self.ending in ("pass", "confirm", *RESTORES) or (self.ending == "restore database" and displaces)
 
     def key(self, identity):
         key = self.in_force.key(identity)
@@ -78,8 +79,8 @@ def planned(world, opening, ending, edits, sentinel):
     """The detour with its draft written, or None if the site or the plan rules it out."""
     if not instance(world, sentinel):
         return None
-    if ending in routes.UNHEALTHY:
-        edits = [*edits, ["set", sentinel, "health", routes.UNHEALTHY[ending]], ["set", sentinel, "state", "running"]]
+    if check := routes.SLOW if ending in RESTORES else routes.UNHEALTHY.get(ending):
+        edits = [*edits, ["set", sentinel, "health", check], ["set", sentinel, "state", "running"]]
     owner, target = world.site.owner(sentinel), world.site.edited([*pins(world.site, edits), *edits])
     world.lab.write(owner, target.manifests(owner, target.origins(world.site)))
     plan = world.plan(owner)
@@ -138,7 +139,7 @@ def declare(world, it):
 
 def give_up_held_data(world: World, ended: Detour) -> None:
     """What a passed or confirmed apply has held must still be kept. It is then deleted, since no history takes a day."""
-    if ended.ending in ("pass", "confirm"):
+    if ended.ending in ("pass", "confirm", *RESTORES):
         promise = Promise()
         promise.add(ended.plan)
         world.eventually(lambda: undo.losses_are_kept(ended.before, world.look(), promise))

@@ -4,14 +4,19 @@ Each is a generator. It acts, and yields a check of what must outlast the way ba
 is resumed, it takes the act back, so that the cluster matches the manifests again.
 """
 
+from collections.abc import Callable, Iterator
+from typing import Any
+
 from ..checks import data, dead_end, undo
 from ..observe import view
 from ..observe.plans import key_of
 from ..site import volume_key
+from ..violation import Violation
 from .commands import command, scope
 from .failovers import await_rounds, can_fail_over, succeed
 from .kept import power_on
 from .ownership import suspend
+from .world import World
 
 
 def protect(world, detour, identity, _member):
@@ -149,6 +154,27 @@ def fail_over(world, detour, identity, _member):
     succeed(world, command("failover", stored, "--yes"))
 
 
+def back_up(world: World, detour: Any, identity: str, _member: str) -> Iterator[Callable[[], Iterator[Violation]]]:
+    """Makes two backups while a rule keeps only one. The rollback brings back the rule that keeps both."""
+
+    def listed() -> list[str]:
+        return [it["id"] for it in world.read(lambda: view.answer(world.lab, "backup", "list", *name.split()))]
+
+    key = detour.key(identity)
+    stored = world.latest.stored[key]
+    name = f"{stored['name']}{scope(stored)}"
+    if detour.before.stored.get(key, {}).get("expanded_config", {}).get("backups.keep") != "2":
+        return
+    world.report(undo.shorter_rule_is_announced(key, detour.plan))
+    made = []
+    for _ in range(2):
+        if world.lab.do(f"seedbed backup create {name}").code != 0:
+            return
+        made.append(listed()[-1])
+    world.lab.must("sleep 2")
+    yield lambda: undo.backups_stay(key, made, listed() if detour.key(identity) == key else made)
+
+
 def stays_on(world, key, member):
     return undo.act_stays("the member", key, member, world.latest.stored.get(key, {}).get("location"))
 
@@ -157,4 +183,6 @@ def volumes_of(stored):
     return [(it["pool"], it["source"]) for it in stored["expanded_devices"].values() if "pool" in it and "source" in it]
 
 
-VERBS = {it.__name__: it for it in (protect, configure, change_owner, copy, copy_volume, rename, move, fail_over)}
+VERBS = {
+    it.__name__: it for it in (back_up, protect, configure, change_owner, copy, copy_volume, rename, move, fail_over)
+}

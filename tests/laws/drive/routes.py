@@ -1,6 +1,7 @@
 """The ways to send the change of a detour, and the ways to end it."""
 
 from pathlib import Path
+from typing import Any
 
 from ..checks import dead_end, undo, verdict
 from ..lab import attempts
@@ -8,7 +9,7 @@ from ..observe.plans import Plan, refusals_in
 from . import kept, ways
 from .failovers import succeed
 from .ownership import suspend
-from .world import Derailed, draft_of
+from .world import Derailed, World, draft_of
 
 # The time for acts by hand before the cluster rolls back. On a slow machine they come later, and the same must hold.
 WINDOW = "8s"
@@ -16,6 +17,8 @@ UNHEALTHY = {
     "fail": {"tcp": 81, "interval": "1s", "failures": 1, "grace": WINDOW},
     "time out": {"tcp": 81, "interval": "1s", "grace": "30m"},
 }
+# This check passes, and keeps a trial open for long enough to back the database up.
+SLOW = {"exec": ["true"], "interval": "1s", "grace": "30m", "min_healthy": "5s"}
 
 
 def send(world, detour):
@@ -93,6 +96,17 @@ def restore_database(world, _detour):
     world.lab.do(f"settle {world.patience:.0f}")
 
 
+def restore_in_trial(world: World, detour: Any) -> None:
+    """The backup has the open trial. Whether that has passed by the restore or not, its change stays."""
+    succeed(world, "rm -f database.tar; seedbed backup database database.tar")
+    if detour.ending == "restore after trial":
+        world.lab.do("finish")
+    restore_database(world, detour)
+    if detour.ending == "restore in trial":
+        world.lab.do("finish")
+    world.report(undo.ends_as_due("a trial in a restored database", False, entries_since(world, detour)))
+
+
 def restore_kept(world, detour):
     """An instance comes first, since it brings its pruned volumes along."""
     for key in sorted(detour.plan.losses()):
@@ -106,5 +120,7 @@ ENDINGS = dict.fromkeys(("pass", "fail", "time out", "expire"), await_verdict) |
     "roll back": roll_back,
     "roll back to": roll_back,
     "restore database": restore_database,
+    "restore in trial": restore_in_trial,
+    "restore after trial": restore_in_trial,
     "restore kept": restore_kept,
 }

@@ -48,7 +48,8 @@ class Plan:
         }
 
     def marked(self, kind):
-        return {key_of(it["key"]) for it in self.consequences if it["kind"] == kind}
+        of_objects = [it for it in self.consequences if not it.get("message", "").startswith("deletes backups")]
+        return {key_of(it["key"]) for it in of_objects if it["kind"] == kind}
 
     def losses(self):
         return self.marked("data_deleted") | self.marked("root_replaced")
