@@ -466,7 +466,9 @@ const OF_SOURCES: &[Rule] =
 /// Rules for what is shipped: `src` without its tests.
 const OF_PRODUCT: &[Rule] = &[
     decoders::json_has_two_decoders,
+    disposal::every_entry_passes_the_check_of_losses,
     disposal::only_one_module_destroys_data,
+    disposal::the_state_of_data_has_one_home,
     nothing_unwraps_outside_tests,
     private_words::names_are_standard_terms,
     typed_codes::codes_and_reasons_are_typed,

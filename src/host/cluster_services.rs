@@ -49,7 +49,7 @@ pub trait Retirements: Send + Sync {
     /// `None` when they are to be destroyed.
     ///
     /// # Errors
-    /// When the state cannot be read.
+    /// When the state cannot be read, or has no order for these files.
     fn place(&self, key: &Key, uid: Revision, request: Option<Revision>) -> Result<Option<DesiredVolume>, HostError>;
 
     /// Whether an object is being removed, and its files are kept.

@@ -3,7 +3,7 @@
 //! A follow-up is a field of the stored spec that no manifest or request can write. Releases that do not know it keep it
 //! and do nothing.
 
-use crate::data::Predecessor;
+use crate::data::{Predecessor, replaced_instance};
 
 use seedbed_model::{Generation, Key, Revision, Spec};
 use serde::{Deserialize, Serialize};
@@ -67,6 +67,9 @@ pub struct InstanceTurn {
     pub earlier_image: Option<String>,
     /// Whether all earlier waves are done.
     pub is_due: bool,
+    /// Whether it ran when its turn began. It has then not passed while it is stopped.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub was_up: bool,
     /// Whether it had an address before. It is not ready until it has one again.
     pub needs_address: bool,
     /// The interfaces that had one. It needs none once all of them are removed. Empty stands for any interface.
@@ -108,8 +111,7 @@ impl FollowUp {
         if let Some(stored) = spec.0.get(FOLLOW_UP) {
             return Self::deserialize(stored).ok();
         }
-        let ReplacedInstance { original, terms } =
-            ReplacedInstance::deserialize(spec.0.get(IDENTITY)?.get("replaces")?).ok()?;
+        let ReplacedInstance { original, terms } = ReplacedInstance::deserialize(replaced_instance(spec)?).ok()?;
         Some(Self::Replaces { key: original.key, uid: original.uid, terms: Some(terms) })
     }
 
@@ -181,9 +183,6 @@ impl InstanceTurn {
         FollowUp::Turn(self).write(spec);
     }
 }
-
-/// The field of an instance that has a [`ReplacedInstance`] below level 3.
-pub(crate) const IDENTITY: &str = "identity";
 
 /// The instance whose place a copy takes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

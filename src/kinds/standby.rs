@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use crate::custom_volume::VolumeName;
-use crate::data::{self, DataSource};
+use crate::data::{self};
 use crate::follow_up::FollowUp;
 use crate::instance::service::{AFTER, order};
 use crate::instance::{self, Expanded, Instance, PowerState, machine_name, power};
@@ -40,7 +40,7 @@ impl<'a> InstanceFiles<'a> {
         let volumes: BTreeMap<&Key, &Object> =
             expanded.devices.values().filter_map(volume).map(|it| (&it.key, it)).collect_map();
         let (blank, volumes) =
-            volumes.into_values().partition(|it| !data::holds_data(it) && !DataSource::is_named_in(&it.spec));
+            volumes.into_values().partition(|it| !data::holds_data(it) && !data::DataState::of(&it.spec).has_source());
         Some(Self { instance, member, volumes, blank, expanded })
     }
 

@@ -49,7 +49,7 @@ number! {
 
 impl Level {
     /// What this program speaks. All that is older it speaks, too.
-    pub const NEWEST: Self = Self(3);
+    pub const NEWEST: Self = Self(4);
 
     /// Where every cluster begins.
     pub const OLDEST: Self = Self(1);

@@ -196,7 +196,7 @@ pub fn of_removal(key: &Key, known: &PartialState) -> ReadSet {
     {
         reads.keys.insert(other);
     }
-    if known.state.get(key).is_some_and(crate::rollout::deleted::holds_wave) {
+    if known.state.get(key).is_some_and(crate::rollout::interrupted::holds_wave) {
         reads.kinds.insert(Instance::KIND.into());
     }
     reads.owned.extend(ownership::owner(key).map(str::to_owned));

@@ -118,7 +118,7 @@ impl FieldChange {
     /// Whether the field is part of a request to a member, such as how to stop. No manifest declares it.
     #[doc(hidden)]
     pub fn is_request(&self) -> bool {
-        matches!(self.path.split('.').next(), Some("stop" | "transfer" | "origin"))
+        self.path.split('.').next().is_some_and(|field| field == "stop" || seedbed_kinds::data::is_request_field(field))
     }
 
     /// Whether a consequence of the change tells of the field.

@@ -1,6 +1,7 @@
 //! Makes an old state fit to go on from. Pure.
 
-use seedbed_kinds::data::{KeptData, KeptRecord};
+use seedbed_kinds::data::DataState;
+use seedbed_kinds::data::{DeletionOrders, KeptData, KeptRecord};
 use seedbed_kinds::records::confirmation::{PendingConfirmation, RemainingChange};
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
@@ -40,6 +41,7 @@ pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<Str
         notes.push("The apply that waited to be confirmed is kept.".to_owned());
     }
     notes.extend(end_trials(state));
+    state.objects.retain(|key, _| ![Trial::WRITTEN_KIND, DeletionOrders::KIND].contains(&key.kind.as_str()));
     if state.of_kind(Token::KIND).next().is_some() {
         state.objects.retain(|key, _| key.kind.as_str() != Token::KIND);
         notes.push("All tokens are revoked.".to_owned());
@@ -61,25 +63,26 @@ pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<Str
 
 /// Nobody knows how a trial has ended in the lost history, and its deadline has passed. So its applies stay, as untried.
 fn end_trials(state: &mut ClusterState) -> Option<String> {
-    let mut has_ended = false;
-    for record in state.objects.values_mut().filter(|record| record.key.kind.as_str() == Trial::KIND) {
-        let Some(mut trial) = record.spec.read::<Trial>().ok().filter(|trial| trial.verdict.is_none()) else {
-            continue;
-        };
-        let why = "the database was restored during its trial";
-        trial.untried =
-            trial.keys.iter().map(|key| RemainingChange { key: key.clone(), why: why.to_owned() }).collect();
-        record.spec = Spec::of(&trial.ended(TrialVerdict::Passed)).unwrap_or_default();
-        record.generation = record.generation.next();
-        has_ended = true;
+    let read = |record: &Object| Some((record.key.clone(), record.spec.read::<Trial>().ok()?));
+    let open: Vec<_> =
+        state.of_kind(Trial::KIND).filter_map(read).filter(|(_, trial)| trial.verdict.is_none()).collect();
+    let untried =
+        |key: &Key| RemainingChange { key: key.clone(), why: "the database was restored during its trial".to_owned() };
+    for (key, trial) in &open {
+        let ended = Trial { untried: trial.keys.iter().map(untried).collect(), ..trial.ended(TrialVerdict::Passed) };
+        state.objects.entry(key.clone()).and_modify(|record| {
+            record.spec = Spec::of(&ended).unwrap_or_default();
+            record.generation = record.generation.next();
+        });
     }
-    state.objects.retain(|key, _| key.kind.as_str() != Trial::WRITTEN_KIND);
-    has_ended.then(|| "The applies that were on trial are kept, without a verdict.".to_owned())
+    (!open.is_empty()).then(|| "The applies that were on trial are kept, without a verdict.".to_owned())
 }
 
 fn keep_data(object: &mut Object) -> Vec<String> {
     let (key, mut notes) = (object.key.clone(), Vec::new());
-    if object.spec.0.remove("restore").is_some() && !object.has_arrived() {
+    let has_request = DataState::of(&object.spec).restore.is_some();
+    DataState::edit(&mut object.spec, |data| data.restore = None);
+    if has_request && !object.has_arrived() {
         notes.push(format!("{key} keeps its files: an open request to restore or rebuild it is cancelled."));
     }
     // It may have moved back since: the new member has to confirm its files again before the old one removes its own.

@@ -16,6 +16,7 @@ use crate::{mapping, paths, records};
 use seedbed_host::RemoteImage;
 use seedbed_kinds::bucket_key::BucketKey;
 use seedbed_kinds::certificate::{Certificate, is_for_plans};
+use seedbed_kinds::data::guards::DELETE_PROTECTION;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{Instance, OciImage, PowerState, power};
 use seedbed_kinds::network::Network;
@@ -26,9 +27,6 @@ use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity, read_bool};
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange, effective};
 use seedbed_sync::TargetError;
-
-/// The key with which a server refuses to delete an instance.
-const DELETE_PROTECTION: &str = "security.protection.delete";
 
 /// The hint for a declared member that a plan does not add.
 pub(crate) const HOW_TO_JOIN: &str = "`seedbed apply` of the whole manifest adds the members that have a `remote`";

@@ -32,6 +32,8 @@ pub use sweep::SweepLoop;
 const SETTLE: Duration = Duration::from_millis(100);
 /// The clock may be set while the loop waits for an expiry.
 const RECHECK: Duration = Duration::from_secs(600);
+const AFTER_RENAME: Duration = Duration::from_secs(1);
+
 /// The kinds that decide whether a record needs work.
 const RECORDS: [&str; 4] = [KeptData::KIND, Trial::KIND, PendingConfirmation::KIND, Key::MEMBER];
 /// The kinds that such work waits for.
@@ -73,6 +75,10 @@ impl BackgroundLoop for Collector {
             return Ok(NextRound::OnChange);
         }
         let mut state = records::read(&server.replica, &RECORDS)?;
+        // A member takes its new name a moment after the entry that has renamed it in the records.
+        if state.get(&Key::member(&me)).is_none() {
+            return Ok(NextRound::After(AFTER_RENAME));
+        }
         if !due(&state, &me, now).is_empty() {
             self.users.insert(store.changes(&USERS)).mark_seen();
             state = records::read(&server.replica, &[RECORDS.as_slice(), &USERS].concat())?;

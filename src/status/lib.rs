@@ -19,6 +19,7 @@ use seedbed_model::{
     Phase, PlacementPolicy, ReasonCode, Revision, Timestamp, natural_order,
 };
 use seedbed_plan::RolloutProgress;
+use seedbed_plan::turns;
 
 pub use cell::{Cell, HELD_BACK, State};
 pub use notice::StatusNotice;
@@ -252,6 +253,9 @@ impl Row {
                     ),
                 }
             }
+            Some(_) if turns::is_interrupted(object) => {
+                (State::Stopped, "it was stopped in its wave, and later waves wait until it is ready: start it again")
+            }
             Some(turn) if turn.keeps_running => (State::Waiting, "its files are written in its wave"),
             Some(_) => (State::Waiting, "it is restarted or rebuilt in its wave"),
             None if object.key.location.is_none() => (
@@ -318,6 +322,7 @@ fn stopped_turns(objects: &[Object], silent: &BTreeMap<MemberName, Timestamp>) -
         let mut cells =
             object.assigned().filter_map(|(member, _)| Cell::of(object, member, silent.get(member).copied(), false));
         if !turn.awaits.is_empty()
+            || turns::is_interrupted(object)
             || cells.any(|cell| cell.state == State::Offline || turn.is_due && cell.state.is_blocked())
         {
             stopped

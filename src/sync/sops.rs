@@ -138,7 +138,12 @@ mod tests {
 
     #[test]
     fn a_file_for_a_key_service_is_not_called_damaged() {
-        assert!(likely_cause("sops_hc_vault__list_0__map_vault_address=https://vault.example").contains("no tokens"));
-        assert!(likely_cause("sops: {kms: [], hc_vault: [], age: [{recipient: age1}]}").contains("does not fit"));
+        assert!(
+            likely_cause("sops_hc_vault__list_0__map_vault_address=https://vault.example", false).contains("no tokens")
+        );
+        assert!(
+            likely_cause("sops: {kms: [], hc_vault: [], age: [{recipient: age1}]}", false).contains("does not fit")
+        );
+        assert!(likely_cause("sops: {age: [{recipient: age1}]}", true).contains("into SOPS_AGE_KEY"));
     }
 }

@@ -1,15 +1,14 @@
 //! Gives up a restore that fails, or one that an object waits for.
 
+use seedbed_kinds::data::DataState;
 use std::collections::BTreeSet;
-
-use serde_json::json;
 
 use crate::coverage::{self, BackupSet, has_files};
 use crate::records;
 use crate::search::NamedObject;
 use seedbed_api::ApiError;
 use seedbed_api::backup_targets::RestoreCancelPost;
-use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, FROM_BACKUP, arguments};
+use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, arguments};
 use seedbed_model::{Change, ClusterState, Expect, Key, Object, Revision, Version};
 use seedbed_service::commit::commit_changes;
 use seedbed_service::objects::records::revised;
@@ -62,9 +61,8 @@ fn records_of<'a>(key: &'a Key, state: &'a ClusterState) -> impl Iterator<Item =
 fn withdraw(object: &Object) -> (Expect, Change) {
     let mut spec = object.spec.clone();
     let nothing = Version { uid: Revision(0), generation: object.generation };
-    let done = |it| json!(BackupRestore { request: Revision(0), over: Some(nothing), ..it });
+    let done = |it| BackupRestore { request: Revision(0), over: Some(nothing), ..it };
     let kept = BackupRestore::of(&spec).filter(|_| has_files(object)).map(done);
-    spec.0.remove(FROM_BACKUP);
-    spec.0.extend(kept.map(|kept| (FROM_BACKUP.to_owned(), kept)));
+    DataState::edit(&mut spec, |data| data.from_backup = kept);
     (Expect::unchanged(object), revised(object, spec, object.member_configs()))
 }

@@ -6,6 +6,7 @@ use crate::search::{ChosenBackup, NamedObject};
 use seedbed_api::ApiError;
 use seedbed_api::backup_targets::BackupRestorePost;
 use seedbed_kinds::backups::arguments;
+use seedbed_kinds::data::guards::DELETE_PROTECTION;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::power::is_up;
 use seedbed_model::{ClusterState, Key, Object, read_bool};
@@ -82,10 +83,9 @@ pub async fn restore(
 
 /// What forbids a rebuild of an instance forbids replacing its files too.
 fn must_be_deletable(object: &Object, state: &ClusterState) -> Result<(), ApiError> {
-    const PROTECTION: &str = "security.protection.delete";
-    if has_files(object) && BackupSet::of(object, state).value(PROTECTION).and_then(read_bool) == Some(true) {
+    if has_files(object) && BackupSet::of(object, state).value(DELETE_PROTECTION).and_then(read_bool) == Some(true) {
         let (key, name) = (&object.key, arguments(&object.key));
-        let text = format!("{key} is protected; to allow it: seedbed config set {name} {PROTECTION}=false");
+        let text = format!("{key} is protected; to allow it: seedbed config set {name} {DELETE_PROTECTION}=false");
         return Err(ApiError::new(403, text));
     }
     Ok(())

@@ -6,6 +6,7 @@ mod new_objects;
 pub mod site;
 
 use seedbed_host::backups::BackupRepository;
+use seedbed_kinds::data::DataState;
 use seedbed_kinds::tables::level;
 use seedbed_model::{Change, ClusterState, Expect, Key, Object, Timestamp};
 use seedbed_service::commit::level_check;
@@ -17,7 +18,7 @@ use crate::records;
 use crate::search::{self, NamedObject};
 use seedbed_api::ApiError;
 use seedbed_api::backup_targets::{BackupRestorePost, TargetBackup};
-use seedbed_kinds::backups::{BackupRestore, BackupStatus, FROM_BACKUP, arguments};
+use seedbed_kinds::backups::{BackupRestore, BackupStatus, arguments};
 use seedbed_kinds::instance::{is_fingerprint, power};
 use seedbed_service::objects::records::revised;
 use seedbed_service::operations::follow::follow;
@@ -127,7 +128,7 @@ fn request(
 fn store(object: &Object, restore: BackupRestore, image: &str, state: &ClusterState) -> Vec<(Expect, Change)> {
     let mut spec = object.spec.clone();
     let restore = BackupRestore { request: state.revision, over: Some(object.version()), ..restore };
-    spec.0.insert(FROM_BACKUP.to_owned(), json!(restore));
+    DataState::edit(&mut spec, |data| data.from_backup = Some(restore));
     // The name of an image is resolved when a root is made of it, which does not happen now.
     if coverage::is_instance(&object.key) && !image.is_empty() && !is_fingerprint(spec.text("image")) {
         spec.0.insert("image".to_owned(), image.into());

@@ -1,5 +1,6 @@
 //! Creates instances and volumes from a backup, with the configuration that it describes.
 
+use seedbed_kinds::data::DataState;
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
@@ -12,7 +13,7 @@ use crate::search::ChosenBackup;
 use seedbed_api::ApiError;
 use seedbed_api::backup_targets::BackupRestorePost;
 use seedbed_kinds::backup_target::BackupTarget;
-use seedbed_kinds::backups::{BackupRestore, FROM_BACKUP, TARGET};
+use seedbed_kinds::backups::{BackupRestore, TARGET};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::{Resource as _, secrets};
 use seedbed_model::{Change, ClusterState, Command, Config, Key, MemberName, PartialState, Spec};
@@ -187,7 +188,7 @@ impl NewObject<'_> {
                 && let Some(Change::Put(put)) = write.changes.first_mut()
             {
                 put.spec.0.extend(self.described.service.0.clone());
-                put.spec.0.insert(FROM_BACKUP.to_owned(), json!(restore));
+                DataState::edit(&mut put.spec, |data| data.from_backup = Some(restore.clone()));
                 put.applied = (!marks.0.is_empty()).then(|| marks.clone());
             }
             Ok(command)

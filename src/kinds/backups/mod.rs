@@ -10,7 +10,7 @@ use crate::registry::{Need, Problem};
 use crate::tables::cron::Cron;
 use seedbed_model::{Code, Config, Key, Timestamp};
 
-pub use restore::{AwaitedRestore, BackupRestore, FROM_BACKUP};
+pub use restore::{AwaitedRestore, BackupRestore};
 pub use retention::Retention;
 pub use status::{BackupActivity, BackupFailure, BackupStatus, GoodBackup};
 

@@ -2,13 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::data::FROM_KEPT;
 use seedbed_host::backups::{BackupCatalog, BackupTree, RestoredVolume};
 use seedbed_host::{DesiredVolume, HostError, MemberServices, ObservedVolume, StepContext, shut_down_users};
-use seedbed_model::{Key, Object, Revision, Spec, Timestamp, Version};
-
-/// The field of the stored spec. No manifest or request can write it.
-pub const FROM_BACKUP: &str = "from_backup";
+use seedbed_model::{Key, Revision, Timestamp, Version};
 
 /// The latest request to restore an object. Its volume remembers that it is fulfilled, as it does for snapshots.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,26 +29,6 @@ pub struct BackupRestore {
 }
 
 impl BackupRestore {
-    /// The request in a stored spec.
-    pub fn of(spec: &Spec) -> Option<Self> {
-        Self::deserialize(spec.0.get(FROM_BACKUP)?).ok()
-    }
-
-    /// Whether an object has a request that its member has not reported as done.
-    pub fn is_open(object: &Object) -> bool {
-        let is_done = |over: Version| {
-            over.uid != object.uid || object.placements.values().any(|it| it.applied_generation > over.generation)
-        };
-        // A rename, a move or a failover passes the request on, together with the files.
-        let has_files = || {
-            object.may_hold_data()
-                || ["origin", "transfer", FROM_KEPT, crate::replication::TAKEOVER]
-                    .iter()
-                    .any(|it| object.spec.0.contains_key(*it))
-        };
-        Self::of(&object.spec).is_some_and(|it| !it.over.map_or_else(has_files, is_done))
-    }
-
     /// Whether this volume has got the files.
     pub fn is_fulfilled_by(&self, volume: &ObservedVolume) -> bool {
         volume.is_made && volume.fulfilled >= self.request

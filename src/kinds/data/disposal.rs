@@ -1,5 +1,5 @@
-//! The one place where a member gives up the files of a root or a volume: it sets them aside if the cluster keeps them, and
-//! destroys them otherwise. A test of the architecture refuses any other code that removes a volume.
+//! The one place where a member gives up the files of a root or a volume: it sets them aside or destroys them, as the log
+//! [orders](super::destination), and waits without an order. A test of the architecture refuses any other code that removes a volume.
 
 use super::id::DataId;
 use crate::Local;

@@ -4,9 +4,11 @@
 //! target. No rollback and no restore of the database removes it. *Rules* say how long copies stay, and who may prune. A rollback
 //! undoes a change of the rules. A restore of the database does not, because loops would act on outdated ones at once.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 
-use super::retention::KEEP_DELETED;
+use super::retention::{KEEP_DELETED, read_retention};
 use crate::backups::KEEP;
 use crate::instance::{Instance, InstanceSpec, expanded};
 use crate::registry::Resource as _;
@@ -19,8 +21,8 @@ pub const PROTECTED_BACKUPS: &str = "protected_backups";
 /// The field of a backup target with the rules for the backups of the database.
 pub const DATABASE_KEEP: &str = "database_keep";
 const READ_ONLY: &str = "read_only";
-/// The beginnings of the keys that keep a replica.
-const OF_REPLICAS: [&str; 2] = ["replication.", "failover."];
+/// The beginnings of the keys that keep a replica, or say how long a snapshot stays.
+const OF_COPIES: [&str; 3] = ["replication.", "failover.", "snapshots.expiry"];
 
 /// Whether an object with this spec must not lose its data. `state` has the profiles of an instance.
 pub fn is_protected(object: &Object, spec: &Spec, state: &ClusterState) -> bool {
@@ -45,13 +47,17 @@ pub fn keep_protection(earlier: &mut Object, now: &Object, state: &ClusterState)
     }
 }
 
-/// Gives an earlier version of an object the rules that it has `now`. Each state has the profiles of its version.
+/// Gives an earlier version of an object the rules that it has `now`, except a shorter time for kept data. Each state has the
+/// profiles of its version.
 pub fn keep_rules(earlier: &mut Object, earlier_state: &ClusterState, now: &Object, present: &ClusterState) {
     earlier.management.may_delete &= now.management.may_delete;
     let then = effective_config(earlier, &earlier.spec, earlier_state);
     let wanted = effective_config(now, &now.spec, present);
     let inherited = effective_config(earlier, &without_config(&earlier.spec), earlier_state);
     for key in then.keys().chain(wanted.keys()).filter(|key| is_rule(key) && then.value(key) != wanted.value(key)) {
+        if key == KEEP_DELETED && time_kept(&wanted) < time_kept(&then) {
+            continue;
+        }
         // An empty value hides that of a profile.
         let value = wanted.value(key).or_else(|| inherited.value(key).map(|_| ""));
         set_key(&mut earlier.spec, key, value);
@@ -96,7 +102,12 @@ fn protects(config: &Config) -> bool {
 }
 
 fn is_rule(key: &str) -> bool {
-    [KEEP, KEEP_DELETED].contains(&key) || OF_REPLICAS.iter().any(|start| key.starts_with(start))
+    [KEEP, KEEP_DELETED].contains(&key) || OF_COPIES.iter().any(|start| key.starts_with(start))
+}
+
+/// Without the key, only the data of open applies is kept, which is more than with a time of zero.
+fn time_kept(server: &Config) -> Duration {
+    server.value(KEEP_DELETED).and_then(read_retention).unwrap_or(Duration::from_millis(1))
 }
 
 fn without_config(spec: &Spec) -> Spec {

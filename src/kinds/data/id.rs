@@ -8,17 +8,17 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::fields::{LINEAGE, Predecessor};
+use super::fields::{self, IDENTITY, LINEAGE, ORIGIN, Predecessor};
+use super::state::{DataState, InstanceIdentity};
 use crate::custom_volume::VolumeName;
-use crate::instance::{Instance, InstanceIdentity, machine_name};
+use crate::instance::{Instance, RootOrigin, machine_name};
 use sha2::{Digest, Sha256};
 
-use crate::follow_up::FollowUp;
+use crate::follow_up::{FOLLOW_UP, FollowUp};
 use data_encoding::HEXLOWER;
 use seedbed_model::{ClusterState, Key, Object, Phase, Revision, Spec};
 
 use crate::registry::Resource;
-use serde_json::json;
 
 /// Renames, moves, failovers, rebuilds and restores in place keep it. A copy gets a new one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -34,7 +34,7 @@ impl DataId {
     /// The same for an object that is not stored yet.
     pub fn in_spec(key: &Key, uid: Revision, spec: &Spec) -> Option<Self> {
         let (name, uid) = if key.kind.as_str() == Instance::KIND {
-            InstanceIdentity::inherited(spec).unwrap_or_else(|| (machine_name(key), uid))
+            inherited_identity(spec).unwrap_or_else(|| (machine_name(key), uid))
         } else {
             VolumeName::of(key)?;
             Predecessor::first(spec).map_or_else(|| (key.to_string(), uid), |first| (first.key.to_string(), first.uid))
@@ -55,10 +55,32 @@ impl fmt::Display for DataId {
     }
 }
 
+/// The first name and uid in the spec of an instance that has taken them over from another one.
+fn inherited_identity(spec: &Spec) -> Option<(String, Revision)> {
+    if spec.0.contains_key(IDENTITY) {
+        return fields::read(spec, IDENTITY).map(|identity: InstanceIdentity| (identity.name, identity.uid));
+    }
+    match fields::read(spec, ORIGIN)? {
+        RootOrigin::Renamed { first, first_name, .. } => Some((first_name, first)),
+        RootOrigin::Copy { .. } => None,
+    }
+}
+
+/// Whether the object with this spec has taken its data over from another one.
+pub fn has_lineage(spec: &Spec) -> bool {
+    spec.0.contains_key(LINEAGE)
+}
+
+/// The fields of the stored spec that describe an object's files, and mean nothing without them.
+pub fn fields_of_data(key: &Key) -> Vec<&'static str> {
+    let Some(kind) = crate::of(key).filter(|_| DataId::applies_to(key)) else { return Vec::new() };
+    [&fields::ALL[..], &["snapshots", FOLLOW_UP], kind.handling().of_data].concat()
+}
+
 /// Whether an object has files that may be nowhere else. One that takes files over has them before its member has reported.
 pub fn holds_data(object: &Object) -> bool {
     let is_copied = || matches!(FollowUp::of(&object.spec), Some(FollowUp::Replaces { terms: None, .. }));
-    DataId::applies_to(&object.key) && (object.may_hold_data() || object.spec.0.contains_key(LINEAGE) && !is_copied())
+    DataId::applies_to(&object.key) && (object.may_hold_data() || has_lineage(&object.spec) && !is_copied())
 }
 
 /// The object that has each id, among those that are not being deleted. During a move it is the one that users refer to.
@@ -87,7 +109,7 @@ pub fn copy_of<'a>(volume: &Object, state: &'a ClusterState) -> Option<&'a Objec
 
 /// The earlier holders of an object's data, the oldest first.
 pub fn predecessors(object: &Object) -> Vec<Predecessor> {
-    object.spec.0.get(LINEAGE).and_then(|all| Vec::deserialize(all).ok()).unwrap_or_default()
+    fields::read(&object.spec, LINEAGE).unwrap_or_default()
 }
 
 /// Whether an object is the one with this key and uid, or has its data. The member in a key may have been renamed since.
@@ -97,25 +119,26 @@ pub fn includes(object: &Object, key: &Key, uid: Revision) -> bool {
 
 /// Gives a spec the id of `old`, whose data it takes over.
 pub fn inherit(spec: &mut Spec, old: &Object) {
-    spec.0.insert(LINEAGE.to_owned(), json!(through(old)));
-    if old.key.kind.as_str() == Instance::KIND
-        && InstanceIdentity::inherited(spec).is_none()
-        && let Ok(typed) = old.spec.read()
-    {
-        spec.0.insert(InstanceIdentity::FIELD.to_owned(), json!(InstanceIdentity::of(old, &typed)));
-    }
+    let needs_identity = old.key.kind.as_str() == Instance::KIND && inherited_identity(spec).is_none();
+    DataState::edit(spec, |data| {
+        data.lineage = through(old);
+        if needs_identity && let Ok(typed) = old.spec.read() {
+            data.identity = Some(InstanceIdentity::of(old, &typed));
+        }
+    });
 }
 
-/// Gives the id of data that was created as `first` to an object of LXD or Incus, which store no uids.
-pub fn set_origin(object: &mut Object, first: &Predecessor) {
-    let lineage = [vec![first.clone()], predecessors(object)].concat();
-    object.spec.0.insert(LINEAGE.to_owned(), json!(lineage));
-    if object.key.kind.as_str() == Instance::KIND {
-        object
-            .spec
-            .0
-            .insert(InstanceIdentity::FIELD.to_owned(), json!({"uid": first.uid, "name": machine_name(&first.key)}));
-    }
+/// Gives an object of LXD or Incus, which store no uids, its `earlier` holders and the id of data that was created as `first`.
+pub fn set_origin(object: &mut Object, first: &Predecessor, earlier: &[Predecessor]) {
+    let is_instance = object.key.kind.as_str() == Instance::KIND;
+    DataState::edit(&mut object.spec, |data| {
+        data.lineage = [std::slice::from_ref(first), earlier].concat();
+        if is_instance {
+            let name = machine_name(&first.key);
+            data.identity =
+                Some(InstanceIdentity { uid: first.uid, name, trigger: None, is_waiting: false, replaces: None });
+        }
+    });
 }
 
 /// The predecessors of an object, and then the object itself.

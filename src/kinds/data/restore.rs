@@ -5,7 +5,6 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::fields::FROM_KEPT;
-use crate::backups::FROM_BACKUP;
 use seedbed_host::{
     DesiredVolume, HostError, MemberServices, ObservedVolume, Overwrite, StepContext, VolumeSource, VolumeStep,
 };
@@ -40,12 +39,6 @@ pub enum KeptUse {
         /// The version of the object before this request.
         over: Version,
     },
-}
-
-/// The latest request in a spec that replaces the files of its object.
-pub fn last_overwrite(spec: &Spec) -> Option<Revision> {
-    let of = |field: &str| spec.0.get(field)?.get("request")?.as_u64().map(Revision);
-    of("restore").max(of(FROM_BACKUP)).max(KeptRestore::of(spec).and_then(|it| it.request()))
 }
 
 impl KeptRestore {

@@ -3,14 +3,14 @@
 use std::fmt;
 
 use super::disposal;
-use super::fields::FROM_KEPT;
 use super::restore::KeptRestore;
+use super::state::DataState;
 use crate::Local;
-use crate::backups::{BackupRestore, FROM_BACKUP};
-use crate::replication::{TAKEOVER, Takeover};
+use crate::backups::BackupRestore;
+use crate::replication::Takeover;
 use seedbed_host::transfer::{Transfer, receive_volume};
 use seedbed_host::{DesiredVolume, HostError, MemberServices, ObservedVolume, StepContext, VolumeSource, VolumeStep};
-use seedbed_model::{Key, Revision, Spec};
+use seedbed_model::Key;
 
 /// The source of the files of a volume.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,25 +27,15 @@ pub enum DataSource {
     Kept(KeptRestore),
 }
 
-/// The stored form of a [`DataSource`]. A field stays in the spec after its files have arrived, so several may be set.
-pub(crate) struct SourceFields<'a> {
-    pub has_origin: bool,
-    pub transfer: Option<&'a Transfer>,
-    pub takeover: Option<&'a Takeover>,
-    pub from_backup: Option<&'a BackupRestore>,
-    pub from_kept: Option<&'a KeptRestore>,
-    /// The latest request for a rebuild, or to restore a snapshot.
-    pub restore: Option<Revision>,
-}
-
-impl SourceFields<'_> {
+impl<Origin> DataState<Origin> {
     /// The source of a volume that does not exist. `None` if that is [local](DataSource::Local), or if the volume is lost.
-    pub fn initial<S>(&self, local: &Local<S>) -> Option<DataSource> {
-        let transfer = local.inputs.is_moving().then_some(&Transfer::Move).or(self.transfer).filter(|_| !local.known);
+    pub(crate) fn initial<S>(&self, local: &Local<S>) -> Option<DataSource> {
+        let transfer =
+            local.inputs.is_moving().then_some(&Transfer::Move).or(self.transfer.as_ref()).filter(|_| !local.known);
         // A later rename or move has taken the files away from where kept data or a replica has put them.
-        let is_first = !local.known && !self.has_origin && transfer.is_none();
-        let kept = self.from_kept.filter(|it| is_first && it.request().is_none());
-        let replica = self.takeover.filter(|it| is_first && it.member == local.member);
+        let is_first = !local.known && self.origin.is_none() && transfer.is_none();
+        let kept = self.from_kept.as_ref().filter(|it| is_first && it.request().is_none());
+        let replica = self.takeover.as_ref().filter(|it| is_first && it.member == local.member);
         kept.cloned()
             .map(DataSource::Kept)
             .or_else(|| self.open_backup(local).cloned().map(DataSource::Backup))
@@ -54,28 +44,19 @@ impl SourceFields<'_> {
     }
 
     /// The source that is to replace the files of an existing volume.
-    pub fn replacing<S>(&self, local: &Local<S>, volume: &ObservedVolume) -> Option<DataSource> {
-        let kept = self.from_kept.filter(|it| it.is_due(volume, [self.restore, self.from_backup.map(|it| it.request)]));
+    pub(crate) fn replacing<S>(&self, local: &Local<S>, volume: &ObservedVolume) -> Option<DataSource> {
+        let others = [self.restore.map(|it| it.request), self.from_backup.as_ref().map(|it| it.request)];
+        let kept = self.from_kept.as_ref().filter(|it| it.is_due(volume, others));
         let backup = self.open_backup(local).filter(|it| !it.is_fulfilled_by(volume));
         kept.cloned().map(DataSource::Kept).or_else(|| backup.cloned().map(DataSource::Backup))
     }
 
     fn open_backup<S>(&self, local: &Local<S>) -> Option<&BackupRestore> {
-        self.from_backup.filter(|_| local.inputs.is_restoring && !local.inputs.is_moving())
+        self.from_backup.as_ref().filter(|_| local.inputs.is_restoring && !local.inputs.is_moving())
     }
 }
 
 impl DataSource {
-    /// Removes the stored sources that would take precedence over the one that a spec gets next.
-    pub fn clear(spec: &mut Spec) {
-        spec.0.retain(|field, _| !["origin", "transfer", FROM_KEPT].contains(&field.as_str()));
-    }
-
-    /// Whether a volume with this spec gets its files from somewhere.
-    pub fn is_named_in(spec: &Spec) -> bool {
-        ["origin", "transfer", FROM_KEPT, FROM_BACKUP, TAKEOVER].iter().any(|field| spec.0.contains_key(*field))
-    }
-
     /// Whether filling may take long, and can be given up.
     pub(crate) fn is_cancellable(&self) -> bool {
         match self {

@@ -74,8 +74,8 @@ impl Actuator<MemberServices> for InstanceActuator {
         };
         // A renamed instance has the data of its earlier name. A root that a move has left unreported must be removed, or
         // a later move to this member would take these old files for its own.
-        let is_moved = local.inputs.is_moving() || local.spec.transfer == Some(Transfer::Move);
-        let is_new = !local.known && !is_moved && !matches!(local.spec.origin, Some(RootOrigin::Renamed { .. }));
+        let is_moved = local.inputs.is_moving() || local.spec.data.transfer == Some(Transfer::Move);
+        let is_new = !local.known && !is_moved && !matches!(local.spec.data.origin, Some(RootOrigin::Renamed { .. }));
         let root = match observe_volume(member, &volume, is_new).await {
             // The root is removed before the configuration, so a pool that cannot be read holds nothing of the instance.
             Err(_) if container.is_none() => None,
@@ -187,7 +187,7 @@ impl Actuator<MemberServices> for InstanceActuator {
             }
             Step::ShutDown => shut_down_for_restart(host, local).await,
             Step::ShutDownForGood => shut_down(host, &findable(local)).await,
-            Step::ShutDownEarlier => match &local.spec.origin {
+            Step::ShutDownEarlier => match &local.spec.data.origin {
                 Some(origin) => shut_down(host, &bare_other(local, origin.other())).await,
                 None => Ok(()),
             },
@@ -301,7 +301,7 @@ async fn remove_earlier(
     MemberServices { host, cluster }: &MemberServices,
     local: &Local<InstanceSpec>,
 ) -> Result<(), HostError> {
-    let Some(origin) = &local.spec.origin else { return Ok(()) };
+    let Some(origin) = &local.spec.data.origin else { return Ok(()) };
     let earlier = bare_other(local, origin.other());
     cluster.probes.forget(&earlier.name);
     // The container goes last: this step is done again as long as it is there.
@@ -349,7 +349,7 @@ pub fn reserved_addresses(local: &Local<Spec>) -> Vec<Reservation> {
 
 /// The container of the instance that the root comes from. That of a copy does not matter once the copy is made.
 async fn other(host: &Host, local: &Local<InstanceSpec>) -> Result<Option<ObservedContainer>, HostError> {
-    let Some(origin) = &local.spec.origin else { return Ok(None) };
+    let Some(origin) = &local.spec.data.origin else { return Ok(None) };
     if local.known && matches!(origin, RootOrigin::Copy { .. }) {
         return Ok(None);
     }

@@ -61,21 +61,17 @@ use service::file_history::{UNDONE_FILES, UndoneFiles};
 use self::service::files::DeclaredFile;
 use self::service::health::HealthCheck;
 use self::service::{AFTER, FILES, HEALTH};
-use super::backups::{self, BackupRestore, FROM_BACKUP};
-use super::data::{LINEAGE, Predecessor};
+use super::backups::{self};
 use super::declared_object::DeclaredObject;
 use super::device;
-use super::follow_up::{FOLLOW_UP, FollowUp};
+use super::follow_up::FollowUp;
 use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
     Resource, Routes, Scope, Texts, UnknownFields, lenient,
 };
-use super::replication::{TAKEOVER, Takeover};
-use super::snapshots::RestoreRequest;
 use super::tables::restricted;
-use crate::data::{FROM_KEPT, KeptRestore};
-use seedbed_host::transfer::Transfer;
+use crate::data::DataState;
 use seedbed_model::{
     ClusterState, CollectMap as _, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec,
     Timestamp,
@@ -96,7 +92,6 @@ pub use names::dns_name;
 pub use names::machine_name;
 pub use networking::leases::{concerns_lease, outdates_lease};
 pub use oci::OciImage;
-pub use origin::InstanceIdentity;
 pub use origin::{OtherInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
 pub use readiness::addressed_interfaces;
@@ -166,22 +161,6 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub snapshots: BTreeMap<String, Snapshot>,
-    /// The latest request to restore one of them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub restore: Option<RestoreRequest>,
-    /// The instance that its root comes from.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub origin: Option<RootOrigin>,
-    /// Where its root comes from when that is not on its member. It goes before the origin and the image.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub transfer: Option<Transfer>,
-    /// The identity that it has taken over from an earlier name, pool or member.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub identity: Option<InstanceIdentity>,
     /// The description and keys of its root volume.
     #[serde(default, skip_serializing_if = "RootVolume::is_empty")]
     #[schemars(skip)]
@@ -190,26 +169,14 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub follow_up: Option<FollowUp>,
-    /// The instances that had its root under other names.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(skip)]
-    pub lineage: Vec<Predecessor>,
-    /// The latest request to restore its files from a backup.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub from_backup: Option<BackupRestore>,
-    /// The replica that its files come from.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub takeover: Option<Takeover>,
-    /// The latest request to give it kept data.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub from_kept: Option<KeptRestore>,
     /// See [`UNDONE_FILES`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub undone_files: UndoneFiles,
+    /// The state of its files.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub data: DataState<RootOrigin>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -290,20 +257,7 @@ impl Resource for Instance {
         ],
         resolved_fields: &["image"],
         moves: false,
-        of_data: &[
-            "snapshots",
-            "restore",
-            "origin",
-            "transfer",
-            FOLLOW_UP,
-            FROM_BACKUP,
-            FROM_KEPT,
-            TAKEOVER,
-            LINEAGE,
-            UNDONE_FILES,
-            InstanceIdentity::FIELD,
-            RootVolume::FIELD,
-        ],
+        of_data: &[UNDONE_FILES, RootVolume::FIELD],
         routes: Routes::Own,
         ..Handling::USUAL
     };

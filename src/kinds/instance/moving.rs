@@ -33,7 +33,7 @@ pub fn relocate(stored: &Object, spec: &mut InstanceSpec) -> Result<(), &'static
             spec.state = Some(PowerState::Stopped);
         }
     }
-    spec.transfer = Some(Transfer::Move);
+    spec.data.transfer = Some(Transfer::Move);
     Ok(())
 }
 
@@ -42,7 +42,7 @@ fn fails_after_move(stored: &Object) -> bool {
     let has_failed = |it: &Placement| {
         it.phase == PlacementPhase::Errored && it.observed == stored.generation && it.applied_generation > Generation(0)
     };
-    let has_moved = stored.spec.read().is_ok_and(|it: InstanceSpec| it.transfer == Some(Transfer::Move));
+    let has_moved = stored.spec.read().is_ok_and(|it: InstanceSpec| it.data.transfer == Some(Transfer::Move));
     // A rebuild or a restore that has failed is finished where it has begun.
     let has_same_files =
         (stored.awaits_takeover() || last_overwrite(&stored.spec).is_none()) && !BackupRestore::is_open(stored);

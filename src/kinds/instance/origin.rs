@@ -1,11 +1,10 @@
 //! Instances that begin with the root of another one on the same member: copies, and those that had another name. Pure.
 
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
 use super::InstanceSpec;
 use super::names::machine_name;
-use crate::follow_up::{IDENTITY, ReplacedInstance};
+use crate::data::{DataState, InstanceIdentity};
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
 use seedbed_model::{Object, ReasonCode, Revision, Spec};
@@ -43,29 +42,7 @@ pub struct OtherInstance {
     pub uid: Revision,
 }
 
-/// The identity of an instance across renames and moves, from which its MAC addresses and backups are derived. It is stored
-/// only when the instance has replaced another one, or was moved or renamed before its first start.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct InstanceIdentity {
-    /// The uid that it had at first.
-    pub uid: Revision,
-    /// The name that its container had at first.
-    pub name: String,
-    /// See [`InstanceSpec::pending_trigger`].
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub trigger: Option<String>,
-    /// Whether the instance whose place it takes may still be there, with the same addresses.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_waiting: bool,
-    /// The stored form of `FollowUp::Replaces` below level 3.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub replaces: Option<ReplacedInstance>,
-}
-
 impl InstanceIdentity {
-    /// The stored name of [`InstanceSpec::identity`].
-    pub const FIELD: &'static str = IDENTITY;
-
     /// The identity of a stored instance.
     pub fn of(stored: &Object, spec: &InstanceSpec) -> Self {
         let name = spec.first_name(&machine_name(&stored.key)).to_owned();
@@ -73,23 +50,12 @@ impl InstanceIdentity {
         Self { uid: spec.first_uid(stored.uid), name, trigger, is_waiting: false, replaces: None }
     }
 
-    /// The first name and uid in a stored spec, if the instance has taken them over from another one.
-    pub(crate) fn inherited(spec: &Spec) -> Option<(String, Revision)> {
-        if let Some(identity) = spec.0.get(Self::FIELD) {
-            return Self::deserialize(identity).ok().map(|it| (it.name, it.uid));
-        }
-        match RootOrigin::deserialize(spec.0.get("origin")?).ok()? {
-            RootOrigin::Renamed { first, first_name, .. } => Some((first_name, first)),
-            RootOrigin::Copy { .. } => None,
-        }
-    }
-
     /// Lets the `next` spec of an instance that was never started keep its [pending trigger](InstanceSpec::pending_trigger),
     /// which a move or a rename would hide.
     pub fn keep_trigger(stored: &Object, next: &mut Spec) {
         let identity = stored.spec.read().ok().map(|spec| Self::of(stored, &spec));
         if let Some(identity) = identity.filter(|identity| identity.trigger.is_some()) {
-            next.0.entry(Self::FIELD).or_insert_with(|| json!(identity));
+            DataState::edit(next, |data| data.identity = data.identity.take().or(Some(identity)));
         }
     }
 }
@@ -149,12 +115,12 @@ fn with_snapshots(of: VolumeId, spec: &InstanceSpec) -> VolumeSource {
 impl InstanceSpec {
     /// Whether the replaced instance still holds the DHCP reservations. That ends with the first start at the latest.
     pub(super) fn leaves_addresses(&self) -> bool {
-        self.state.is_none() && self.identity.as_ref().is_some_and(|identity| identity.is_waiting)
+        self.state.is_none() && self.data.identity.as_ref().is_some_and(|identity| identity.is_waiting)
     }
 
     /// The templates that wait for its first start, in LXD's words; `None` after that, and where it is not known.
     pub fn pending_trigger(&self) -> Option<&str> {
-        match (&self.identity, &self.origin, &self.transfer) {
+        match (&self.data.identity, &self.data.origin, &self.data.transfer) {
             _ if self.state.is_some() => None,
             (Some(identity), ..) => identity.trigger.as_deref(),
             (None, Some(RootOrigin::Copy { .. }), _) | (None, _, Some(Transfer::Copy(_))) => Some("copy"),
@@ -165,10 +131,10 @@ impl InstanceSpec {
 
     /// The name that its container had before it was renamed; `name` is the present one.
     pub fn first_name<'a>(&'a self, name: &'a str) -> &'a str {
-        if let Some(identity) = &self.identity {
+        if let Some(identity) = &self.data.identity {
             return &identity.name;
         }
-        match &self.origin {
+        match &self.data.origin {
             Some(RootOrigin::Renamed { first_name, .. }) => first_name,
             Some(RootOrigin::Copy { .. }) | None => name,
         }
@@ -176,10 +142,10 @@ impl InstanceSpec {
 
     /// The uid that an instance had before it was renamed; `uid` is its present one.
     pub fn first_uid(&self, uid: Revision) -> Revision {
-        if let Some(identity) = &self.identity {
+        if let Some(identity) = &self.data.identity {
             return identity.uid;
         }
-        match self.origin {
+        match self.data.origin {
             Some(RootOrigin::Renamed { first, .. }) => first,
             Some(RootOrigin::Copy { .. }) | None => uid,
         }

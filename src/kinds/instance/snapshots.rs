@@ -1,5 +1,6 @@
 //! [Snapshots](crate::snapshots) of an instance: they keep its configuration beside its files. Pure.
 
+use crate::data::DataState;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -34,15 +35,8 @@ impl InstanceSpec {
             health: Default::default(),
             after: Vec::new(),
             snapshots: BTreeMap::new(),
-            restore: None,
-            origin: None,
-            transfer: None,
-            identity: None,
+            data: DataState::default(),
             follow_up: None,
-            lineage: Vec::new(),
-            from_backup: None,
-            takeover: None,
-            from_kept: None,
             undone_files: Default::default(),
             ..self.clone()
         }
@@ -62,17 +56,13 @@ impl InstanceSpec {
             health: self.health.clone(),
             after: self.after.clone(),
             snapshots: self.snapshots.clone(),
-            restore: Some(RestoreRequest { snapshot: snapshot.request, request }),
-            origin: self.origin.clone(),
-            transfer: self.transfer.clone(),
+            data: DataState {
+                restore: Some(RestoreRequest { snapshot: snapshot.request, request }),
+                ..self.data.clone()
+            },
             instance_type: self.instance_type.clone(),
-            identity: self.identity.clone(),
             root_volume: self.root_volume.clone(),
             follow_up: self.follow_up.clone(),
-            lineage: self.lineage.clone(),
-            from_backup: self.from_backup.clone(),
-            takeover: self.takeover.clone(),
-            from_kept: self.from_kept.clone(),
             undone_files: self.undone_files.clone(),
             unknown: self.unknown.clone(),
             ..snapshot.instance.clone()
@@ -107,8 +97,8 @@ impl InstanceSpec {
 pub fn steps(spec: &InstanceSpec, root: &ObservedVolume, doing: &str) -> Result<Vec<VolumeStep>, HostError> {
     let wanted: BTreeSet<Revision> = spec.snapshots.values().map(|snapshot| snapshot.request).collect();
     let is_open_rebuild = |it: &RestoreRequest| it.snapshot == RestoreRequest::IMAGE && it.request > root.fulfilled;
-    let Some(RestoreRequest { request, .. }) = spec.restore.filter(is_open_rebuild) else {
-        return snapshots::steps(&wanted, spec.restore, root, doing);
+    let Some(RestoreRequest { request, .. }) = spec.data.restore.filter(is_open_rebuild) else {
+        return snapshots::steps(&wanted, spec.data.restore, root, doing);
     };
     let mut steps = snapshots::steps(&wanted, None, root, doing)?;
     let is_later = |step: &VolumeStep| matches!(step, VolumeStep::Snapshot { request: later, .. } if *later > request);
@@ -132,7 +122,7 @@ mod tests {
         let restore = restore
             .map(|(snapshot, request)| RestoreRequest { snapshot: Revision(snapshot), request: Revision(request) });
         let snapshots = snapshots.iter().map(|request| (format!("s{request}"), snapshot(request))).collect();
-        InstanceSpec { snapshots, restore, ..plain.clone() }
+        InstanceSpec { snapshots, data: DataState { restore, ..DataState::default() }, ..plain.clone() }
     }
 
     fn root(snapshots: &[&str], fulfilled: u64) -> ObservedVolume {
@@ -183,6 +173,6 @@ mod tests {
         now.description = "after".to_owned();
         let back = now.restored(&then, Revision(9));
         assert_eq!((back.description.as_str(), back.state, &back.snapshots), ("before", now.state, &now.snapshots));
-        assert_eq!(back.restore, Some(RestoreRequest { snapshot: Revision(5), request: Revision(9) }));
+        assert_eq!(back.data.restore, Some(RestoreRequest { snapshot: Revision(5), request: Revision(9) }));
     }
 }

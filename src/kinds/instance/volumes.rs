@@ -1,6 +1,7 @@
 //! The volumes of an instance: its root, and the custom ones that it uses. Each of those is on one member, so the instance
 //! has to be there, too. Pure.
 
+use crate::data::has_lineage;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
@@ -10,7 +11,6 @@ use super::InstanceSpec;
 use super::complete::effective;
 use super::expand::Expanded;
 use crate::custom_volume::{KIND, VolumeName};
-use crate::data::LINEAGE;
 use crate::registry::{ContentInput, Inputs, Problem, lenient};
 use crate::tables::value::read_bool;
 use seedbed_model::{ClusterState, Code, Config, Key, MemberName, Object, Phase, Spec};
@@ -83,7 +83,7 @@ pub fn arriving<'a>(all: &Expanded, inputs: &'a Inputs) -> Option<&'a Key> {
     let named: Vec<VolumeName<'_>> = optional.filter_map(|it| VolumeName::attached(|key| it.value(key))).collect();
     let is_arriving = |input: &&ContentInput| {
         inputs.unmade.contains(&input.key)
-            && input.content.as_ref().is_some_and(|it| it.spec.0.contains_key(LINEAGE))
+            && input.content.as_ref().is_some_and(|it| has_lineage(&it.spec))
             && VolumeName::of(&input.key).is_some_and(|name| named.contains(&name))
     };
     inputs.iter().find(is_arriving).map(|input| &input.key)

@@ -19,7 +19,7 @@ use replication::Replication;
 use saved_plan::SavedPlan;
 use warning_marks::WarningMarks;
 
-use crate::data::{KeptData, KeptRecord};
+use crate::data::{DeletionOrders, KeptData, KeptRecord};
 
 /// The kind of the records that list what recoveries have forgotten, so that no member deletes it.
 pub const RECOVERY: &str = "recovery";
@@ -51,6 +51,7 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: Replication::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: KeptData::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: KeptRecord::OBJECTS_KIND, is_secret: true, is_auxiliary: true },
+    SystemRecord { kind: DeletionOrders::KIND, is_secret: false, is_auxiliary: true },
     SystemRecord { kind: TERMINAL, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: RECOVERY, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: WarningMarks::KIND, is_secret: false, is_auxiliary: false },

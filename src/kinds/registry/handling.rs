@@ -36,7 +36,7 @@ pub struct Handling {
     pub subnets: &'static [&'static str],
     /// Member-specific keys that a member chooses itself when they are left out.
     pub chosen_by_members: &'static [&'static str],
-    /// The fields about data on the member. An object that is placed anew after a loss begins without them.
+    /// Its own fields about data on the member, beside [those of all kinds](crate::data::fields_of_data).
     pub of_data: &'static [&'static str],
 }
 

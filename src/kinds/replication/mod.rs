@@ -13,7 +13,7 @@ use seedbed_model::{Code, Config, Key, MemberName, ProjectName, read_duration};
 
 pub use crate::records::replication::{ReplicatedPart, Replication, ReplicationPhase};
 pub use obstacles::{obstacles, sends_increments};
-pub use takeover::{SwitchoverCause, TAKEOVER, Takeover};
+pub use takeover::{SwitchoverCause, Takeover};
 
 /// The members that may have the replica. Without it, the other keys have no effect.
 pub const MEMBERS: &str = "replication.members";

@@ -2,14 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use seedbed_model::{MemberName, Object, Revision};
+use seedbed_model::{MemberName, Revision};
 use serde::{Deserialize, Serialize};
 
 use seedbed_host::VolumeId;
 use seedbed_host::replication::ReplicaContent;
-
-/// The field of the stored spec. No manifest or request can write it.
-pub const TAKEOVER: &str = "takeover";
 
 /// The replica that an object begins with. Its files never come from anywhere else.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,19 +23,6 @@ pub struct Takeover {
     /// Only after a switchover, which loses nothing: the revision of the last failover before it, or 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier_failover: Option<Revision>,
-}
-
-impl Takeover {
-    /// The revision at which an object has last continued from a replica that may have lacked writes.
-    pub fn last_failover(object: &Object) -> Option<Revision> {
-        Some(Self::deserialize(object.spec.0.get(TAKEOVER)?).ok()?.earlier_failover.unwrap_or(object.uid))
-    }
-
-    /// The takeover of an object that is still on that member.
-    pub fn of(object: &Object) -> Option<Self> {
-        let takeover = Self::deserialize(object.spec.0.get(TAKEOVER)?).ok()?;
-        object.assigned().any(|(member, _)| *member == takeover.member).then_some(takeover)
-    }
 }
 
 /// Who wants a switchover.

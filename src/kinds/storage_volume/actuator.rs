@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::{StorageVolumeSpec, VolumeOrigin};
 use crate::custom_volume::VolumeName;
-use crate::data::{DataSource, SourceFields, disposal};
+use crate::data::{DataSource, disposal};
 use crate::follow_up::FollowUp;
 use crate::never_created::observe_volume;
 use crate::registry::{Actuator, Intent, Local, Notice};
@@ -63,7 +63,7 @@ impl Actuator<MemberServices> for VolumeActuator {
         local: &Local<StorageVolumeSpec>,
     ) -> Result<Option<ObservedCustomVolume>, HostError> {
         // A renamed volume has the data of its earlier name.
-        let is_new = !local.known && !matches!(local.spec.origin, Some(VolumeOrigin::Renamed { .. }));
+        let is_new = !local.known && !matches!(local.spec.data.origin, Some(VolumeOrigin::Renamed { .. }));
         let own = observe_volume(member, &desired(local)?, is_new).await?;
         let is_made = own.as_ref().is_some_and(|own| own.is_made && own.medium == VolumeMedium::Ours);
         let other = if is_made { None } else { other(host, local).await? };
@@ -82,7 +82,8 @@ impl Actuator<MemberServices> for VolumeActuator {
             // What an earlier volume of the name has left is not its own; what it has under its own earlier name is.
             Intent::Absent => {
                 let own = have.own.filter(|own| own.medium == VolumeMedium::Ours).map(|_| wanted);
-                let earlier = have.other.filter(|_| matches!(local.spec.origin, Some(VolumeOrigin::Renamed { .. })));
+                let earlier =
+                    have.other.filter(|_| matches!(local.spec.data.origin, Some(VolumeOrigin::Renamed { .. })));
                 Ok(own.into_iter().chain(earlier).map(StepOn::Release).collect())
             }
         }
@@ -133,20 +134,9 @@ impl Actuator<MemberServices> for VolumeActuator {
     }
 }
 
-fn sources(spec: &StorageVolumeSpec) -> SourceFields<'_> {
-    SourceFields {
-        has_origin: spec.origin.is_some(),
-        transfer: spec.transfer.as_ref(),
-        takeover: spec.takeover.as_ref(),
-        from_backup: spec.from_backup.as_ref(),
-        from_kept: spec.from_kept.as_ref(),
-        restore: spec.restore.map(|it| it.request),
-    }
-}
-
 /// Whether the volume that its files come from is renamed or moved. What is written to that one afterwards would be lost.
 fn takes_its_place(spec: &StorageVolumeSpec) -> bool {
-    matches!(spec.origin, Some(VolumeOrigin::Renamed { .. })) || is_moved(spec)
+    matches!(spec.data.origin, Some(VolumeOrigin::Renamed { .. })) || is_moved(spec)
 }
 
 fn is_moved(spec: &StorageVolumeSpec) -> bool {
@@ -155,7 +145,7 @@ fn is_moved(spec: &StorageVolumeSpec) -> bool {
 
 /// The volume that the files come from. A later volume may have its name by now, and is never taken for it.
 async fn other(host: &Host, local: &Local<StorageVolumeSpec>) -> Result<Option<DesiredVolume>, HostError> {
-    let origin = local.spec.origin.as_ref().filter(|_| !local.known);
+    let origin = local.spec.data.origin.as_ref().filter(|_| !local.known);
     let Some(other) = origin.and_then(|origin| origin.other().desired()) else { return Ok(None) };
     // A rename that a crash has interrupted has marked it as this one already.
     for volume in [other.clone(), DesiredVolume { uid: local.uid, ..other }] {
@@ -179,15 +169,15 @@ fn present(
     let (spec, fill) = (&local.spec, |source| StepOn::Fill(wanted.clone(), source));
     if let Some(own) = have.own.filter(|own| own.is_made) {
         own.medium.refuse(doing(local))?;
-        if let Some(source) = sources(spec).replacing(local, &own) {
+        if let Some(source) = spec.data.replacing(local, &own) {
             return Ok(vec![StepOn::ShutDownUsers(wanted.id.clone()), fill(source)]);
         }
         let resize = (own.size != wanted.size).then_some(VolumeStep::Resize);
         let requests = spec.snapshots.values().map(|snapshot| snapshot.request).collect();
-        let steps = resize.into_iter().chain(snapshots::steps(&requests, spec.restore, &own, &doing(local))?);
+        let steps = resize.into_iter().chain(snapshots::steps(&requests, spec.data.restore, &own, &doing(local))?);
         return Ok(steps.map(|step| StepOn::Local(wanted.clone(), step)).collect());
     }
-    if let Some(source) = sources(spec).initial(local) {
+    if let Some(source) = spec.data.initial(local) {
         return Ok(vec![fill(source)]);
     }
     if local.known {
@@ -195,7 +185,7 @@ fn present(
         return Err(HostError::permanent(doing(local), ReasonCode::VolumeLost, cause)
             .hinting("restore it; or delete it, and create it again"));
     }
-    match (&spec.origin, have.other) {
+    match (&spec.data.origin, have.other) {
         (None, _) => Ok(vec![fill(DataSource::Local(VolumeStep::Make(VolumeSource::Empty)))]),
         (Some(origin), Some(other)) => {
             let stop = takes_its_place(spec).then(|| StepOn::ShutDownUsers(other.id.clone()));

@@ -11,21 +11,18 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::backups::{self, BackupRestore, FROM_BACKUP};
+use super::backups::{self};
 use super::custom_volume::VolumeName;
-use super::data::{LINEAGE, Predecessor};
-use super::follow_up::{FOLLOW_UP, FollowUp};
+use super::follow_up::FollowUp;
 use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, Completion, Handling, KindNames, Need, Parent, Problem, Prune, Resource, Routes, Scope, Spot, Texts,
     UnknownFields, lenient,
 };
-use super::replication::{TAKEOVER, Takeover};
-use super::snapshots::{RestoreRequest, SnapshotRecord};
+use super::snapshots::SnapshotRecord;
 use super::tables::{key_table, value};
 use super::unsupported::{refused, refused_field, without_effect};
-use crate::data::{FROM_KEPT, KeptRestore};
-use seedbed_host::transfer::Transfer;
+use crate::data::DataState;
 use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
 pub use origin::{OtherVolume, VolumeOrigin};
@@ -53,42 +50,18 @@ pub struct StorageVolumeSpec {
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
     pub source: BTreeMap<String, String>,
     /// Its snapshots by name.
-    // These nine are in no schema, so that nobody but the requests for them can write them.
+    // These are in no schema, so that nobody but the requests for them can write them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub snapshots: BTreeMap<String, SnapshotRecord>,
-    /// The latest request to restore one of them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub restore: Option<RestoreRequest>,
-    /// The volume that its files come from.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub origin: Option<VolumeOrigin>,
-    /// Where its files come from when they are not on its member.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub transfer: Option<Transfer>,
     /// The replacement of a volume that an apply has left to finish.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub follow_up: Option<FollowUp>,
-    /// The volumes that had its files under other names, in other pools or on other members.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    /// The state of its files.
+    #[serde(flatten)]
     #[schemars(skip)]
-    pub lineage: Vec<Predecessor>,
-    /// The latest request to restore its files from a backup.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub from_backup: Option<BackupRestore>,
-    /// The replica that its files come from.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub takeover: Option<Takeover>,
-    /// The latest request to give it kept data.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(skip)]
-    pub from_kept: Option<KeptRestore>,
+    pub data: DataState<VolumeOrigin>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -124,7 +97,6 @@ impl Resource for StorageVolume {
         declared_fields: &["description", "content_type", "config"],
         parent: Some(Parent { field: "pool", separator: "/custom/" }),
         moves: false,
-        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP, FROM_BACKUP, FROM_KEPT, TAKEOVER, LINEAGE],
         routes: Routes::Own,
         ..Handling::USUAL
     };

@@ -19,6 +19,8 @@ use serde_json::Value;
 pub const NEEDED: Level = Level(2);
 /// The first level at which members retire data before it is destroyed.
 pub const RETIRING: Level = Level(3);
+/// The first level at which members destroy data only on an explicit order.
+pub const ORDERING: Level = Level(4);
 
 /// Each kind with one of its configuration keys.
 const KEYS: [(&str, &str); 5] = [

@@ -73,7 +73,7 @@ pub enum MemberConditionReason {
     IdentityMismatch,
     /// Another cluster has a member at its address.
     AddressClaimed,
-    /// A failed scheduled snapshot, or a reason of a newer version.
+    /// A failed scheduled snapshot, a full storage pool, or a reason of a newer version.
     #[serde(other)]
     Other,
 }

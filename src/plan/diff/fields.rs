@@ -7,7 +7,6 @@ use serde_json::{Map, Value};
 
 use crate::change::FieldChange;
 use crate::{masked_text, secrets};
-use seedbed_kinds::data::FROM_KEPT;
 use seedbed_kinds::follow_up::FOLLOW_UP;
 use seedbed_kinds::server::MASK_ENVIRONMENT;
 use seedbed_kinds::tables::key_table::is_secret_key;
@@ -19,17 +18,7 @@ use seedbed_model::{ApplyMode, ClusterState, CollectMap as _, Config, Key, Manag
 pub const OWNER: &str = "source";
 
 /// Stored fields that are never compared. A snapshot has a copy of the configuration, with its secrets.
-const UNDECLARABLE: [&str; 9] = [
-    file_history::UNDONE_FILES,
-    kinds::instance::InstanceIdentity::FIELD,
-    FOLLOW_UP,
-    FROM_KEPT,
-    kinds::backups::FROM_BACKUP,
-    kinds::replication::TAKEOVER,
-    kinds::data::LINEAGE,
-    "restore",
-    "snapshots",
-];
+const UNDECLARABLE: [&str; 3] = [file_history::UNDONE_FILES, FOLLOW_UP, "snapshots"];
 
 const ENVIRONMENT: &str = "config.environment.";
 
@@ -161,7 +150,8 @@ fn descend(map: &Map<String, Value>, path: &str) -> Option<Vec<String>> {
 fn flat(spec: &Spec) -> BTreeMap<String, String> {
     let mut paths = BTreeMap::new();
     flatten("", &spec.0, &mut paths);
-    paths.retain(|path, _| !UNDECLARABLE.contains(&path.split('.').next().unwrap_or_default()));
+    let is_undeclarable = |field: &str| UNDECLARABLE.contains(&field) || kinds::data::is_hidden_field(field);
+    paths.retain(|path, _| !is_undeclarable(path.split('.').next().unwrap_or_default()));
     paths
 }
 

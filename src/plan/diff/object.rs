@@ -67,7 +67,8 @@ pub fn change(
     let placed = place(kind, key, &spec, declared, stored, input, draft)?;
     let must_stay = diff.relocate(&mut spec, &placed);
     if stored.is_some_and(|stored| stored.is_lost() && !stored.is_moving()) && !placed.placements.is_empty() {
-        spec.0.retain(|field, _| !kind.handling().of_data.contains(&field.as_str()));
+        let of_data = seedbed_kinds::data::fields_of_data(key);
+        spec.0.retain(|field, _| !of_data.contains(&field.as_str()));
     }
     if stored.is_some_and(|stored| placed.leaves(stored).is_some()) {
         draft.move_to(key, &placed.placements);

@@ -1,16 +1,16 @@
 //! The data that a plan lists as lost, and the data that an entry really gives up. The second knows no planner.
 
+use seedbed_kinds::data::DataState;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::{Action, FieldChange, Overlay, Plan, PlannedChange};
 use seedbed_kinds::data::{DataId, LossCause};
-use seedbed_kinds::replication::TAKEOVER;
 use seedbed_kinds::snapshots::RestoreRequest;
-use seedbed_model::{Change, ClusterState, Key, Object, Phase, Put, Revision, Spec, millis};
-use serde::Deserialize;
+use seedbed_model::{Change, ClusterState, Key, MemberName, Object, Phase, Put, Revision, Spec, millis};
 
 use crate::impact::consequence::{Consequence, ConsequenceKind};
+use crate::membership::has_member_in_id;
 use seedbed_kinds::data;
 use seedbed_kinds::data::guards::{self, DELETE_PROTECTION};
 use seedbed_kinds::directives::{self, REBUILD};
@@ -189,8 +189,11 @@ pub(super) fn heir<'a>(old: &Object, changes: &'a [Change]) -> Option<&'a Put> {
     let id = DataId::of(old)?;
     changes.iter().find_map(|change| {
         let Change::Put(put) = change else { return None };
-        let finds_files = put.spec.0.contains_key("origin") || put.spec.0.contains_key(TAKEOVER);
-        (finds_files && DataId::in_spec(&put.key, Revision(0), &put.spec)? == id).then_some(put)
+        if DataId::in_spec(&put.key, Revision(0), &put.spec)? != id {
+            return None;
+        }
+        let DataState { origin, takeover, .. } = DataState::of(&put.spec);
+        (origin.is_some() || takeover.is_some()).then_some(put)
     })
 }
 
@@ -231,6 +234,26 @@ pub(super) fn of_entry<'a>(changes: &[Change], state: &'a ClusterState) -> Resul
     Ok(losses.into_values().collect())
 }
 
+/// The member that the changes rename.
+pub(super) fn renamed_member(changes: &[Change]) -> Option<&MemberName> {
+    changes.iter().find_map(|change| match change {
+        Change::RenameMember { from, to } if from != to => Some(from),
+        _ => None,
+    })
+}
+
+/// Refuses the rename of a member that would change the id of a volume. The key of that changes, so it must store its id.
+pub(super) fn check_ids(changes: &[Change], state: &ClusterState) -> Result<(), String> {
+    let Some(member) = renamed_member(changes) else { return Ok(()) };
+    let puts = changes.iter().filter_map(|change| if let Change::Put(put) = change { Some(put) } else { None });
+    let stored: BTreeSet<&Key> = puts.filter(|put| data::has_lineage(&put.spec)).map(|put| &put.key).collect();
+    let mut volumes = state.objects.values().filter(|object| has_member_in_id(object, member));
+    match volumes.find(|volume| !stored.contains(&volume.key) && !data::has_lineage(&volume.spec)) {
+        Some(volume) => Err(format!("{} would get another id: nothing was changed; try again", volume.key)),
+        None => Ok(()),
+    }
+}
+
 /// Whether a put may give an instance a turn with a rebuild. A rollback needs no permission to exchange kept roots.
 fn may_rebuild(instance: &Object, put: &Put) -> bool {
     let mut declarations = put.applied.iter().chain(&instance.applied);
@@ -252,10 +275,10 @@ pub(super) fn being_moved(volume: &Key) -> String {
 }
 
 /// How the change of a spec replaces the files of its object.
-fn overwritten(before: &Spec, after: &Spec) -> Option<(LossCause, Option<Revision>)> {
+pub(super) fn overwritten(before: &Spec, after: &Spec) -> Option<(LossCause, Option<Revision>)> {
     let request = data::last_overwrite(after);
     if request > data::last_overwrite(before) {
-        let restore = after.0.get("restore").and_then(|it| RestoreRequest::deserialize(it).ok());
+        let restore = DataState::of(after).restore;
         let is_rebuild = match restore.filter(|it| Some(it.request) == request) {
             Some(restore) => restore.snapshot == RestoreRequest::IMAGE,
             None => InstanceTurn::rebuild_in(before).is_some() && InstanceTurn::rebuild_in(after).is_none(),

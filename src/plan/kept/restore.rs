@@ -1,5 +1,6 @@
 //! Gives kept data back: to the object that had it, or as a copy to a new one.
 
+use seedbed_kinds::data::DataState;
 use std::collections::BTreeSet;
 
 use crate::change::unchanged;
@@ -8,7 +9,7 @@ use crate::rules::preconditions::Preconditions;
 use crate::rules::{addresses, references};
 use crate::{AcceptedLosses, Action, PlannedChange};
 use seedbed_kinds::backups::BackupRestore;
-use seedbed_kinds::data::{DataSource, KeptRecord, KeptStage, KeptUse, LossCause, Retirement};
+use seedbed_kinds::data::{KeptRecord, KeptStage, KeptUse, LossCause, Retirement};
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
 use seedbed_kinds::instance::{IMAGE_KEYS, LAST_POWER, power, with_power};
@@ -83,8 +84,11 @@ pub fn reattached(record: &KeptRecord<'_>, state: &ClusterState) -> Option<Objec
         ("", false) => old.spec.clone(),
         _ => with_power(&old.spec, power::wanted(&old), None),
     };
-    DataSource::clear(&mut spec);
-    spec.0.retain(|field, _| !["restore", FOLLOW_UP].contains(&field.as_str()));
+    DataState::edit(&mut spec, |data| {
+        data.clear_sources();
+        data.restore = None;
+    });
+    spec.0.remove(FOLLOW_UP);
     data::inherit(&mut spec, &old);
     record.request(0, KeptUse::Reattach)?.write(&mut spec);
     let mut placement = Placement { assignment: Assignment::Assigned, ..old.placements.values().next()?.clone() };
@@ -114,7 +118,7 @@ pub fn kept_root(instance: &Object, state: &ClusterState) -> Option<(Vec<Expect>
 fn in_place(record: &KeptRecord<'_>, holder: &Object, state: &ClusterState) -> Option<Put> {
     let (then, undoes) = (record.objects(state).pop()?, record.kept.retirement.as_ref()?.request?);
     let mut put = Put { spec: with_image_of(&then, holder), ..unchanged(holder) };
-    put.spec.0.remove("restore");
+    DataState::edit(&mut put.spec, |data| data.restore = None);
     record
         .request(0, KeptUse::Overwrite { request: state.revision, undoes, over: holder.version() })?
         .write(&mut put.spec);

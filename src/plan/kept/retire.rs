@@ -1,7 +1,7 @@
 //! Admits an entry that changes instances or volumes, and adds the records of the data that it retires.
 
-use super::disks;
 use super::losses::{self, DataLoss, subject};
+use super::{disks, orders};
 use crate::AcceptedLosses;
 use crate::Overlay;
 use crate::membership::has_only_copy;
@@ -26,6 +26,7 @@ pub fn may_concern(changes: &[Change]) -> bool {
     changes.iter().filter_map(subject).any(DataId::applies_to)
         || disks::users(changes).next().is_some()
         || removed_member(changes).is_some()
+        || losses::renamed_member(changes).is_some()
 }
 
 /// The read set of [`admit`].
@@ -33,8 +34,9 @@ pub fn read_set(changes: &[Change], known: &PartialState) -> ReadSet {
     let keys = changes.iter().filter_map(subject).filter(|key| DataId::applies_to(key));
     let mut reads = ReadSet { keys: keys.cloned().collect(), ..ReadSet::default() };
     reads.keys.extend(forgotten(changes).map(hold_key));
-    reads.placed = removed_member(changes).is_some();
+    reads.placed = removed_member(changes).or(losses::renamed_member(changes)).is_some();
     disks::read(&mut reads, changes, known);
+    orders::read(&mut reads, changes, &known.state);
     for object in known.state.objects.values() {
         if let Some(FollowUp::ReplacedBy(copy)) = FollowUp::of(&object.spec) {
             reads.keys.insert(copy);
@@ -56,11 +58,16 @@ pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState,
     unsaved_files::fit_to_level(write, level);
     // The log refuses such an entry, and its author decides again.
     let is_stale = |it: &Expect| it.version.zip(state.get(&it.key)).is_some_and(|(read, now)| read < now.version());
-    if write.expect.iter().any(is_stale) || matches!(accepted, AcceptedLosses::Unchecked) {
+    if write.expect.iter().any(is_stale) {
+        return Ok(());
+    }
+    if matches!(accepted, AcceptedLosses::Unchecked) {
+        orders::add(write, &[], state, level);
         return Ok(());
     }
     let losses = losses::of_entry(&write.changes, state)?;
     losses.iter().try_for_each(|loss| accepted.allow(loss, state))?;
+    losses::check_ids(&write.changes, state)?;
     check_access(&write.changes, accepted, state)?;
     pass_holds_on(write, state);
     if level < RETIRING {
@@ -74,6 +81,7 @@ pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState,
         losses.iter().filter_map(|loss| terms.record(loss).transpose()).collect::<Result<_, _>>()?;
     let remembered: Vec<Change> = retired.iter().chain(&failovers(&write.changes)).map(remember).collect();
     write.changes.extend(retired.iter().map(KeptData::put).chain(remembered));
+    orders::add(write, &retired, state, level);
     Ok(())
 }
 

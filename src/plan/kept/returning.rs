@@ -6,7 +6,7 @@ use super::roots;
 use crate::context::Context;
 use crate::succession::namesakes::named;
 use crate::{Action, FieldChange, MemberRow, Overlay, Plan, PlannedChange, PriorState};
-use seedbed_kinds::data::{DataId, FROM_KEPT, KeptData, KeptRecord, KeptStage, LossCause};
+use seedbed_kinds::data::{DataId, KEPT_DATA_PATH, KeptData, KeptRecord, KeptStage, LossCause};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::project::Project;
@@ -225,7 +225,7 @@ impl<'a> Returning<'a> {
         put.applied = put.applied.take().or_else(|| object.applied.clone());
         put.management = put.management.take().or_else(|| Some(object.management.clone()));
         (planned.action, planned.precondition) = (Action::Create, None);
-        planned.fields.insert(0, FieldChange::new(FROM_KEPT, None, Some(self.record.id().to_owned())));
+        planned.fields.insert(0, FieldChange::new(KEPT_DATA_PATH, None, Some(self.record.id().to_owned())));
         planned.members =
             vec![MemberRow { member: member.clone(), fields: Vec::new(), offline: !planned.waits_for.is_empty() }];
         Ok(self.record.kept.in_stage(KeptStage::Restoring).put())
@@ -248,7 +248,7 @@ impl PlannedChange {
 
     /// The same, and then the earlier root that a returning instance gets.
     pub(crate) fn all_kept_data(&self) -> impl Iterator<Item = &str> {
-        self.fields.iter().filter(|field| field.path == FROM_KEPT).filter_map(|field| field.after.as_deref())
+        self.fields.iter().filter(|field| field.path == KEPT_DATA_PATH).filter_map(|field| field.after.as_deref())
     }
 }
 
@@ -270,7 +270,7 @@ impl Plan {
             };
             let Some(record) = root().filter(|it| put.placements.contains_key(&it.kept.member)) else { continue };
             InstanceTurn { kept: Some(record.id().to_owned()), ..turn }.write(&mut put.spec);
-            planned.fields.push(FieldChange::new(FROM_KEPT, None, Some(record.id().to_owned())));
+            planned.fields.push(FieldChange::new(KEPT_DATA_PATH, None, Some(record.id().to_owned())));
             records.push(record.change_to(&record.kept.in_stage(KeptStage::Restoring)));
         }
         for (expect, change) in records {

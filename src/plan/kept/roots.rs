@@ -5,9 +5,10 @@ use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{Change, ClusterState, Declared, Key, Object, Phase, ReadSet, Spec};
+use seedbed_model::{Change, ClusterState, Key, Object, Phase, ReadSet, Spec};
 
 use crate::change::PlannedChange;
+use crate::export::declare;
 use crate::maintenance::held;
 
 /// Adds the data that an open apply may hold to the read set of a manifest.
@@ -58,7 +59,7 @@ pub(crate) fn add_turns<'a>(
         let Some((now, root)) = now.zip(replaced_by_apply(was, state)) else { continue };
         let is_there = was.assigned().any(|(member, _)| *member == root.kept.member);
         if is_there
-            && held::note(now, &Declared::default(), state).is_none()
+            && held::note(now, &declare(was), state).is_none()
             && !is_requested(&root, now)
             && let Some((_, put)) = PlannedChange::update_in(changes, now)
             && InstanceTurn::rebuild_in(&put.spec).is_none()

@@ -34,9 +34,10 @@ pub fn copy(
         if let Change::Put(put) = change {
             let mut new: InstanceSpec = put.spec.read().map_err(|cause| Refusal::new(500, cause.to_string()))?;
             if target == member {
-                new.origin = Some(RootOrigin::Copy { of: of.clone(), snapshot });
+                new.data.origin = Some(RootOrigin::Copy { of: of.clone(), snapshot });
             } else {
-                new.transfer = Some(Transfer::Copy(RemoteVolume { of: source.key.clone(), uid: source.uid, part }));
+                new.data.transfer =
+                    Some(Transfer::Copy(RemoteVolume { of: source.key.clone(), uid: source.uid, part }));
             }
             if part == CopiedPart::WithSnapshots {
                 new.adopt_snapshots(typed(source)?.snapshots);

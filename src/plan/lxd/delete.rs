@@ -11,7 +11,7 @@ use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
 use crate::change::unchanged;
 use crate::diff::placement::DeclaredConfigs;
-use crate::rollout::deleted;
+use crate::rollout::interrupted;
 use crate::rules::{ownership, references};
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::data::{KeptRecord, copy_of};
@@ -75,7 +75,7 @@ pub fn delete(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
     changes.extend(
         originals.find(|it| copy_of(it, request.state).is_some_and(|copy| copy.key == stored.key)).map(staying),
     );
-    changes.extend(deleted::hold_next_waves(stored, request.state));
+    changes.extend(interrupted::hold_next_waves(stored, request.state));
     changes.push(Change::Delete { key: request.key.clone() });
     Ok(request.command(changes, Vec::new()))
 }

@@ -1,5 +1,6 @@
 //! Instances and volumes from backups: `POST …` with an archive.
 
+use seedbed_kinds::data::DataState;
 use std::collections::BTreeMap;
 
 use serde_json::json;
@@ -27,7 +28,7 @@ pub fn import(
     let Command::Write(write) = &mut command else { return Ok(command) };
     for change in &mut write.changes {
         let Change::Put(put) = change else { continue };
-        put.spec.0.insert("transfer".to_owned(), json!(transfer));
+        DataState::edit(&mut put.spec, |data| data.transfer = Some(transfer.clone()));
         if !snapshots.is_empty() {
             put.spec.0.insert("snapshots".to_owned(), json!(BTreeMap::from_iter(snapshots.iter().cloned())));
         }

@@ -5,7 +5,7 @@ use super::{ApiRequest, Refusal, guard};
 use crate::scheduler::{self, Load, SchedulerInput};
 use crate::succession::failover::forget_earlier_members;
 use seedbed_kinds::Requirements;
-use seedbed_kinds::instance::InstanceIdentity;
+use seedbed_kinds::data::InstanceIdentity;
 use seedbed_kinds::instance::power::is_switched_off;
 use seedbed_model::{CollectMap as _, Command, Config, MemberName, Phase, Stage};
 

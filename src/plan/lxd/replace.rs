@@ -1,9 +1,10 @@
 //! Instances whose place a copy takes: for a move to another pool or project, and for the refresh of an earlier copy.
 
 use seedbed_kinds::data;
+use seedbed_kinds::data::DataState;
+use seedbed_kinds::data::InstanceIdentity;
 use seedbed_kinds::follow_up::FOLLOW_UP;
-use seedbed_kinds::instance::{InstanceIdentity, ReplacedInstance};
-use serde_json::json;
+use seedbed_kinds::instance::ReplacedInstance;
 
 use super::rename::renamable_instance;
 use super::snapshots::typed;
@@ -67,7 +68,12 @@ pub fn take_over(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
     if lineage.is_some() {
         spec.0.remove(FOLLOW_UP);
     }
-    spec.0.extend(lineage.filter(|all| !all.is_empty()).map(|all| (data::LINEAGE.to_owned(), json!(all))));
-    spec.0.insert(InstanceIdentity::FIELD.to_owned(), json!(InstanceIdentity::of(stored, &typed(stored)?)));
+    let identity = InstanceIdentity::of(stored, &typed(stored)?);
+    DataState::edit(&mut spec, |data| {
+        data.identity = Some(identity);
+        if let Some(lineage) = lineage {
+            data.lineage = lineage;
+        }
+    });
     Ok(request.command(vec![request.put(kind, Stage::Live, spec, stored.member_configs())], Vec::new()))
 }

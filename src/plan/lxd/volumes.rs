@@ -35,9 +35,9 @@ pub fn copy_volume(
         let Change::Put(put) = change else { continue };
         let mut new: StorageVolumeSpec = put.spec.read().map_err(|cause| Refusal::new(500, cause.to_string()))?;
         if request.key.location == source.key.location {
-            new.origin = Some(VolumeOrigin::Copy { of: OtherVolume::of(source), snapshot });
+            new.data.origin = Some(VolumeOrigin::Copy { of: OtherVolume::of(source), snapshot });
         } else {
-            new.transfer = Some(Transfer::Copy(RemoteVolume { of: source.key.clone(), uid: source.uid, part }));
+            new.data.transfer = Some(Transfer::Copy(RemoteVolume { of: source.key.clone(), uid: source.uid, part }));
         }
         if part == CopiedPart::WithSnapshots {
             new.snapshots = read::<StorageVolumeSpec>(source)?.snapshots;

@@ -2,9 +2,10 @@
 
 use super::put::as_stored;
 use crate::diff::placement::DeclaredConfigs;
+use crate::rollback::history::spec_of;
 use seedbed_kinds as kinds;
 use seedbed_kinds::data;
-use seedbed_kinds::data::KeptData;
+use seedbed_kinds::data::{DeletionOrders, KeptData};
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::replication::{MEMBERS, Replication};
@@ -79,11 +80,11 @@ pub fn redeclared(object: &Object, from: &MemberName, to: &MemberName) -> Put {
 }
 
 /// Whether an object has data whose key has the name of this member. Its id must outlast that name.
-fn has_member_in_id(object: &Object, member: &MemberName) -> bool {
+pub(crate) fn has_member_in_id(object: &Object, member: &MemberName) -> bool {
     object.key.location.as_ref() == Some(member) && object.phase != Phase::Deleting && data::holds_data(object)
 }
 
-/// Renames a member in the records that mention it: groups, sources, kept data, and holds on its volumes. Its volumes
+/// Renames a member in the records that mention it: groups, sources, kept data, orders, and holds on its volumes. Its volumes
 /// store their ids.
 pub fn rename_in_records(from: &MemberName, to: &MemberName, state: &ClusterState) -> (Vec<Expect>, Vec<Change>) {
     let (mut expect, mut changes) = (Vec::new(), Vec::new());
@@ -107,6 +108,12 @@ fn with_new_name(object: &Object, from: &MemberName, to: &MemberName) -> Option<
         let keys = kept.parts.iter_mut().map(|part| &mut part.key).chain([&mut kept.object]);
         keys.flat_map(|key| &mut key.location).chain([&mut kept.member]).for_each(|member| member.clone_from(to));
         return Some(Put { spec: kept.spec(), ..put });
+    }
+    let mut orders = DeletionOrders::of(object);
+    if orders.iter().any(|order| order.key.location.as_ref() == Some(from)) {
+        let locations = orders.iter_mut().flat_map(|order| &mut order.key.location);
+        locations.filter(|member| *member == from).for_each(|member| member.clone_from(to));
+        return Some(Put { spec: spec_of(&DeletionOrders { orders }), ..put });
     }
     kinds::of(&object.key)?.rename_member(&mut put.key, &mut put.spec, from, to);
     if put.spec == object.spec {

@@ -38,9 +38,9 @@ pub fn inherit(member: &MemberName, state: &ClusterState) -> Vec<(Expect, Change
     let Some(vacancy) = state.get(&Vacancy::key(member)) else { return Vec::new() };
     let mut changes = vec![(Expect::unchanged(vacancy), Change::Forget { key: vacancy.key.clone() })];
     for object in state.objects.values().filter(|object| was_lost_with(object, member)) {
-        let Some(kind) = kinds::of(&object.key) else { continue };
+        let of_data = kinds::data::fields_of_data(&object.key);
         let mut put = as_stored(object);
-        put.spec.0.retain(|field, _| !kind.handling().of_data.contains(&field.as_str()));
+        put.spec.0.retain(|field, _| !of_data.contains(&field.as_str()));
         put.placements.insert(member.clone(), Config::default());
         changes.push((Expect::unchanged(object), Change::Put(put)));
     }

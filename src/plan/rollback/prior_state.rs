@@ -135,7 +135,11 @@ impl PriorState {
             let mut object = was.clone();
             guards::keep_protection(&mut object, now, state);
             if object != *was {
-                protected.to_mut().set(object);
+                let protected = protected.to_mut();
+                if let Some(added) = protected.added.get_mut(&was.key) {
+                    added.retain(|entry| !entry.is_in(&object.spec));
+                }
+                protected.set(object);
             }
         }
         protected

@@ -6,6 +6,7 @@ use super::prior_state::PriorState;
 use super::unsaved_files;
 use crate::change::{Action, PlannedChange};
 use crate::context::HostedBy;
+use crate::export::declare;
 use crate::kept::{MovedPath, roots};
 use crate::maintenance::held;
 use crate::report::Plan;
@@ -16,7 +17,7 @@ use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::power;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::{ClusterState, Code, Declared, Finding, Key, Object, Phase, Revision};
+use seedbed_model::{ClusterState, Code, Finding, Key, Object, Phase, Revision};
 
 /// The pools of the volumes that a plan renames or moves. A volume stays there until its copy is complete.
 pub fn pools_being_left(plan: &Plan) -> BTreeSet<Key> {
@@ -53,7 +54,7 @@ pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterSt
             || root.kept.stage == KeptStage::Restoring;
         let is_missed = change.is_some_and(|it| it.is_rebuild()) || roots::replaced_by_apply(was, state).is_some();
         let (member, id) = (&root.kept.member, root.id());
-        let is_held = state.get(&was.key).is_some_and(|now| held::note(now, &Declared::default(), state).is_some());
+        let is_held = state.get(&was.key).is_some_and(|now| held::note(now, &declare(was), state).is_some());
         let why = if is_held {
             format!("it keeps its present root while an evacuation holds it, and its earlier root is on {member}")
         } else {

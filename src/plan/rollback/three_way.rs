@@ -38,11 +38,10 @@ pub fn merged(was: &Object, wrote: &Content, now: &Object) -> (Object, Vec<Strin
 
 /// The present spec without what members have written to finish the apply, or to keep track of the data. That is no manual change.
 fn without_follow_ups(was: &Object, wrote: &Content, now: &Object) -> Spec {
-    let of_data = seedbed_kinds::of(&now.key).map(|kind| kind.handling().of_data).unwrap_or_default();
     let is_rebuild =
         InstanceTurn::rebuild_in(&wrote.spec).is_some_and(|it| Some(it) != InstanceTurn::rebuild_in(&was.spec));
     let mut spec = now.spec.clone();
-    for field in of_data.iter().copied().chain(is_rebuild.then_some(IMAGE)) {
+    for field in seedbed_kinds::data::fields_of_data(&now.key).into_iter().chain(is_rebuild.then_some(IMAGE)) {
         spec.0.remove(field);
         spec.0.extend(wrote.spec.0.get(field).map(|value| (field.to_owned(), value.clone())));
     }

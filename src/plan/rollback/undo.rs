@@ -110,11 +110,8 @@ impl Undo {
         let mut undo = Self { past: PriorState::before(befores), changes: BTreeMap::new(), added };
         for (key, change) in known {
             // An apply may create an object with the data that an earlier one has pruned.
-            let written = change
-                .wrote
-                .content
-                .as_ref()
-                .filter(|it| change.was.is_none() && it.spec.0.contains_key(data::LINEAGE));
+            let written =
+                change.wrote.content.as_ref().filter(|it| change.was.is_none() && data::has_lineage(&it.spec));
             let returned = written.and_then(|it| DataId::in_spec(&key, Revision(0), &it.spec)).map(UndoSubject::Data);
             undo.changes
                 .entry(returned.unwrap_or_else(|| undo.subject(&key, change.was.as_ref())))

@@ -2,8 +2,8 @@
 
 pub mod arrange;
 pub mod canary;
-pub mod deleted;
 mod earlier;
+pub mod interrupted;
 pub(super) mod parts;
 pub mod planned_waves;
 pub mod progress;

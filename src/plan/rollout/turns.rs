@@ -11,8 +11,9 @@ use seedbed_kinds::instance::{
 use sha2::{Digest as _, Sha256};
 
 use super::canary::instance_waves;
-pub use super::deleted::has_passed;
 use super::earlier;
+use super::interrupted;
+pub use super::interrupted::{has_passed, is_interrupted};
 use crate::change::{FieldChange, Impact, PlannedChange, WAVE, unchanged};
 use crate::context::{HostedBy, PlanInput};
 use crate::diff::subject::PlanFindings;
@@ -296,7 +297,11 @@ pub fn next_step<'a>(instance: &Object, mut others: impl Iterator<Item = &'a Obj
     let turn = InstanceTurn::of(&instance.spec).filter(|_| instance.phase != Phase::Deleting)?;
     if turn.is_due {
         let is_healthy = !instance.assigned().any(|(_, placement)| placement.lacks_health());
-        return (turn.rebuild.is_none() && instance.is_converged() && is_healthy).then_some(TurnStep::End);
+        let is_later =
+            |other: &Object| InstanceTurn::of(&other.spec).is_some_and(|it| interrupted::is_later(&it, &turn));
+        let holds_back = is_interrupted(instance) && others.any(is_later);
+        let is_ready = turn.rebuild.is_none() && instance.is_converged() && is_healthy;
+        return (is_ready && !holds_back).then_some(TurnStep::End);
     }
     let is_made = instance.assigned().all(|(_, placement)| placement.applied_generation > Generation(0));
     let goes_before = |other: &Object| {
@@ -321,7 +326,8 @@ pub fn take(step: TurnStep, instance: &Object, addressed: Option<Vec<String>>) -
                 Some(addressed_interfaces) => InstanceTurn { needs_address: true, addressed_interfaces, ..turn },
                 None => turn,
             };
-            InstanceTurn { is_due: true, awaits: Vec::new(), ..turn }.write(&mut put.spec);
+            InstanceTurn { is_due: true, was_up: power::is_up(instance), awaits: Vec::new(), ..turn }
+                .write(&mut put.spec);
         }
         (TurnStep::End, _) | (_, None) => drop(put.spec.0.remove(FOLLOW_UP)),
     }

@@ -1,10 +1,13 @@
 //! The succession of a failover or a switchover: an instance and its volumes continue from their replicas on the standby.
 
-use serde_json::{Value, json};
+use seedbed_kinds::data::DataState;
+use seedbed_kinds::snapshots::RestoreRequest;
+use serde_json::Value;
 
-use seedbed_kinds::data::{self, DataSource, KeptData, KeptStage};
-use seedbed_kinds::instance::{InstanceIdentity, PowerState, power, with_power};
-use seedbed_kinds::replication::{ReplicatedPart, TAKEOVER, Takeover};
+use seedbed_kinds::data::InstanceIdentity;
+use seedbed_kinds::data::{self, KeptData, KeptStage};
+use seedbed_kinds::instance::{PowerState, power, with_power};
+use seedbed_kinds::replication::{ReplicatedPart, Takeover};
 use seedbed_model::{Change, Config, Expect, Key, Management, MemberName, Object, Put, Spec, Timestamp};
 
 use crate::change::unchanged;
@@ -69,28 +72,28 @@ fn promoted(ReplicatedObject { object, takeover, .. }: &ReplicatedObject<'_>, fr
     let mut came_from = Takeover::of(object).map(|earlier| earlier.came_from).unwrap_or_default();
     came_from.insert(from.clone());
     came_from.remove(to);
-    DataSource::clear(&mut put.spec);
-    let spec = &mut put.spec.0;
-    spec.insert(TAKEOVER.to_owned(), json!(Takeover { came_from, ..takeover.clone() }));
     // A snapshot that is newer than the replica is only in the kept data.
-    let is_there = |request: &Value| takeover.content.snapshots.contains_key(&request.to_string());
-    if let Some(Value::Object(snapshots)) = spec.get_mut("snapshots") {
-        snapshots.retain(|_, snapshot| is_there(&snapshot["request"]));
-    }
-    let is_rebuild = |restore: &Value| restore["snapshot"].as_u64().is_none_or(|snapshot| snapshot == 0);
-    spec.retain(|field, value| match field.as_str() {
-        "snapshots" => value.as_object().is_some_and(|all| !all.is_empty()),
-        "restore" => is_rebuild(value) || is_there(&value["snapshot"]),
-        _ => true,
+    let is_there = |request: String| takeover.content.snapshots.contains_key(&request);
+    DataState::edit(&mut put.spec, |data| {
+        data.clear_sources();
+        data.takeover = Some(Takeover { came_from, ..takeover.clone() });
+        data.restore.take_if(|it| it.snapshot != RestoreRequest::IMAGE && !is_there(it.snapshot.to_string()));
     });
+    if let Some(Value::Object(snapshots)) = put.spec.0.get_mut("snapshots") {
+        snapshots.retain(|_, snapshot| is_there(snapshot["request"].to_string()));
+        if snapshots.is_empty() {
+            put.spec.0.remove("snapshots");
+        }
+    }
     data::inherit(&mut put.spec, object);
     put
 }
 
 /// The instance keeps its MAC addresses, and runs if it ran.
 fn as_instance(stored: &Object, mut spec: Spec, power: Option<PowerState>) -> Spec {
-    let identity = stored.spec.read().map(|typed| InstanceIdentity::of(stored, &typed));
-    spec.0.extend(identity.map(|it| (InstanceIdentity::FIELD.to_owned(), json!(it))));
+    if let Ok(typed) = stored.spec.read() {
+        DataState::edit(&mut spec, |data| data.identity = Some(InstanceIdentity::of(stored, &typed)));
+    }
     let is_declared =
         stored.applied.as_ref().is_some_and(|declared| declared.text("state") == stored.spec.text("state"));
     let is_left_open = stored.spec.text("state").is_empty() && !power::is_up(stored);
@@ -105,7 +108,7 @@ fn as_instance(stored: &Object, mut spec: Spec, power: Option<PowerState>) -> Sp
 /// must not make the manifests that name other members ineffective again.
 pub(crate) fn forget_earlier_members(stored: &Object, spec: &mut Spec) {
     let has_left = !stored.is_moving() && Takeover::of(stored).is_none();
-    if let Some(Value::Object(takeover)) = spec.0.get_mut(TAKEOVER).filter(|_| has_left) {
-        takeover.remove("came_from");
+    if has_left {
+        DataState::edit(spec, |data| data.takeover.iter_mut().for_each(|takeover| takeover.came_from.clear()));
     }
 }

@@ -3,12 +3,14 @@
 //! A rename is one entry. A move stores the copy beside the original, and the member of the copy
 //! [ends it](crate::lxd::end_move), whoever has begun it.
 
+use seedbed_kinds::data::DataState;
 use serde_json::json;
 
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::data::InstanceIdentity;
 use seedbed_kinds::directives::prunes_strictly;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
-use seedbed_kinds::instance::{InstanceIdentity, RootOrigin};
+use seedbed_kinds::instance::RootOrigin;
 use seedbed_kinds::storage_volume::{OtherVolume, VolumeOrigin};
 use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, data};
 use seedbed_model::{Change, CollectMap as _, Key, Management, Object, PlacementPolicy, Put};
@@ -53,8 +55,10 @@ impl Succession<'_> {
         if matches!(FollowUp::of(spec), Some(FollowUp::ReplacedBy(_))) {
             spec.0.remove(FOLLOW_UP);
         }
-        spec.0.remove("transfer");
-        spec.0.extend(origin.map(|origin| ("origin".to_owned(), origin)));
+        DataState::edit(spec, |data| {
+            data.transfer = None;
+            data.origin = origin.or(data.origin.take());
+        });
         if self.has_files() {
             data::inherit(spec, old);
         }
@@ -64,9 +68,11 @@ impl Succession<'_> {
         }
         if let Some(member) = self.new.location.as_ref().filter(|member| old.key.location.as_ref() != Some(member)) {
             let remote = RemoteVolume { of: old.key.clone(), uid: old.uid, part: VolumePart::WithSnapshots };
-            spec.0.remove("origin");
             forget_earlier_members(old, spec);
-            spec.0.insert("transfer".to_owned(), json!(Transfer::Copy(remote)));
+            DataState::edit(spec, |data| {
+                data.origin = None;
+                data.transfer = Some(Transfer::Copy(remote));
+            });
             object.placements = object.placements.into_values().map(|it| (member.clone(), it)).collect_map();
         }
         object.management.waves = None;

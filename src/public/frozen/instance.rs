@@ -111,8 +111,7 @@ impl InstanceSpec {
 
     /// The name that the container had before it was renamed; `name` is the present one.
     pub fn first_name<'a>(&'a self, name: &'a str) -> &'a str {
-        let identity =
-            self.unknown.get(current::InstanceIdentity::FIELD).and_then(|identity| identity["name"].as_str());
+        let identity = self.unknown.get("identity").and_then(|identity| identity["name"].as_str());
         match (identity, &self.origin) {
             (Some(first), _) => first,
             (None, Some(RootOrigin::Renamed { first_name, .. })) => first_name,

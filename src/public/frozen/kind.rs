@@ -4,7 +4,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// The fields that a frozen spec keeps among its unknown ones.
-const ADDED: [&str; 7] = ["follow_up", "from_kept", "identity", "lineage", "root_volume", "type", "undone_files"];
+const ADDED: [&str; 8] =
+    ["disposal", "follow_up", "from_kept", "identity", "lineage", "root_volume", "type", "undone_files"];
 
 /// Converts between a frozen type and the current one, which have the same stored form.
 pub fn convert<T: DeserializeOwned>(value: &impl Serialize) -> T {

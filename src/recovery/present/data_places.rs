@@ -1,10 +1,11 @@
 //! Leaves roots and volumes where their data is now, which their ids tell. Pure.
 
 use seedbed_kinds::backups::BackupStatus;
-use seedbed_kinds::data::{DataId, FROM_KEPT, KeptData, KeptRecord, KeptStage, LossCause};
+use seedbed_kinds::data::DataState;
+use seedbed_kinds::data::{DataId, KeptData, KeptRecord, KeptStage, LossCause};
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
-use seedbed_kinds::instance::{InstanceIdentity, is_fingerprint};
-use seedbed_kinds::replication::{Replication, TAKEOVER};
+use seedbed_kinds::instance::is_fingerprint;
+use seedbed_kinds::replication::Replication;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{Assignment, ClusterState, Generation, Key, MemberName, Object, Phase};
@@ -16,10 +17,6 @@ use seedbed_kinds::directives::IMAGE;
 
 /// The kinds that describe data  on the members' disks.
 const OF_DATA: [&str; 3] = [Replication::KIND, KeptData::KIND, KeptRecord::OBJECTS_KIND];
-/// The fields that tell a member where the files of an object come from.
-const OF_PLACE: [&str; 7] =
-    [data::LINEAGE, InstanceIdentity::FIELD, "origin", "transfer", TAKEOVER, FROM_KEPT, FOLLOW_UP];
-
 /// Gives the objects of an old `state` the names and members that their data has in the `present` one. Those that were pruned
 /// since get their kept data back.
 pub fn follow(state: &mut ClusterState, present: &ClusterState) {
@@ -76,10 +73,14 @@ fn in_place_of(old: &Object, now: Object) -> Object {
     let mut spec = old.spec.clone();
     // The turn of an instance is about its settings.
     let is_moved = [old, &now].iter().any(|it| FollowUp::of(&it.spec).is_some_and(|it| it.turn().is_none()));
-    for field in OF_PLACE.into_iter().filter(|field| *field != FOLLOW_UP || is_moved) {
-        spec.0.remove(field);
-        spec.0.extend(now.spec.0.get(field).map(|value| (field.to_owned(), value.clone())));
+    if is_moved {
+        spec.0.remove(FOLLOW_UP);
+        spec.0.extend(now.spec.0.get(FOLLOW_UP).map(|value| (FOLLOW_UP.to_owned(), value.clone())));
     }
+    // Its member learns from the others where the files are.
+    DataState::edit(&mut spec, |data| {
+        *data = DataState { from_backup: data.from_backup.take(), restore: data.restore, ..DataState::of(&now.spec) };
+    });
     let mut applied = old.applied.clone();
     if is_rebuilt(old, &now) {
         // With the earlier image in its spec, its manifest would rebuild it a second time.

@@ -4,7 +4,8 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::data::{self, DataId, guards};
 use seedbed_kinds::hold::Hold;
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{ClusterState, Key, Object};
+use seedbed_model::{ClusterState, Key, Object, Spec};
+use serde_json::Value;
 
 /// Gives the objects of an old `state` the guards that they have in the `present` one.
 pub fn keep(state: &mut ClusterState, present: &ClusterState) {
@@ -34,6 +35,7 @@ fn guarded(old: &Object, now: &Object, state: &ClusterState, present: &ClusterSt
         flattened.spec.set_config(&guards::effective_config(now, &now.spec, present));
     }
     guards::keep_protection(&mut object, &flattened, state);
+    keep_expiries(&mut object.spec, &now.spec);
     // A source that is forgotten owns nothing.
     let exists = |source: &String| {
         state.get(&SourceKind::key(source)).is_some() || old.management.source.as_ref() == Some(source)
@@ -43,4 +45,17 @@ fn guarded(old: &Object, now: &Object, state: &ClusterState, present: &ClusterSt
         object.generation = old.generation.max(now.generation).next();
     }
     object
+}
+
+/// Gives each snapshot the expiry that it has `now`, under whichever name.
+fn keep_expiries(old: &mut Spec, now: &Spec) {
+    const EXPIRY: &str = "expires_at";
+    let Some(Value::Object(snapshots)) = old.0.get_mut("snapshots") else { return };
+    let Some(Value::Object(present)) = now.0.get("snapshots") else { return };
+    for snapshot in snapshots.values_mut().filter_map(Value::as_object_mut) {
+        if let Some(same) = present.values().find(|same| same.get("request") == snapshot.get("request")) {
+            snapshot.remove(EXPIRY);
+            snapshot.extend(same.get(EXPIRY).map(|time| (EXPIRY.to_owned(), time.clone())));
+        }
+    }
 }

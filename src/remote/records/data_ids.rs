@@ -3,7 +3,7 @@
 
 use super::inventory::{Inventory, InventoryEntry, uuid};
 use crate::snapshot::ServerSnapshot;
-use seedbed_kinds::data::{self, DataId, LINEAGE, Predecessor};
+use seedbed_kinds::data::{self, DataId, Predecessor};
 use seedbed_kinds::secrets;
 use seedbed_model::{ClusterState, Key, Management, Revision};
 
@@ -68,8 +68,7 @@ impl Inventory {
             let Some(origin) = self.origin(key) else { continue };
             let earlier = self.get(key).into_iter().flat_map(|it| &it.earlier_keys).filter_map(|key| key.parse().ok());
             let lineage: Vec<Predecessor> = earlier.map(|key| Predecessor { key, uid: Revision(0) }).collect();
-            object.spec.0.insert(LINEAGE.to_owned(), serde_json::json!(lineage));
-            data::set_origin(object, &origin);
+            data::set_origin(object, &origin, &lineage);
         }
     }
 }

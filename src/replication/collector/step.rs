@@ -25,6 +25,10 @@ pub async fn advance(
         return Ok(record.forget().into());
     }
     let users = KeptUsers::of(kept, state);
+    // A second restore of the database may have brought a forgotten object back.
+    if kept.is_to_be_collected() && state.get(&kept.object).is_none_or(|object| object.uid != kept.uid) {
+        collect_forgotten(host, kept).await?;
+    }
     let has_files = set_aside(host, kept, users).await?;
     if kept.stage == KeptStage::Deleting && (has_files || !users.is_leaving) {
         return disposal::destroy(host, kept).await.map(|()| record.forget().into());
@@ -47,16 +51,9 @@ pub async fn end_container(host: &Host, instance: &Key, uid: Revision) -> Result
     Ok(())
 }
 
-/// Returns whether the files are set aside. After a failover no object is left on this member to do that, so it is done here.
-async fn set_aside(host: &Host, kept: &KeptData, users: KeptUsers) -> Result<bool, HostError> {
-    let Some((retirement, part)) = kept.retirement.as_ref().zip(kept.parts.first()) else {
-        end_container(host, &kept.object, kept.uid).await?;
-        for part in &kept.parts {
-            disposal::set_aside(host, &part.volume, &kept.volume(part)).await?;
-        }
-        return Ok(true);
-    };
-    if kept.is_to_be_collected() {
+/// Shuts a forgotten instance down, and sets its root or a forgotten volume aside.
+async fn collect_forgotten(host: &Host, kept: &KeptData) -> Result<(), HostError> {
+    for part in &kept.parts {
         let container = DesiredContainer::bare(machine_name(&kept.object), kept.uid);
         if part.volume.id.kind == VolumeKind::Container
             && host.containers.observe(&container).await?.is_some_and(|it| it.medium == ContainerMedium::Ours)
@@ -66,6 +63,18 @@ async fn set_aside(host: &Host, kept: &KeptData, users: KeptUsers) -> Result<boo
         }
         disposal::set_aside(host, &part.volume, &kept.volume(part)).await?;
     }
+    Ok(())
+}
+
+/// Returns whether the files are set aside. After a failover no object is left on this member to do that, so it is done here.
+async fn set_aside(host: &Host, kept: &KeptData, users: KeptUsers) -> Result<bool, HostError> {
+    let Some((retirement, part)) = kept.retirement.as_ref().zip(kept.parts.first()) else {
+        end_container(host, &kept.object, kept.uid).await?;
+        for part in &kept.parts {
+            disposal::set_aside(host, &part.volume, &kept.volume(part)).await?;
+        }
+        return Ok(true);
+    };
     let has_them = |it: ObservedVolume| match retirement.request {
         // The new files pass through the same place.
         Some(request) => it.is_made && it.fulfilled < request,

@@ -161,7 +161,7 @@ fn needed(me: &MemberName, state: &ClusterState) -> BTreeSet<VolumeId> {
     let moving = own().filter(|it| FollowUp::of(&it.spec).is_some());
     parts.extend(moving.filter_map(part_of_volume));
     let promoted = own().filter(|object| !object.may_hold_data()).filter_map(Takeover::of).map(|it| it.replica);
-    let copied = own().filter(|it| !it.may_hold_data() && it.spec.0.contains_key("transfer"));
+    let copied = own().filter(|it| !it.may_hold_data() && data::DataState::of(&it.spec).transfer.is_some());
     let copied = copied.filter_map(|it| Some(data::volume_of(it, state)?.id));
     parts.into_iter().map(|part| part.volume.id).chain(promoted).chain(copied).collect()
 }

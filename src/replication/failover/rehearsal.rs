@@ -1,5 +1,6 @@
 //! The test of a failover: a clone of the replica boots on the standby, without a network.
 
+use seedbed_kinds::data::DataState;
 use seedbed_plan::failover::ReplicatedObject;
 use serde_json::{Map, json};
 
@@ -9,7 +10,7 @@ use crate::state::ReplicationService;
 use seedbed_api::ApiError;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{PowerState, StopRequest, service::HEALTH};
-use seedbed_kinds::replication::{self, Replication, TAKEOVER, Takeover};
+use seedbed_kinds::replication::{self, Replication, Takeover};
 use seedbed_kinds::standby::{InstanceFiles, attached};
 use seedbed_model::{
     Change, ClusterState, CollectMap as _, Command, Config, Key, MemberName, Object, PartialState, Spec,
@@ -150,7 +151,7 @@ impl CloneObject {
             if let Command::Write(write) = &mut command
                 && let Some(Change::Put(put)) = write.changes.first_mut()
             {
-                put.spec.0.insert(TAKEOVER.to_owned(), json!(self.takeover));
+                DataState::edit(&mut put.spec, |data| data.takeover = Some(self.takeover.clone()));
             }
             Ok(command)
         };

@@ -10,7 +10,7 @@ use seedbed_api::{ApiError, Backup, NEVER};
 use seedbed_host::transfer::BackupFiles;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data;
-use seedbed_kinds::instance::InstanceIdentity;
+use seedbed_kinds::data::InstanceIdentity;
 use seedbed_model::{Key, Object, Revision, Timestamp};
 
 /// How the names of records end.

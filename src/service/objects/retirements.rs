@@ -2,7 +2,7 @@
 
 use crate::replica::Replica;
 use seedbed_host::{DesiredVolume, HostError, Retirements};
-use seedbed_kinds::data::{KeptData, KeptRecord, OPEN_APPLY_KINDS, open_applies};
+use seedbed_kinds::data::{DeletionOrders, FilesGivenUp, KeptData, OPEN_APPLY_KINDS, destination, open_applies};
 use seedbed_kinds::tables::level::RETIRING;
 use seedbed_model::{Key, MemberName, Phase, ReadSet, ReasonCode, Revision};
 use seedbed_store::StoreError;
@@ -30,12 +30,15 @@ impl Retirements for Replica {
     }
 
     fn place(&self, key: &Key, uid: Revision, request: Option<Revision>) -> Result<Option<DesiredVolume>, HostError> {
-        let reads = ReadSet { keys: [key.clone()].into(), kinds: [KeptData::KIND.into()].into(), ..ReadSet::default() };
+        let reads = ReadSet {
+            keys: [key.clone()].into(),
+            kinds: [KeptData::KIND.into(), DeletionOrders::KIND.into()].into(),
+            ..ReadSet::default()
+        };
         let (state, node) = (self.store().part(&|_| reads.clone()).map_err(unreadable)?, self.node());
         // A member that is being renamed still has its earlier name.
         let is_here = |member: &MemberName| *member == node.name || self.member(&node.name).is_err();
-        let latest = KeptRecord::awaiting(key, uid, request, &state).filter(|it| is_here(&it.kept.member));
-        Ok(latest.and_then(|it| Some(it.kept.volume(it.kept.parts.first()?))))
+        destination(FilesGivenUp { key, uid, request }, &is_here, &state, self.store().level())
     }
 }
 

@@ -82,12 +82,14 @@ fn apply(state: &mut MemoryState, revision: Revision, command: &Command) -> Stri
 }
 
 /// The histories of all levels, as they were written when each of them was the newest.
-const HISTORIES: [(Level, &str); 3] = [
+const HISTORIES: [(Level, &str); 4] = [
     (Level(1), include_str!("../golden/history-1.jsonl")),
     // Level 2 adds settings, and has the commands of level 1.
     (Level(2), include_str!("../golden/history-1.jsonl")),
     // Level 3 adds records, and `PriorObject::WRITTEN`, which has a test of its own.
     (Level(3), include_str!("../golden/history-1.jsonl")),
+    // Level 4 adds a record.
+    (Level(4), include_str!("../golden/history-1.jsonl")),
 ];
 
 #[test]

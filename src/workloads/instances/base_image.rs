@@ -1,5 +1,6 @@
 //! The image that the root of an instance is made from, where it has to be pulled or waited for.
 
+use seedbed_kinds::data::DataState;
 use std::time::Duration;
 
 use serde_json::json;
@@ -168,7 +169,9 @@ fn rebuilt(instance: &Object, image: &Object, turn: InstanceTurn, request: Revis
     InstanceTurn { rebuild: None, kept: None, ..turn }.write(&mut spec);
     if spec.text("image") != image.key.name {
         spec.0.insert("image".to_owned(), json!(image.key.name));
-        spec.0.insert("restore".to_owned(), json!(RestoreRequest { snapshot: RestoreRequest::IMAGE, request }));
+        DataState::edit(&mut spec, |data| {
+            data.restore = Some(RestoreRequest { snapshot: RestoreRequest::IMAGE, request })
+        });
         spec.set_config(&rebuilt_config(instance, Some(image)));
     }
     Ok(spec)

@@ -61,7 +61,7 @@ pub async fn rebuild(
     let Err(error) = progress::follow(server, key, handle).await else { return Ok(()) };
     // Otherwise the instance could not start, and might lose its files at any later time.
     let take_back = || match store.get(key).map_err(store_failed)? {
-        Some(now) if has_failed(&now) && typed::<InstanceSpec>(&now)?.restore == restore => {
+        Some(now) if has_failed(&now) && typed::<InstanceSpec>(&now)?.data.restore == restore => {
             let (mut config, mut of_image) = (now.spec.config(), before.config.clone());
             config.retain(|key, _| !key.starts_with(IMAGE_KEYS));
             of_image.retain(|key, _| key.starts_with(IMAGE_KEYS));
@@ -88,7 +88,9 @@ fn with_root(
     config: Config,
     restore: Option<RestoreRequest>,
 ) -> Result<Changes, ApiError> {
-    let spec = records::spec_of(&InstanceSpec { image: image.to_owned(), config, restore, ..typed(instance)? })?;
+    let mut rebuilt = InstanceSpec { image: image.to_owned(), config, ..typed(instance)? };
+    rebuilt.data.restore = restore;
+    let spec = records::spec_of(&rebuilt)?;
     Ok((vec![records::unchanged(instance)], vec![records::revised(instance, spec, instance.member_configs())]))
 }
 

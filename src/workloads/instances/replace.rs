@@ -4,11 +4,11 @@
 //! very name of the instance has a temporary one until then. A command only commits the copy, and the member of the
 //! copy [takes the steps](advance).
 
+use seedbed_kinds::data::DataState;
 use seedbed_kinds::follow_up::{FollowUp, ReplacementTerms};
 use seedbed_kinds::tables::level;
 use seedbed_model::{Command, Config, Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Spec};
 use seedbed_service::objects::retirements::retires;
-use serde_json::json;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -19,9 +19,9 @@ use super::view::View;
 use super::{rename, warnings};
 
 use seedbed_api::{ApiError, InstancePost, InstancesPost};
-use seedbed_kinds::backups::FROM_BACKUP;
+use seedbed_kinds::data::InstanceIdentity;
 use seedbed_kinds::data::{self, Predecessor};
-use seedbed_kinds::instance::{InstanceIdentity, InstanceSpec, ReplacedInstance, RootVolume};
+use seedbed_kinds::instance::{InstanceSpec, ReplacedInstance, RootVolume};
 use seedbed_plan::lxd::{self, CopiedPart};
 use seedbed_plan::read_set;
 use seedbed_service::access::caller::Caller;
@@ -341,8 +341,10 @@ fn carried(
         true => FollowUp::Replaces { key: old.key.clone(), uid: old.uid, terms: Some(terms) }.write(&mut fields),
         false => identity.replaces = Some(ReplacedInstance { original: predecessor(old), terms }),
     }
-    fields.0.insert(InstanceIdentity::FIELD.to_owned(), json!(InstanceIdentity { is_waiting: true, ..identity }));
+    DataState::edit(&mut fields, |data| {
+        data.identity = Some(InstanceIdentity { is_waiting: true, ..identity });
+        data.from_backup.clone_from(&instance.data.from_backup);
+    });
     instance.root_volume.write(&mut fields);
-    fields.0.extend(instance.from_backup.iter().map(|from| (FROM_BACKUP.to_owned(), json!(from))));
     fields
 }

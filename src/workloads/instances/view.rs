@@ -10,6 +10,7 @@ use seedbed_api::{
     InterfaceAddress, InterfaceCounters, MemoryUsage, NEVER,
 };
 use seedbed_host::{ContainerState, Counters, Link, LinkAddress, Power};
+use seedbed_kinds::data::guards::DELETE_PROTECTION;
 use seedbed_kinds::instance::{Expanded, InstanceSpec, Snapshot, cloud_init_id, expand};
 use seedbed_kinds::{Inputs, Local, local_of};
 use seedbed_model::{
@@ -120,7 +121,7 @@ impl View {
     /// When it cannot be read.
     pub fn is_protected(&self, object: &Object) -> Result<bool, ApiError> {
         let expanded = self.expanded(object)?;
-        Ok(expanded.config.value("security.protection.delete").and_then(read_bool) == Some(true))
+        Ok(expanded.config.value(DELETE_PROTECTION).and_then(read_bool) == Some(true))
     }
 
     fn inputs(&self, object: &Object) -> Result<Inputs, ApiError> {

@@ -1,11 +1,10 @@
 //! The loop that removes backups from this member: expired ones, those of deleted objects, those that were imported, and what a
 //! crash has left of any.
 
+use seedbed_kinds::data::DataState;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-
-use serde::Deserialize as _;
 
 use super::backups;
 use crate::state::Workloads;
@@ -74,7 +73,7 @@ async fn remove_unused(workloads: &Workloads) -> Result<(), ApiError> {
 
 /// The file that an object is still to be made of.
 fn awaited(object: &Object) -> Option<String> {
-    let Transfer::Backup { file, .. } = Transfer::deserialize(object.spec.0.get("transfer")?).ok()? else {
+    let Transfer::Backup { file, .. } = DataState::of(&object.spec).transfer? else {
         return None;
     };
     object.assigned().any(|(_, placement)| placement.applied_generation == Generation(0)).then_some(file)

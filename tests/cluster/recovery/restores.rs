@@ -34,8 +34,8 @@ fn a_restore_deletes_nothing_that_is_newer_and_can_be_undone() {
                 node.state_dir.display()
             ))
         };
-        let pid = || node.get("/1.0/instances/newer/state").map(|state| state["pid"].clone());
-        let (files_before, pid_before) = (files(), pid().expect("it runs"));
+        ok(node, "seedbed exec newer -- sh -c 'echo precious >/root/witness'");
+        let files_before = files();
         assert!(files_before.contains("custom-snapshots/default_older/"), "{files_before}");
 
         Page::section("docs/operating/backup.md", "Restoring onto the same members").run_rest(lab);
@@ -47,13 +47,16 @@ fn a_restore_deletes_nothing_that_is_newer_and_can_be_undone() {
             node.get("/1.0/seedbed/objects").is_some_and(|all| all.to_string().contains("kept-images-1\""))
         });
         assert_eq!(node.get("/1.0/instances/moved").expect("it is known")["location"], "node1");
-        wait_for("all objects", TIMEOUT, || node.run(&["status"]).status.success());
+        lab.until("[ $(seedbed kept list -f csv | grep -c ,Kept,) = 2 ]");
         ok(node, "seedbed audit verify");
-        assert_eq!((files(), pid()), (files_before.clone(), None));
+        let kept = files();
+        let mut others = files_before.lines().filter(|line| !line.contains("newer") && !line.contains("young"));
+        assert!(others.all(|line| kept.contains(line)), "{kept}");
 
         ok(node, "seedbed restore --database node1/database-backups/replaced-*.tar --yes");
         wait_for("all to follow", TIMEOUT, || lab.nodes.iter().all(|node| has(node, "later")));
-        assert_eq!((files(), pid()), (files_before, Some(pid_before)));
+        lab.until("seedbed exec newer -- grep precious /root/witness && seedbed status");
+        assert_eq!(files(), files_before);
     });
 }
 

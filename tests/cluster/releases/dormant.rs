@@ -13,7 +13,7 @@ fn upgraded_from(release: &str, test: impl FnOnce(&Lab)) {
             start_on("fake", &mut lab.nodes[0], &recorded);
             lab.nodes[0].wait_ready();
             assert_eq!(public(lab), (release == "47866fb4", false));
-            lab.until("seedbed cluster upgrade -f csv | grep -q ',3,up to date'");
+            lab.until("seedbed cluster upgrade -f csv | grep -q ',4,up to date'");
             if is_first {
                 lab.nodes[0].stop();
             }

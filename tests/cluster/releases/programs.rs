@@ -221,13 +221,13 @@ fn level_2_is_refused_until_the_upgrade_is_final_and_then_keeps_47866fb4_out() {
         lab.sh(0, "seedbed apply new.yaml --merge", &[]);
 
         install(&lab.nodes[2], &old);
-        lab.sh(1, "seedbed cluster upgrade node3", &["level 3 is finalized"]);
+        lab.sh(1, "seedbed cluster upgrade node3", &["level 4 is finalized"]);
         lab.nodes[2].stop();
         let dump = "python3 -c 'import sqlite3, sys; [print(*sqlite3.connect(f).iterdump()) for f in sys.argv[1:]]' node3/database/*.db";
         let before = lab.sh(0, dump, &["INSERT"]);
         lab.nodes[2].start();
         lab.nodes[2].wait_dead();
-        assert!(lab.nodes[2].log().contains("this cluster has switched to level 3"));
+        assert!(lab.nodes[2].log().contains("this cluster has switched to level 4"));
         assert!(lab.sh(0, dump, &[]) == before, "the old program has changed the databases");
         install(&lab.nodes[2], PROGRAM);
         lab.nodes[2].start();

@@ -83,7 +83,7 @@ fn an_id_outlasts_a_rename_and_a_prune_and_a_new_object_of_the_name_has_another(
 fn an_entry_for_members_of_level_2_has_no_record_of_kept_data() {
     let mut site = site();
     let (plan, state) = (site.plan("").expect("a plan"), site.world.state());
-    for (level, records) in [(2, 0), (3, 2)] {
+    for (level, records) in [(2, 0), (3, 3)] {
         let mut write = site.entry(plan.write_parts());
         kept::admit(&mut write, &plan.losses(state), state, Level(level)).expect("it is listed");
         assert_eq!(write.changes.len(), 1 + records);
@@ -148,13 +148,16 @@ fn an_earlier_name_of_kept_data_begins_empty_only_on_request() {
 #[test]
 fn an_entry_that_changes_an_id_or_drops_the_member_with_the_data_is_refused() {
     let mut site = site();
-    site.apply(&SECTIONS.replace("name: a", "name: b, renamed_from: a"));
+    site.apply(
+        &SECTIONS.replace("name: a", "name: b, renamed_from: a").replace("data}", "data}, {name: c, pool: data}"),
+    );
     let volume = site.world.object("storage-volume/data/custom/b@node1");
     let mut put = with_management(volume, volume.management.clone());
     put.spec.0.remove("lineage");
     for (change, text) in [
         (Change::Put(put), "no object would take over"),
         (Change::ForgetMember { member: "node1".into() }, "node1 has the data of"),
+        (Change::RenameMember { from: "node1".into(), to: "paris".into() }, "would get another id"),
     ] {
         let refusal = site.commit((Vec::new(), vec![change]), &AcceptedLosses::Nothing).expect_err("a refusal");
         assert!(refusal.contains(text), "{refusal}");

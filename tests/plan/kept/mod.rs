@@ -2,6 +2,7 @@
 
 mod acts;
 mod disks;
+mod faults;
 mod histories;
 mod losses;
 mod services;

@@ -7,8 +7,8 @@ use seedbed_host::backups::{BackupCatalog, BackupRepository, RestoredVolume};
 use seedbed_host::replication::{ReplicaContent, ReplicationServices, WantedVolume};
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, Host, HostError, HostFuture, Retirements, StepContext};
-use seedbed_kinds::data::{self, KeptRecord};
-use seedbed_model::{Assignment, ClusterState, Key, MemberName, Revision};
+use seedbed_kinds::data::{self, FilesGivenUp};
+use seedbed_model::{Assignment, ClusterState, Key, Level, MemberName, Revision};
 
 pub struct Services {
     pub state: Mutex<ClusterState>,
@@ -33,7 +33,7 @@ pub async fn replicate(volume: &DesiredVolume, from: &Host, to: &Host) -> Result
 
 impl Retirements for Services {
     fn place(&self, key: &Key, uid: Revision, request: Option<Revision>) -> Result<Option<DesiredVolume>, HostError> {
-        Ok(KeptRecord::awaiting(key, uid, request, &self.state.lock()).map(|it| it.kept.volume(&it.kept.parts[0])))
+        data::destination(FilesGivenUp { key, uid, request }, &|_| true, &self.state.lock(), Level::NEWEST)
     }
 }
 

@@ -36,7 +36,7 @@ pub struct Site {
     /// What a member has read, and acts on later.
     taken: Option<(Object, Work)>,
     /// The last error of an actuator.
-    failure: String,
+    pub failure: String,
 }
 
 impl Site {

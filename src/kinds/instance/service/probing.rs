@@ -29,7 +29,7 @@ pub async fn before_step(member: &MemberServices, local: &Local<InstanceSpec>, s
         | Step::ShutDown
         | Step::ShutDownForGood
         | Step::Files(_) => Some(name.clone()),
-        Step::ShutDownEarlier => local.spec.origin.as_ref().map(|it| it.other().name.clone()),
+        Step::ShutDownEarlier => local.spec.data.origin.as_ref().map(|it| it.other().name.clone()),
         _ => None,
     };
     let tokens = member.cluster.probes.drain(interrupted.as_slice()).await;

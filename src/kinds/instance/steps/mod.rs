@@ -13,8 +13,8 @@ use super::expand::expand;
 use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
 use super::{readiness, snapshots};
+use crate::data::DataSource;
 use crate::data::guards::DELETE_PROTECTION;
-use crate::data::{DataSource, SourceFields};
 use crate::registry::{Local, Notice};
 use seedbed_host::health::CheckReport;
 use seedbed_host::{
@@ -68,7 +68,7 @@ impl ObservedInstance {
 
     /// The container that the instance had under its earlier name.
     fn earlier(&self, spec: &InstanceSpec) -> Option<&ObservedContainer> {
-        self.other.as_ref().filter(|_| matches!(spec.origin, Some(RootOrigin::Renamed { .. })))
+        self.other.as_ref().filter(|_| matches!(spec.data.origin, Some(RootOrigin::Renamed { .. })))
     }
 }
 
@@ -215,7 +215,7 @@ fn snapshot_steps(
         steps.push(Step::Container(ContainerStep::Unfreeze));
         power = Power::Running;
     }
-    if let Some(source) = sources(&local.spec).replacing(local, root) {
+    if let Some(source) = local.spec.data.replacing(local, root) {
         // The kill also resets the count of its crashes.
         steps.extend([Step::ShutDown, Step::Container(ContainerStep::Kill), Step::Fill(wanted.clone(), source)]);
         return Ok((Power::Stopped, Some(Ending::Halt)));
@@ -250,17 +250,6 @@ fn snapshot_steps(
     Ok((power, ended))
 }
 
-fn sources(spec: &InstanceSpec) -> SourceFields<'_> {
-    SourceFields {
-        has_origin: spec.origin.is_some(),
-        transfer: spec.transfer.as_ref(),
-        takeover: spec.takeover.as_ref(),
-        from_backup: spec.from_backup.as_ref(),
-        from_kept: spec.from_kept.as_ref(),
-        restore: spec.restore.map(|it| it.request),
-    }
-}
-
 fn root_steps(
     local: &Local<InstanceSpec>,
     wanted: DesiredVolume,
@@ -271,7 +260,7 @@ fn root_steps(
         let is_resized = have.size != wanted.size;
         return Ok(is_resized.then_some(Step::Root(wanted, VolumeStep::Resize)).into_iter().collect());
     }
-    if let Some(source) = sources(&local.spec).initial(local) {
+    if let Some(source) = local.spec.data.initial(local) {
         return Ok(vec![Step::Fill(wanted, source)]);
     }
     if local.known {
@@ -280,7 +269,7 @@ fn root_steps(
             .hinting("restore the volume; or delete the instance, and create it again"));
     }
     let fill = |step| Step::Fill(wanted.clone(), DataSource::Local(step));
-    if let Some(origin) = &local.spec.origin {
+    if let Some(origin) = &local.spec.data.origin {
         let other = have.and_then(|have| have.other.as_ref());
         return Ok(vec![fill(origin.root_step(&local.spec, &wanted, other, doing(local))?)]);
     }
@@ -319,7 +308,7 @@ pub fn absent(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> R
     let is_reserved = have.reserved != ServiceState::Absent;
     steps.extend(container.filter(|_| is_reserved).map(|_| Step::Reserve(Vec::new())));
     steps.extend(container.map(|_| Step::Container(ContainerStep::Remove)));
-    if let (Some(earlier), Some(origin)) = (earlier, &local.spec.origin) {
+    if let (Some(earlier), Some(origin)) = (earlier, &local.spec.data.origin) {
         steps.extend((earlier.power != Power::Stopped).then_some(Step::ShutDownEarlier));
         let volume = earlier.root.clone().map(|id| DesiredVolume { id, uid: origin.other().uid, size: None });
         steps.extend(volume.map(Step::Release));

@@ -1,11 +1,31 @@
-//! An instance that is deleted in its turn has not passed it, so the next wave waits for the instance that takes its name.
+//! An instance that is stopped or deleted in its turn has not passed it. The next wave waits until it runs again, or for the
+//! instance that takes its name.
 
 use std::collections::BTreeSet;
 
 use crate::change::unchanged;
 use crate::rules::effective::is_instance;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::instance::service::health::HealthCheck;
+use seedbed_kinds::instance::{PowerState, power};
 use seedbed_model::{Change, ClusterState, Object, Phase};
+
+/// Whether an instance was stopped in its turn, and not by its declaration.
+pub fn is_interrupted(instance: &Object) -> bool {
+    InstanceTurn::of(&instance.spec).is_some_and(|turn| turn.is_due && turn.was_up)
+        && !is_running_or_declared_stopped(instance)
+}
+
+fn is_running_or_declared_stopped(instance: &Object) -> bool {
+    let is_stopped =
+        instance.applied.as_ref().is_some_and(|declared| declared.text("state") == PowerState::Stopped.word());
+    is_stopped || power::wanted(instance) != PowerState::Stopped
+}
+
+/// Whether a turn waits for an `earlier` one.
+pub(super) fn is_later(turn: &InstanceTurn, earlier: &InstanceTurn) -> bool {
+    !turn.is_due && earlier.places().any(|(rollout, wave)| rollout == turn.rollout && wave < turn.wave)
+}
 
 /// Whether an object has a turn that has begun, or that waits for deleted instances. Its deletion must not release a wave.
 pub fn holds_wave(object: &Object) -> bool {
@@ -16,11 +36,9 @@ pub fn holds_wave(object: &Object) -> bool {
 pub fn hold_next_waves(deleted: &Object, state: &ClusterState) -> Vec<Change> {
     let Some(own) = InstanceTurn::of(&deleted.spec).filter(|_| holds_wave(deleted)) else { return Vec::new() };
     let others = state.objects.values().filter(|it| is_instance(&it.key) && it.phase != Phase::Deleting);
-    let is_later =
-        |turn: &InstanceTurn| own.places().any(|(rollout, wave)| rollout == turn.rollout && wave < turn.wave);
     let waiting: Vec<(&Object, InstanceTurn)> = others
         .filter_map(|instance| Some((instance, InstanceTurn::of(&instance.spec)?)))
-        .filter(|(instance, turn)| instance.key != deleted.key && !turn.is_due && is_later(turn))
+        .filter(|(instance, turn)| instance.key != deleted.key && is_later(turn, &own))
         .collect();
     let places: BTreeSet<_> = waiting.iter().map(|(_, turn)| (turn.rollout, turn.wave)).collect();
     let is_next =
@@ -40,5 +58,7 @@ pub fn hold_next_waves(deleted: &Object, state: &ClusterState) -> Vec<Change> {
 /// Whether the object with an [awaited](InstanceTurn::awaits) key releases the wave.
 pub fn has_passed(instance: &Object) -> bool {
     let is_healthy = instance.assigned().all(|(_, placement)| !placement.lacks_health());
-    instance.phase != Phase::Deleting && instance.is_converged() && is_healthy && !FollowUp::is_open(&instance.spec)
+    let is_at_rest = instance.phase != Phase::Deleting && instance.is_converged() && !FollowUp::is_open(&instance.spec);
+    // A stopped instance has no health.
+    is_at_rest && is_healthy && (power::is_up(instance) || HealthCheck::of(&instance.spec).is_empty())
 }
