@@ -1,8 +1,10 @@
 //! Files, health checks, order, counts and rollbacks. A simulated container answers on a port with its file `/ports/PORT`.
 
+mod database;
 mod drill;
 mod files;
 mod health;
+mod judgments;
 mod kept;
 mod loading;
 mod order;

@@ -1,0 +1,94 @@
+//! A restore of the database decides nothing, and a member's new name changes no id.
+
+use super::{answering, with_image};
+use crate::interplay::{apply, submit};
+use crate::lab::Lab;
+
+const WEB: &str = "{name: web, image: box}";
+const DATA: &str = "storage_volumes: [{name: orders, pool: data, delete: allow}]
+instances: [{name: web, image: box}, {name: db, image: box, state: running, delete: allow}]";
+
+fn push(lab: &Lab, manifest: &str) {
+    lab.write("next", manifest);
+    lab.sh(0, "mv next site.yaml; seedbed source sync site", &[]);
+}
+
+fn follow(lab: &Lab, manifest: &str) {
+    lab.write("site.yaml", manifest);
+    lab.sh(0, "seedbed source add site --path site.yaml --prune; seedbed source sync site", &[]);
+}
+
+fn restore(lab: &Lab, parts: &[&str]) {
+    lab.sh(0, "seedbed restore --database old.tar --yes", parts);
+    lab.until("seedbed source list");
+}
+
+#[test]
+fn a_trial_in_the_backup_is_not_repeated() {
+    with_image(|lab| {
+        let site = |version: u8, status: u16| {
+            let web = answering(status).replace("failures: 1", "failures: 100");
+            format!("instances: [{{name: web, config: {{user.v: '{version}'}}, {web}}}]")
+        };
+        apply(lab, &site(1, 200), &[]);
+        lab.write("trial.yaml", &site(2, 500));
+        let script = "seedbed apply trial.yaml --rollback=6s &
+            timeout 20 sh -c 'until seedbed config get web user.v | grep 2; do sleep 0.1; done'
+            seedbed backup database old.tar; wait $!";
+        lab.sh(1, script, &["rolled back"]);
+        restore(lab, &["on trial are kept"]);
+        assert_eq!(lab.sh(0, "sleep 8; seedbed config get web user.v", &[]), "2\n");
+    });
+}
+
+#[test]
+fn protection_rules_and_owners_stay_as_they_are() {
+    with_image(|lab| {
+        follow(lab, DATA);
+        lab.sh(0, "seedbed backup database old.tar; seedbed protect instance/db", &[]);
+        lab.sh(0, "seedbed adopt storage-volume/data/custom/orders@$(uname -n | sed s,[._],-,g) --release", &[]);
+        lab.sh(0, "seedbed source suspend site --for 1h; seedbed config set storage.keep_deleted=7d", &[]);
+        lab.sh(0, "seedbed profile create safe; seedbed profile add web safe", &[]);
+        lab.sh(0, "seedbed profile set safe security.protection.delete=true backups.keep=30", &[]);
+        restore(lab, &["protection"]);
+        let shown = "seedbed config get storage.keep_deleted; seedbed config get web backups.keep
+            seedbed config get web security.protection.delete";
+        assert_eq!(lab.sh(0, shown, &[]), "7d\n30\ntrue\n");
+        lab.write("site.yaml", &format!("instances: [{WEB}]"));
+        lab.sh(0, "seedbed source resume site; seedbed source sync site", &["it is protected"]);
+        lab.sh(0, "seedbed info db; seedbed storage volume show data orders", &[]);
+    });
+}
+
+#[test]
+fn forgotten_data_is_kept_and_returns_with_its_declaration() {
+    with_image(|lab| {
+        follow(lab, &format!("instances: [{WEB}]"));
+        lab.sh(0, "seedbed backup database old.tar", &[]);
+        push(lab, &format!("{}\nstorage_pools: [{{name: new, driver: dir}}]", DATA.replace("pool: data", "pool: new")));
+        lab.sh(0, "seedbed snapshot db witness; seedbed storage volume snapshot new orders witness", &[]);
+        restore(lab, &["become kept data"]);
+        lab.until("[ $(seedbed kept list -f csv | grep -c ,Kept,) = 2 ]");
+        lab.sh(0, "seedbed source resume site; seedbed source sync site", &[]);
+        lab.sh(0, "seedbed copy db/witness a; seedbed storage volume copy new/orders/witness new/a", &[]);
+    });
+}
+
+#[test]
+fn kept_data_finds_its_volume_after_the_founding_of_a_cluster_and_after_a_rename() {
+    with_image(|lab| {
+        lab.sh(0, "seedbed config set storage.keep_deleted=7d", &[]);
+        follow(lab, DATA);
+        lab.sh(0, "seedbed storage volume snapshot data orders witness", &[]);
+        lab.sh(0, "seedbed storage volume restore data orders witness", &[]);
+        let cluster = "cluster: {enabled: true, server_name: paris}\nconfig: {core.https_address: '127.0.0.1:8443'}";
+        submit(lab, (0, "init --preseed"), cluster, &[]);
+        lab.until("seedbed kept restore $(seedbed kept list -f csv | grep ,Kept, | cut -d, -f1)");
+
+        lab.sh(0, "seedbed backup database old.tar; seedbed cluster rename paris berlin", &[]);
+        push(lab, &format!("instances: [{WEB}]"));
+        lab.until("[ $(seedbed kept list -f csv | grep -c ,Kept,.*pruned) = 2 ]");
+        restore(lab, &[]);
+        lab.until("seedbed storage volume copy data/orders/witness data/a");
+    });
+}
