@@ -55,7 +55,7 @@ fn a_restore_deletes_nothing_that_is_newer_and_can_be_undone() {
 
         ok(node, "seedbed restore --database node1/database-backups/replaced-*.tar --yes");
         wait_for("all to follow", TIMEOUT, || lab.nodes.iter().all(|node| has(node, "later")));
-        lab.until("seedbed exec newer -- grep precious /root/witness && seedbed status");
+        lab.until("seedbed file pull newer/root/witness - | grep precious && seedbed status");
         assert_eq!(files(), files_before);
     });
 }

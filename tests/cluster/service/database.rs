@@ -48,7 +48,7 @@ fn protection_rules_and_owners_stay_as_they_are() {
         lab.sh(0, "seedbed backup database old.tar; seedbed protect instance/db", &[]);
         lab.sh(0, "seedbed adopt storage-volume/data/custom/orders@$(uname -n | sed s,[._],-,g) --release", &[]);
         lab.sh(0, "seedbed source suspend site --for 1h; seedbed config set storage.keep_deleted=7d", &[]);
-        lab.sh(0, "seedbed profile create safe; seedbed profile add web safe", &[]);
+        lab.sh(0, "seedbed profile create safe; lxc profile add web safe", &[]);
         lab.sh(0, "seedbed profile set safe security.protection.delete=true backups.keep=30", &[]);
         restore(lab, &["protection"]);
         let shown = "seedbed config get storage.keep_deleted; seedbed config get web backups.keep
