@@ -58,7 +58,7 @@ pub struct KeptStatus {
     pub replica_at: String,
     /// The size of the files; null if it is not known.
     pub bytes: Option<u64>,
-    /// `failover`, `switchover`, `pruned`, `rebuilt` or `overwritten`.
+    /// `failover`, `switchover`, `pruned`, `rebuilt`, `overwritten`, or `forgotten` by a restore of the database.
     pub cause: String,
     /// When it was retired, in RFC 3339; null for a failover.
     pub retired_at: Option<String>,

@@ -1,39 +1,31 @@
 //! Turns the roots and volumes that a restored state does not know into kept data. Pure.
 
-use std::collections::BTreeSet;
-
 use super::rewrite::changed;
-use seedbed_kinds::Resource as _;
 use seedbed_kinds::data::{self, DataId, KeptData, KeptRecord, KeptStage, LossCause, Retirement};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::replication::ReplicatedPart;
-use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_model::{ClusterState, Key, Object, Timestamp};
 use seedbed_plan::membership::has_only_copy;
 use seedbed_service::objects::records;
 
-/// The `restored` state with a record for each such object of the `present` one, and with the pools that have kept data.
+/// The `restored` state with a record for each such object of the `present` one.
 pub fn keep(restored: ClusterState, present: &ClusterState, at: Timestamp) -> ClusterState {
-    let known: BTreeSet<DataId> = restored.objects.values().filter_map(DataId::of).collect();
+    // An object that has moved to another project is known only under a key at which its files are not.
+    let is_known = |id: &DataId, now: &Object| restored.get(&now.key).and_then(DataId::of).as_ref() == Some(id);
     let mut changes = Vec::new();
-    for (id, object) in data::holders(present).into_iter().filter(|(id, _)| !known.contains(id)) {
+    for (id, object) in data::holders(present).into_iter().filter(|(id, now)| !is_known(id, now)) {
         let Some(kept) = record(object, id, present, at) else { continue };
-        let prior = PriorObject { key: object.key.clone(), action: "retire".to_owned(), object: Some(object.clone()) };
+        let mut object = object.clone();
+        // An ephemeral instance would lose the rescued files at its next stop.
+        if let Some(kind) = seedbed_kinds::of(&object.key) {
+            kind.after_recovery(&mut object, at);
+        }
+        let prior = PriorObject { key: object.key.clone(), action: "retire".to_owned(), object: Some(object) };
         // It consists of texts and numbers, which always serialise.
         let objects = records::spec_of(&PriorObjects { objects: vec![prior] }).unwrap_or_default();
         changes.extend([kept.put(), records::record(Key::new(KeptRecord::OBJECTS_KIND, &kept.id()), objects)]);
     }
-    let mut state = changed(restored, changes, at);
-    let parts = KeptRecord::all(&state).flat_map(|record| record.kept.parts);
-    let pools: BTreeSet<Key> = parts.map(|part| StoragePool::key(&part.volume.id.pool)).collect();
-    for pool in pools.iter().filter_map(|key| present.get(key)) {
-        if state.get(&pool.key).is_none_or(|old| old.uid != pool.uid) {
-            let mut pool = pool.clone();
-            pool.management.may_delete = false;
-            state.objects.insert(pool.key.clone(), pool);
-        }
-    }
-    state
+    changed(restored, changes, at)
 }
 
 /// `None` for an object without files.

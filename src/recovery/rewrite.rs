@@ -1,14 +1,17 @@
 //! Makes an old state fit to go on from. Pure.
 
-use seedbed_kinds::data::DataState;
-use seedbed_kinds::data::{DeletionOrders, KeptData, KeptRecord};
+use seedbed_kinds::backups::BackupRestore;
+use seedbed_kinds::data::{DataState, DeletionOrders, KeptData, KeptRecord, holds_data};
+use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::records::confirmation::{PendingConfirmation, RemainingChange};
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::token::Token;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Spec, Timestamp, Write,
+    Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Revision, Spec, Timestamp, Version,
+    Write,
 };
 use seedbed_store::MemoryState;
 
@@ -80,9 +83,7 @@ fn end_trials(state: &mut ClusterState) -> Option<String> {
 
 fn keep_data(object: &mut Object) -> Vec<String> {
     let (key, mut notes) = (object.key.clone(), Vec::new());
-    let has_request = DataState::of(&object.spec).restore.is_some();
-    DataState::edit(&mut object.spec, |data| data.restore = None);
-    if has_request && !object.has_arrived() {
+    if cancel_overwrites(object) {
         notes.push(format!("{key} keeps its files: an open request to restore or rebuild it is cancelled."));
     }
     // It may have moved back since: the new member has to confirm its files again before the old one removes its own.
@@ -94,6 +95,35 @@ fn keep_data(object: &mut Object) -> Vec<String> {
         notes.push(format!("{key} was being deleted: that is cancelled."));
     }
     notes
+}
+
+/// Cancels what would replace the files of an object. Returns whether anything was still open.
+fn cancel_overwrites(object: &mut Object) -> bool {
+    let is_at_work = !object.has_arrived();
+    let awaits_backup = BackupRestore::is_open(object) && holds_data(object);
+    let nothing = Version { uid: Revision(0), generation: object.generation };
+    let mut was_open = awaits_backup;
+    DataState::edit(&mut object.spec, |data| {
+        was_open |= data.restore.take().is_some() && is_at_work;
+        was_open |= data.from_kept.take_if(|kept| is_at_work && kept.request().is_some()).is_some();
+        // It stays as a fulfilled request, because it names the series of the backups.
+        if let Some(backup) = data.from_backup.as_mut().filter(|_| awaits_backup) {
+            backup.request = Revision(0);
+            backup.over = Some(nothing);
+        }
+    });
+    let Some(turn) = InstanceTurn::of(&object.spec).filter(|turn| turn.rebuild.is_some()) else { return was_open };
+    // The next apply of its manifest plans the rebuild again.
+    if let Some((applied, image)) = object.applied.as_mut().zip(turn.earlier_image.clone()) {
+        applied.0.insert(IMAGE.to_owned(), image.into());
+    }
+    without_rebuild(turn).write(&mut object.spec);
+    true
+}
+
+/// The same turn as a restart.
+pub fn without_rebuild(turn: InstanceTurn) -> InstanceTurn {
+    InstanceTurn { rebuild: None, kept: None, kept_for: None, ..turn }
 }
 
 fn halt_maintenance(state: &mut ClusterState) -> Vec<String> {

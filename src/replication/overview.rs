@@ -209,6 +209,7 @@ fn kept_status(kept: &KeptData, open_applies: &[String], has_lost_nothing: bool)
     let cause = match kept.cause() {
         None if has_lost_nothing => "switchover",
         None => "failover",
+        Some(LossCause::Deleted) if kept.retirement.as_ref().is_some_and(|it| it.is_forgotten) => "forgotten",
         Some(LossCause::Deleted) => "pruned",
         Some(LossCause::Rebuilt) => "rebuilt",
         Some(LossCause::Overwritten) => "overwritten",

@@ -1,21 +1,21 @@
 //! Leaves roots and volumes where their data is now, which their ids tell. Pure.
 
+use crate::rewrite::without_rebuild;
 use seedbed_kinds::backups::BackupStatus;
-use seedbed_kinds::data::DataState;
-use seedbed_kinds::data::{DataId, KeptData, KeptRecord, KeptStage, LossCause};
-use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
-use seedbed_kinds::instance::is_fingerprint;
+use seedbed_kinds::data::{DataId, DataState, KeptData, KeptRecord, KeptStage, LossCause};
+use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
+use seedbed_kinds::instance::{expanded, is_fingerprint};
 use seedbed_kinds::replication::Replication;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Resource, data};
-use seedbed_model::{Assignment, ClusterState, Generation, Key, MemberName, Object, Phase};
+use seedbed_model::{Assignment, ClusterState, Config, Generation, Key, MemberName, Object, Phase};
 use seedbed_plan::kept::restore::{reattached, with_image_of};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::directives::IMAGE;
 
-/// The kinds that describe data  on the members' disks.
+/// The kinds that describe data on the members' disks.
 const OF_DATA: [&str; 3] = [Replication::KIND, KeptData::KIND, KeptRecord::OBJECTS_KIND];
 /// Gives the objects of an old `state` the names and members that their data has in the `present` one. Those that were pruned
 /// since get their kept data back.
@@ -27,14 +27,17 @@ pub fn follow(state: &mut ClusterState, present: &ClusterState) {
     // The old records of backups stay too: those of an object that was deleted since are still in their target.
     let records = OF_DATA.into_iter().chain([BackupStatus::KIND]).flat_map(|kind| present.of_kind(kind));
     state.objects.extend(records.map(|it| (it.key.clone(), it.clone())));
+    keep_pools(state, present);
+    // Its member has finished the deletion since, so nothing is left to cancel.
+    let is_gone = |old: &Object| present.get(&old.key).is_none_or(|now| now.uid != old.uid);
+    state.objects.retain(|key, old| !(DataId::applies_to(key) && old.phase == Phase::Deleting && is_gone(old)));
     for (id, old) in data::holders(state) {
         let pruned = KeptRecord::available(present).find(|it| it.has(&id, LossCause::Deleted));
         let pruned = pruned.filter(|it| present.get(&it.kept.object).is_none_or(|it| it.phase == Phase::Deleting));
         let same = present.get(&old.key).filter(|it| it.uid == old.uid);
         let returning = || unmade(reattached(pruned.as_ref()?, present)?);
         let now = holders.get(&id).map(|it| (*it).clone()).or_else(returning).or_else(|| same.cloned());
-        let has_pool = |key: &Key| VolumeName::of(key).is_none_or(|it| state.get(&StoragePool::key(it.pool)).is_some());
-        let Some(now) = now.filter(|now| now.key.project == old.key.project && has_pool(&now.key)) else { continue };
+        let Some(now) = now.filter(|now| now.key.project == old.key.project) else { continue };
         let pruned = pruned.filter(|_| !holders.contains_key(&id));
         if now.uid != old.uid || places(&now) != places(old) || pruned.is_some() || is_rebuilt(old, &now) {
             moved.push((old.key.clone(), in_place_of(old, now), pruned));
@@ -59,6 +62,41 @@ pub fn follow(state: &mut ClusterState, present: &ClusterState) {
             state.objects.insert(object.key.clone(), object.clone());
         }
     }
+    for (id, now) in holders {
+        if let Some(old) = state.get(&now.key).filter(|old| DataId::of(old).as_ref() == Some(&id))
+            && let Some(moved) = with_present_root(old, state, now, present)
+        {
+            state.objects.insert(moved.key.clone(), moved);
+        }
+    }
+}
+
+/// Adds the newer pools that have roots, volumes or kept data.
+fn keep_pools(state: &mut ClusterState, present: &ClusterState) {
+    let in_use = data::holders(present).into_values().filter_map(|object| data::volume_of(object, present));
+    let kept = KeptRecord::all(present).flat_map(|record| record.kept.parts).map(|part| part.volume);
+    for pool in in_use.chain(kept).filter_map(|volume| present.get(&StoragePool::key(&volume.id.pool))) {
+        if state.get(&pool.key).is_none_or(|old| old.uid != pool.uid) {
+            let mut pool = pool.clone();
+            pool.management.may_delete = false;
+            state.objects.insert(pool.key.clone(), pool);
+        }
+    }
+}
+
+/// An instance whose root is in another pool by `now`, with a root disk of its own in that pool; `None` for any other object.
+fn with_present_root(old: &Object, state: &ClusterState, now: &Object, present: &ClusterState) -> Option<Object> {
+    let pool = data::volume_of(now, present).filter(|_| VolumeName::of(&now.key).is_none())?.id.pool;
+    let devices = expanded(&old.key, &old.spec.read().ok()?, state).devices;
+    let is_elsewhere =
+        |disk: &Config| disk.value("path") == Some("/") && disk.value("pool").is_some_and(|its| its != pool);
+    let (name, root) = devices.into_iter().find(|(_, device)| is_elsewhere(device))?;
+    let mut object = old.clone();
+    object.spec.0.entry("devices").or_insert_with(|| json!({}))[name] =
+        json!(root.overlaid(&[("pool", &*pool)].into()));
+    object.references = seedbed_kinds::references(&object.key, &object.spec);
+    object.generation = old.generation.max(now.generation).next();
+    Some(object)
 }
 
 /// The object as one that its member has yet to create.
@@ -85,6 +123,9 @@ fn in_place_of(old: &Object, now: Object) -> Object {
     if is_rebuilt(old, &now) {
         // With the earlier image in its spec, its manifest would rebuild it a second time.
         spec = with_image_of(&now, &Object { spec, ..old.clone() });
+        if let Some(turn) = InstanceTurn::of(&spec) {
+            without_rebuild(turn).write(&mut spec);
+        }
         let declared = now.applied.as_ref().and_then(|it| it.0.get(IMAGE));
         applied
             .iter_mut()

@@ -92,3 +92,38 @@ fn kept_data_finds_its_volume_after_the_founding_of_a_cluster_and_after_a_rename
         lab.until("seedbed storage volume copy data/orders/witness data/a");
     });
 }
+
+#[test]
+fn moved_and_ephemeral_data_is_found_again() {
+    with_image(|lab| {
+        apply(lab, DATA, &[]);
+        let before = "seedbed project create shop features.profiles=false features.images=false; seedbed stop db
+            seedbed snapshot db witness; seedbed backup database old.tar";
+        let after = "seedbed storage create new dir; seedbed storage volume move data/orders new/orders
+            seedbed move web -s new; seedbed move db --target-project shop; seedbed launch box job -e";
+        lab.sh(0, &format!("{before}\n{after}"), &[]);
+        restore(lab, &[]);
+        lab.until("[ $(seedbed kept list -f csv | grep -c ,Kept,.*forgotten) = 2 ]");
+        lab.sh(0, "seedbed delete db; seedbed kept list -f csv | grep forgotten | cut -d, -f1 >ids", &[]);
+        lab.sh(0, "for id in $(cat ids); do seedbed kept restore $id; done; seedbed stop job; seedbed info job", &[]);
+        lab.sh(0, "seedbed copy db/witness a --project shop; seedbed storage volume show new orders", &[]);
+        lab.until("seedbed status");
+    });
+}
+
+#[test]
+fn a_rebuild_that_waits_in_the_backup_is_cancelled() {
+    with_image(|lab| {
+        let site = |image: &str, status: u16| {
+            let fields = answering(status).replace("box", image);
+            format!("instances: [{{name: web, count: 2, rebuild: allow, {fields}}}]")
+        };
+        apply(lab, &site("box", 200), &[]);
+        submit(lab, (4, "apply"), &site("crate", 500), &[]);
+        lab.sh(0, "seedbed backup database old.tar; lxc config template create web-2 witness", &[]);
+        restore(lab, &["instance/web-2 keeps its files"]);
+        apply(lab, &site("crate", 200).replace("count: 2", "count: 1"), &[]);
+        lab.sh(0, "sleep 4; lxc config template list web-2", &["witness"]);
+        submit(lab, (2, "plan"), &site("crate", 200), &["1 rebuilt"]);
+    });
+}
