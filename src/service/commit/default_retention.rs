@@ -57,7 +57,8 @@ pub async fn give_up_in_plan(server: &ServerCore, by: &str, plan: &Plan, state: 
     let deleted: Vec<&Key> = deleted.map(|change| &change.key).collect();
     // The hosts refuse to remove a pool that still has a root or a volume, so its kept data stays too.
     let is_in_use = |pool: &Key| {
-        let mut volumes = state.objects.values().filter_map(|object| data::volume_of(object, state));
+        let of_data = state.objects.values().filter(|object| data::DataId::applies_to(&object.key));
+        let mut volumes = of_data.filter_map(|object| data::volume_of(object, state));
         volumes.any(|volume| volume.id.pool == pool.name)
     };
     give_up(server, by, &|kept| deleted.iter().any(|key| kept.is_in_pool(key) && !is_in_use(key))).await
