@@ -236,7 +236,7 @@ impl Row {
         let (state, message) = match InstanceTurn::of(&object.spec) {
             Some(turn) if !turn.awaits.is_empty() => {
                 awaiting = format!(
-                    "its wave waits, because {} was deleted before it was ready: create that again, or apply another change",
+                    "its wave waits, because {} was removed before it was ready: apply its manifest again, or another change",
                     turn.awaits[0]
                 );
                 (State::Stopped, awaiting.as_str())

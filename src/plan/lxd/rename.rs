@@ -3,9 +3,11 @@
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
 use crate::change::unchanged;
+use crate::rollout::interrupted;
 use crate::rules::{references, start_order};
 use crate::succession::Succession;
 use seedbed_kinds::data::holds_data;
+use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::{self as kinds, Rename};
 use seedbed_model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
@@ -68,12 +70,22 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
         return Err(Refusal::new(409, format!("Name {name:?} already in use")));
     }
     let succession = Succession { old: stored, new: to.clone() };
-    let put = succession.by_hand();
+    let mut put = succession.by_hand();
+    // Its manifest knows it only by its earlier name, so no later apply could end its turn.
+    let held = interrupted::hold_next_waves(stored, request.state);
+    if !held.is_empty() && InstanceTurn::rebuild_in(&put.spec).is_none() {
+        put.spec.0.remove(FOLLOW_UP);
+    }
     guard::validate_as(request, kind, &to, &put.spec, &put.placements)?;
     let mut changes = vec![succession.departure(), Change::Put(put)];
-    for (other, spec) in start_order::after_renames(&[(request.key, &to)].into(), request.state) {
+    changes.extend(held);
+    for (other, mut spec) in start_order::after_renames(&[(request.key, &to)].into(), request.state) {
         let is_undone = other.management.source.is_some() && start_order::is_declared(other);
         if !is_undone && other.key != stored.key {
+            let is_held = |change: &mut Change| matches!(change, Change::Put(put) if put.key == other.key);
+            if let Some(Change::Put(held)) = changes.extract_if(.., is_held).next() {
+                InstanceTurn::of(&held.spec).unwrap_or_default().write(&mut spec);
+            }
             changes.push(Change::Put(Put { spec, ..unchanged(other) }));
         }
     }

@@ -1,4 +1,4 @@
-//! An instance that is stopped or deleted in its turn has not passed it. The next wave waits until it runs again, or for the
+//! An instance that is stopped, renamed or deleted in its turn has not passed it. The next wave waits until it runs again, or for the
 //! instance that takes its name.
 
 use std::collections::BTreeSet;
@@ -32,7 +32,7 @@ pub fn holds_wave(object: &Object) -> bool {
     InstanceTurn::of(&object.spec).is_some_and(|turn| turn.is_due || !turn.awaits.is_empty())
 }
 
-/// The changes that let the next wave of each of its rollouts wait for a `deleted` instance. `state` has all instances.
+/// The changes that let the next wave of each of its rollouts wait for an instance that is `deleted` or renamed. `state` has all instances.
 pub fn hold_next_waves(deleted: &Object, state: &ClusterState) -> Vec<Change> {
     let Some(own) = InstanceTurn::of(&deleted.spec).filter(|_| holds_wave(deleted)) else { return Vec::new() };
     let others = state.objects.values().filter(|it| is_instance(&it.key) && it.phase != Phase::Deleting);
@@ -59,6 +59,9 @@ pub fn hold_next_waves(deleted: &Object, state: &ClusterState) -> Vec<Change> {
 pub fn has_passed(instance: &Object) -> bool {
     let is_healthy = instance.assigned().all(|(_, placement)| !placement.lacks_health());
     let is_at_rest = instance.phase != Phase::Deleting && instance.is_converged() && !FollowUp::is_open(&instance.spec);
-    // A stopped instance has no health.
-    is_at_rest && is_healthy && (power::is_up(instance) || HealthCheck::of(&instance.spec).is_empty())
+    // One that was launched by hand lacks the change, and a stopped one has no health.
+    is_at_rest
+        && is_healthy
+        && instance.applied.is_some()
+        && (power::is_up(instance) || HealthCheck::of(&instance.spec).is_empty())
 }

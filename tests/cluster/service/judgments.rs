@@ -118,11 +118,24 @@ fn a_stopped_or_deleted_canary_releases_no_wave() {
         apply(lab, &site(200), &[]);
         submit(lab, (4, "apply"), &site(500), &[]);
         lab.sh(4, "seedbed stop web-1; sleep 2; seedbed status", &["it was stopped in its wave"]);
-        lab.sh(4, "seedbed delete --force web-1; sleep 2; seedbed status", &["instance/web-1 was deleted before"]);
+        lab.sh(4, "seedbed delete --force web-1; sleep 2; seedbed status", &["instance/web-1 was removed before"]);
+        lab.sh(0, "seedbed launch box web-1; sleep 2; seedbed stop web-1; seedbed delete web-1", &[]);
         submit(lab, (4, "apply"), &site(500), &[]);
         assert!(pull(lab, "web-2/ports/80").contains("200"));
         apply(lab, &site(204), &[]);
         assert!(pull(lab, "web-2/ports/80").contains("204"));
+    });
+}
+
+#[test]
+fn a_revert_releases_the_waves_behind_a_renamed_canary() {
+    with_image(|lab| {
+        let site = |status| format!("instances: [{{name: web, count: 3, {}}}]", answering(status));
+        apply(lab, &site(200), &[]);
+        submit(lab, (4, "apply"), &site(500), &[]);
+        lab.sh(0, "seedbed stop web-1; seedbed rename web-1 evidence; sleep 2", &[]);
+        assert!(pull(lab, "web-2/ports/80").contains("200"));
+        apply(lab, &site(200), &[]);
     });
 }
 
@@ -155,7 +168,7 @@ profiles: [{{name: own, devices: {{root: {{type: disk, path: /, pool: own}}}}}}]
 instances: [{{name: db, image: box, profiles: [own], delete: allow}}]"
             ),
         );
-        lab.sh(0, "seedbed source add site --path site.yaml --prune; seedbed source sync site", &[]);
+        lab.sh(0, "seedbed source add site --path site.yaml --prune --rollback; seedbed source sync site", &[]);
         lab.write("next", stays);
         lab.sh(0, "mv next site.yaml; seedbed source sync site", &[]);
         lab.until("! seedbed storage show own && ! seedbed profile show own");
