@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from ..observe.plans import Plan
+from ..observe.view import View
 from ..violation import Violation
 from .data import kinds
 
@@ -97,6 +98,13 @@ def losses_are_kept(before, after, promise):
     for store in before.hosts.stores:
         for kind in kept_kinds(store.witnesses - found) if promise.covers(promise.retired, store.key) else []:
             yield broken(f"a {kind} of {store.key} is not kept, despite a trial or storage.keep_deleted")
+
+
+def nothing_is_destroyed(before: View, after: View) -> Iterator[Violation]:
+    found = after.hosts.witnesses().union(*(it.witnesses for it in after.hosts.kept))
+    for store in before.hosts.stores:
+        for kind in [] if store.is_staged else kept_kinds(store.witnesses - found):
+            yield broken(f"a {kind} of {store.key} is destroyed after a restore of the database")
 
 
 def is_kept(key, view):
