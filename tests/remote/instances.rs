@@ -88,18 +88,16 @@ instances:
   devices: {{eth0: {{type: nic, network: br0, ipv4.address: 10.5.{subnet}.{host}}}}}"
             )
         };
-        let has_address = |address: &str| {
-            let wanted = format!("lxc exec fixed -- ip -4 addr | grep -q ' {address}/'");
-            server.sh(&format!("for try in $(seq 100); do {wanted} && exit; sleep 0.2; done; exit 1"));
-        };
+        let pids = || ["fixed", "leasing"].map(|name| state(server, name)["pid"].clone());
         let is_outdated = |name: &str| server.seedbed(0, &format!("status instance/{name}")).contains("need a restart");
         server.apply(&manifest(1, 9), "");
-        has_address("10.5.1.9");
+        let first = pids();
         let output = server.apply(&manifest(1, 10), "");
         assert!(!output.contains("restart needed"), "{output}");
-        has_address("10.5.1.10");
+        let second = pids();
+        assert!(second[0] != first[0] && second[1] == first[1]);
         assert_has(&server.apply(&manifest(2, 10), ""), &["restart needed: leasing"]);
-        has_address("10.5.2.10");
+        assert!(pids()[0] != second[0] && pids()[1] == second[1]);
         assert_eq!(["fixed", "leasing", "resting"].map(is_outdated), [false, true, false]);
     });
 }
