@@ -82,6 +82,7 @@ inside $db-former 'echo last >/mnt/log; busybox umount /mnt'
 section "a switchover loses nothing, and the manifest does not move the instance back"
 hwaddr=$(inside $db 'busybox cat /sys/class/net/eth0/address')
 expect 5 'not confirmed' seedbed failover $db
+[ "$DRIVER" != btrfs ] || expect 5 'attributes of chattr' seedbed failover $db
 expect 0 'is on node3; no data was lost' seedbed failover $db --yes
 await_reports $db node3
 await_address $db 1 node3

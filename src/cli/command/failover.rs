@@ -10,7 +10,10 @@ use crate::instance::{InProject, operate};
 use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_api::replication::{FailoverPausePost, FailoverPost, FailoverTestPost, ReplicaStatus, ReplicationOverview};
-use seedbed_kinds::replication::Replication;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::replication::{ReplicatedPart, Replication};
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_model::Object;
 use seedbed_status::replicas;
 use seedbed_status::time::spoken;
 use seedbed_terminal::exit::Exit;
@@ -151,8 +154,12 @@ async fn fail_over(args: &FailoverArgs, session: &Session) -> Result<(), Failure
         session.screen.say(&consequences(replica, args.force));
         let objects = session.client.objects(&[]).await.map_err(failure)?.objects;
         let records = objects.iter().filter_map(Replication::of).filter(|it| it.instance.to_string() == instance);
-        let parts: Vec<String> = records.flat_map(|it| it.parts).map(|part| part.key.to_string()).collect();
-        session.screen.say(&format!("Any staged backups of {} stay on {}.", parts.join(", "), replica.active));
+        let parts: Vec<ReplicatedPart> = records.flat_map(|it| it.parts).collect();
+        let names: Vec<String> = parts.iter().map(|part| part.key.to_string()).collect();
+        session.screen.say(&format!("Any staged backups of {} stay on {}.", names.join(", "), replica.active));
+        if parts.iter().any(|part| is_on_btrfs(part, &objects)) {
+            session.screen.say("On btrfs, the attributes of chattr, such as +C, are lost. Set them again afterwards.");
+        }
         ask(args.yes, session)?;
     }
     let post = FailoverPost { instance, force: args.force, accept_loss: replica.is_some_and(|it| !it.active_answers) };
@@ -161,6 +168,11 @@ async fn fail_over(args: &FailoverArgs, session: &Session) -> Result<(), Failure
     let rest =
         if kept.is_empty() { "no data was lost".to_owned() } else { format!("{from} keeps its data aside as {kept}") };
     report(&result, &format!("{} is on {to}; {rest}", post.instance), session)
+}
+
+fn is_on_btrfs(part: &ReplicatedPart, objects: &[Object]) -> bool {
+    let pool = StoragePool::key(&part.volume.id.pool);
+    objects.iter().any(|object| object.key == pool && object.spec.text("driver") == "btrfs")
 }
 
 fn consequences(replica: &ReplicaStatus, is_forced: bool) -> String {
