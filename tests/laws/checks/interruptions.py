@@ -2,6 +2,8 @@
 
 from functools import partial
 
+from ..observe.hosts import Container
+from ..observe.view import View
 from ..violation import Violation
 
 broken = partial(Violation, "interruptions")
@@ -17,9 +19,19 @@ def only_the_named(before, after, promise):
             yield broken(f"{key} ran before, and does not run now")
         elif new.run != old.run and not promise.covers(promise.may_restart, old.key):
             yield broken(f"{key} was restarted, and the plan did not say so")
-        elif any(new.macs.get(name, mac) != mac for name, mac in old.macs.items()):
+        elif any(new.macs.get(name, mac) != mac for name, mac in lasting_macs(old, new, after).items()):
             if not promise.covers(promise.rewired, old.key):
                 yield broken(f"{key} has another MAC address, and the plan did not say so")
+
+
+def lasting_macs(old: Container, new: Container, view: View) -> dict[str, str]:
+    """An interface of a physical network belongs to the host, so it is another one on another member."""
+    if new.member == old.member:
+        return old.macs
+    devices = view.stored.get(new.key, {}).get("expanded_devices", {}).values()
+    physical = {it["name"] for it in view.of("network").values() if it.get("type") == "physical"}
+    of_host = {it.get("name") for it in devices if it.get("network") in physical}
+    return {name: mac for name, mac in old.macs.items() if name not in of_host}
 
 
 def all_the_named(before, after, promise):

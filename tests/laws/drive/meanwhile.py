@@ -127,6 +127,10 @@ def rename(world, detour, identity, _member):
 def move(world, detour, identity, member):
     key = detour.key(identity)
     stored = world.latest.stored[key]
+    # The way back cannot attach a volume of another member again, and says so.
+    earlier = detour.before.stored.get(detour.in_force.key(identity), stored)
+    if set(volumes_of(earlier)) - set(volumes_of(stored)):
+        return
     if member == stored["location"] or world.lab.do(command("move", stored, f"--target {member} --restart")).code != 0:
         return
     world.promise.may_restart.add(key)

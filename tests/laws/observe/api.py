@@ -31,6 +31,8 @@ def objects():
     def collect(path, key, project="default"):
         listed = get(f"/1.0/{path}?recursion=1&project={project}")
         listed = [located(it) for it in listed if is_drawn(it, project)]
+        # A protected forward stays on its member when its declaration begins to follow an instance.
+        listed.sort(key=lambda it: "target_instance" in (it.get("config") or {}))
         found.update({key(it): it | {"project": project, "url": f"/1.0/{path}/{it.get('name')}"} for it in listed})
         return [it.get("name") for it in listed]
 
