@@ -2,7 +2,7 @@
 //! as on the web.
 //!
 //! Each message has its own connection, because messages are rare and idle connections may be dead. Redirects are not
-//! followed, and only the head of a response is read.
+//! followed.
 
 use std::fmt;
 use std::fs;
@@ -10,9 +10,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use http_body_util::{BodyExt as _, Limited};
+use hyper::body::Incoming;
 use hyper::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderValue, RETRY_AFTER};
 use hyper::http::response::Parts;
-use hyper::{Request, StatusCode, Uri};
+use hyper::{Method, Request, Response, StatusCode, Uri};
 use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -33,6 +35,9 @@ const AUTHORITIES: [&str; 4] = [
     "/etc/ssl/cert.pem",
 ];
 
+/// The longest answer that is read.
+const ANSWER_BYTES_MAX: usize = 8 << 20;
+
 /// A server outside of the cluster.
 pub struct ExternalServer {
     host: String,
@@ -41,6 +46,15 @@ pub struct ExternalServer {
     authority: HeaderValue,
     target: String,
     tls: Option<Arc<ClientConfig>>,
+}
+
+/// One request to such a server.
+struct ExternalRequest<'a> {
+    method: Method,
+    /// The path and the query.
+    target: String,
+    headers: Vec<(&'static str, String)>,
+    text: &'a str,
 }
 
 /// Why a message was not accepted. It has the host and the port but not the path, which may contain a token.
@@ -119,8 +133,10 @@ impl ExternalServer {
     ) -> Result<(), (ExternalServerError, Option<Duration>)> {
         let host = self.to_string();
         let proxy = ForwardProxy::of(settings, self.tls.is_some());
-        let Parts { status, headers, .. } = match timeout(limit, self.exchange(&proxy, headers, text)).await {
-            Ok(Ok(head)) => head,
+        let request =
+            ExternalRequest { method: Method::POST, target: self.target.clone(), headers: headers.to_vec(), text };
+        let Parts { status, headers, .. } = match timeout(limit, self.exchange(&proxy, request)).await {
+            Ok(Ok(response)) => response.into_parts().0,
             Ok(Err(cause)) => return Err((ExternalServerError::Unreachable { host, cause }, None)),
             Err(_) => return Err((ExternalServerError::Timeout { host, limit }, None)),
         };
@@ -128,20 +144,52 @@ impl ExternalServer {
         if status.is_success() { Ok(()) } else { Err((ExternalServerError::Refused { host, status }, wait)) }
     }
 
+    /// Calls a path below the address of the server, and returns the answer. With a `text`, the call is a POST.
+    #[doc(hidden)]
+    pub async fn call(
+        &self,
+        settings: &Config,
+        path: &str,
+        headers: &[(&'static str, String)],
+        text: Option<&str>,
+        limit: Duration,
+    ) -> Result<Bytes, ExternalServerError> {
+        let request = ExternalRequest {
+            method: if text.is_some() { Method::POST } else { Method::GET },
+            target: format!("{}{path}", self.target.trim_end_matches('/')),
+            headers: headers.to_vec(),
+            text: text.unwrap_or_default(),
+        };
+        let unreachable = |cause: String| ExternalServerError::Unreachable { host: self.to_string(), cause };
+        let answer = async {
+            let proxy = ForwardProxy::of(settings, self.tls.is_some());
+            let response = self.exchange(&proxy, request).await.map_err(unreachable)?;
+            if !response.status().is_success() {
+                return Err(ExternalServerError::Refused { host: self.to_string(), status: response.status() });
+            }
+            match Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await {
+                Ok(body) => Ok(body.to_bytes()),
+                Err(_) => {
+                    Err(unreachable(format!("its answer is incomplete, or larger than {} MiB", ANSWER_BYTES_MAX >> 20)))
+                }
+            }
+        };
+        let answer = timeout(limit, answer).await;
+        answer.unwrap_or_else(|_| Err(ExternalServerError::Timeout { host: self.to_string(), limit }))
+    }
+
     async fn exchange(
         &self,
         proxy: &ForwardProxy,
-        headers: &[(&'static str, String)],
-        text: &str,
-    ) -> Result<Parts, String> {
+        mut request: ExternalRequest<'_>,
+    ) -> Result<Response<Incoming>, String> {
         // Proxies rarely allow tunnels to other ports than those of TLS, so they get a plain request itself.
         if self.tls.is_none()
             && let Some(ProxyConnection { stream, authorization }) = proxy.open(&self.host).await?
         {
-            let target = format!("http://{}{}", self.authority.to_str().unwrap_or_default(), self.target);
-            let all: Vec<_> =
-                headers.iter().cloned().chain(authorization.map(|it| ("proxy-authorization", it))).collect();
-            return self.send_on(stream, &target, &all, text).await;
+            request.target = format!("http://{}{}", self.authority.to_str().unwrap_or_default(), request.target);
+            request.headers.extend(authorization.map(|it| ("proxy-authorization", it)));
+            return self.send_on(stream, request).await;
         }
         let stream: Box<dyn Duplex> = match proxy.for_host(&self.host) {
             Some(_) => proxy.connect(&self.host, self.port).await?,
@@ -149,25 +197,22 @@ impl ExternalServer {
                 Box::new(TcpStream::connect((self.host.as_str(), self.port)).await.map_err(|cause| cause.to_string())?)
             }
         };
-        let Some(config) = &self.tls else { return self.send_on(stream, &self.target, headers, text).await };
+        let Some(config) = &self.tls else { return self.send_on(stream, request).await };
         let name = ServerName::try_from(self.host.clone()).map_err(|cause| cause.to_string())?;
         let stream = TlsConnector::from(Arc::clone(config)).connect(name, stream).await;
-        self.send_on(stream.map_err(|cause| cause.to_string())?, &self.target, headers, text).await
+        self.send_on(stream.map_err(|cause| cause.to_string())?, request).await
     }
 
-    async fn send_on(
-        &self,
-        stream: impl Duplex,
-        target: &str,
-        headers: &[(&'static str, String)],
-        text: &str,
-    ) -> Result<Parts, String> {
-        let start = Request::post(target)
+    async fn send_on(&self, stream: impl Duplex, request: ExternalRequest<'_>) -> Result<Response<Incoming>, String> {
+        let ExternalRequest { method, target, headers, text } = request;
+        let start = Request::builder()
+            .method(method)
+            .uri(target)
             .header(HOST, &self.authority)
             .header(CONNECTION, "close")
             .header(CONTENT_LENGTH, text.len());
         let request = headers.iter().fold(start, |request, (name, value)| request.header(*name, value));
-        Ok(send(stream, request, Bytes::from(text.to_owned())).await?.into_parts().0)
+        send(stream, request, Bytes::from(text.to_owned())).await
     }
 }
 
@@ -187,7 +232,7 @@ fn retry_after(text: &str, now: jiff::Timestamp) -> Option<Duration> {
 pub(super) fn roots(authorities: &str) -> Result<RootCertStore, ExternalServerError> {
     let text = match authorities {
         "" => AUTHORITIES.iter().find_map(|path| fs::read(path).ok()).ok_or(ExternalServerError::Unusable(
-            "this machine has no certificate authorities (Debian package ca-certificates): give the webhook its own",
+            "this machine has no certificate authorities (Debian package ca-certificates): name those of the server",
         ))?,
         given => given.as_bytes().to_vec(),
     };

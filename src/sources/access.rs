@@ -1,11 +1,14 @@
 //! Collects what git needs to reach the repository of a source.
 
+use std::sync::Arc;
+
 use hyper::Uri;
 
 use seedbed_client::ForwardProxy;
 use seedbed_kinds::source::{SourceSpec, access};
 use seedbed_service::ServerCore;
 use seedbed_service::cluster::configuration::configuration;
+use seedbed_sync::forge::ForgeRoute;
 use seedbed_sync::git::GitAccess;
 
 /// The credentials and the proxy.
@@ -20,6 +23,13 @@ pub async fn of(server: &ServerCore, spec: &SourceSpec) -> Result<GitAccess, Str
         proxy: ForwardProxy::of(&settings, true).for_host(host).unwrap_or_default().to_owned(),
         ..credentials
     })
+}
+
+/// The way from this member to the forge of a source.
+pub fn forge_route(server: &Arc<ServerCore>) -> ForgeRoute {
+    let server = Arc::clone(server);
+    let settings = move || configuration(&server.replica, &server.replica.node().name).unwrap_or_default();
+    ForgeRoute { env: &environment, settings: Box::new(settings) }
 }
 
 #[expect(

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
-use crate::requests::{RoundFacts, find, set_source_status, set_status_and_commit, source_status};
+use crate::requests::{RoundFacts, admitted_commit, find, set_source_status, set_status_and_commit, source_status};
 use seedbed_api::ApiError;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceStatus};
@@ -113,6 +113,7 @@ fn orders(server: &ServerCore, name: &str) -> Result<ControllerOrders, ApiError>
     let stored = ControllerReport {
         status: source_status(&store, name)?,
         trial: trial::last(&server.replica, name)?.map(|(_, trial)| trial).filter(is_rolled_back),
+        admitted: admitted_commit(record.as_ref()).to_owned(),
         tried: record.and_then(|record| TriedSet::stored(&record.spec)),
     };
     // `source retry` removes the trial, and then requests a round.
@@ -149,7 +150,7 @@ async fn store(
         Ok((vec![expect], vec![change]))
     })
     .await?;
-    let facts = RoundFacts { tried: report.tried.as_ref(), ..RoundFacts::default() };
+    let facts = RoundFacts { tried: report.tried.as_ref(), admitted: Some(&report.admitted), ..RoundFacts::default() };
     let edit = |now: SourceStatus| SourceStatus {
         requested: now.requested,
         reader: holder.to_owned(),

@@ -124,8 +124,10 @@ impl PruningSource<'_> {
         let top = if self.is_beside(other) {
             self.top.to_owned()
         } else if !other.git.is_empty() {
-            let fetched = manifests::fetch(self.server, self.loader, other, &self.home.join("other")).await;
-            let Ok((checkout, _)) = fetched else { return Ok(ClaimsAnswer::Unread) };
+            let fetched = manifests::fetch(self.server, self.loader, other, &self.home.join("other"), None).await;
+            let Some(checkout) = fetched.ok().and_then(|chosen| chosen.checkout) else {
+                return Ok(ClaimsAnswer::Unread);
+            };
             checkout.dir
         } else if ["", self.server.replica.node().name.as_str()].contains(&other.member.as_str()) {
             PathBuf::from(&other.path)

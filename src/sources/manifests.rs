@@ -5,20 +5,21 @@ use std::path::Path;
 use super::access;
 use super::loader::Loader;
 use seedbed_kinds::source::SourceSpec;
-use seedbed_model::Finding;
 use seedbed_service::ServerCore;
-use seedbed_sync::git::{self, Checkout, GitError, GitRemote};
+use seedbed_sync::forge::{self, ChosenCommit, CommitGate};
+use seedbed_sync::git::{GitError, GitRemote};
 
-/// Checks out the repository of a source below `home`. Also returns the warning about an ambiguous `ref`.
+/// Checks out the commit that a source is to apply, below `home`.
 pub async fn fetch(
     server: &ServerCore,
     loader: &Loader,
     spec: &SourceSpec,
     home: &Path,
-) -> Result<(Checkout, Option<Finding>), GitError> {
+    gate: Option<CommitGate>,
+) -> Result<ChosenCommit, GitError> {
     let SourceSpec { git, reference, verify, .. } = spec;
     let user = loader.git_user(git);
     let remote = GitRemote { url: git.clone(), reference: reference.clone(), signers: verify.clone(), user };
     let access = access::of(server, spec).await;
-    git::fetch_with(&remote, access.map_err(|why| GitError::without_access(git, why))?, home).await
+    forge::fetch(&remote, access.map_err(|why| GitError::without_access(git, why))?, home, gate).await
 }

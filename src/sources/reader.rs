@@ -13,12 +13,13 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use super::access::environment;
+use super::access::{environment, forge_route};
 use super::edits::{self, AppliedFiles};
 use super::healing::Healing;
 use super::loader::Loader;
 use super::manifests::fetch;
-use crate::requests::{RoundFacts, set_status_and_commit, source_status};
+use crate::requests::{RoundFacts, admitted_commit, set_status_and_commit, source_status};
+use seedbed_api::ObjectsReply;
 use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::secrets::{FILES, marked};
@@ -28,8 +29,10 @@ use seedbed_kinds::source::manual_apply::ManualApply;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_manifest::sites::SiteProduct;
 use seedbed_model::{Declared, Desired, Finding, Generation, Key, Object, Revision, Timestamp};
+use seedbed_service::objects::listing;
 use seedbed_service::plans::trial;
 use seedbed_service::{ServerCore, last_of_source, store_failed};
+use seedbed_sync::forge::{CommitGate, ForgeRoute};
 use seedbed_sync::round::{
     FetchedCommit, HostObjection, HostSignal, KnownFiles, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet,
     RepairOrder, RepairReport, RoundState, SetApplyOutcome, SourceSet, StoredRounds, SyncLoop, TriedSet,
@@ -63,6 +66,8 @@ pub struct Reader {
     last_commit: Arc<Mutex<Option<CommitSummary>>>,
     /// See [`RoundFacts::manual_before`].
     manual_before: Option<ManualApply>,
+    /// See [`RoundFacts::admitted`].
+    admitted: Option<String>,
     /// The last message about a missing set, and the last error of a repair. Each is logged once.
     logged_status: String,
     logged_repair_error: Option<String>,
@@ -103,6 +108,7 @@ impl Reader {
             begun: Revision::default(),
             last_commit: Arc::default(),
             manual_before: None,
+            admitted: None,
             logged_status: String::new(),
             logged_repair_error: None,
             has_logged_missing_set: false,
@@ -203,6 +209,7 @@ impl LoopHost for Reader {
                 }
             }
             LoopEvent::SlowFetch => tracing::info!(source = %self.name, "waiting for the git server"),
+            LoopEvent::AtForge(remark) => tracing::info!(source = %self.name, remark, "at the forge"),
             LoopEvent::Loaded(_) | LoopEvent::Rejected { .. } => {}
         }
     }
@@ -215,7 +222,7 @@ impl LoopHost for Reader {
         SetDefinition::of_source(&self.name, &self.spec, checkout.unwrap_or(Path::new(&self.spec.path)))
     }
 
-    fn fetch(&self) -> BoxFuture<'static, FetchedCommit> {
+    fn fetch(&self, gate: Option<CommitGate>) -> BoxFuture<'static, FetchedCommit> {
         let server = Arc::clone(&self.server);
         let loader = Arc::clone(&self.loader);
         let last_commit = Arc::clone(&self.last_commit);
@@ -223,15 +230,30 @@ impl LoopHost for Reader {
         let spec = self.spec.clone();
         let home = self.home.clone();
         Box::pin(async move {
-            let (checkout, ambiguity) = fetch(&server, &loader, &spec, &home).await?;
-            let is_new = last_commit.lock().as_ref().is_none_or(|last| last.hash != checkout.commit);
-            if is_new {
-                let summary = git::summary(&checkout.commit, &home, loader.git_user(&spec.git)).await;
+            let chosen = fetch(&server, &loader, &spec, &home, gate).await?;
+            let is_new = |commit: &&String| last_commit.lock().as_ref().is_none_or(|last| last.hash != **commit);
+            if let Some(commit) = chosen.checkout.as_ref().map(|checkout| &checkout.commit).filter(is_new) {
+                let summary = git::summary(commit, &home, loader.git_user(&spec.git)).await;
                 *last_commit.lock() = summary;
-                ambiguity.iter().for_each(|warning| tracing::warn!(source = %name, "{}", warning.message));
+                chosen.ambiguity.iter().for_each(|warning| tracing::warn!(source = %name, "{}", warning.message));
             }
-            Ok((checkout, ambiguity))
+            Ok(chosen)
         })
+    }
+
+    fn forge_route(&self) -> ForgeRoute {
+        forge_route(&self.server)
+    }
+
+    async fn objects(&self) -> Option<ObjectsReply> {
+        if self.manual_apply().is_some() {
+            return None;
+        }
+        listing::of_keys(&self.server, &[], None).ok()
+    }
+
+    fn set_admitted(&mut self, commit: &str) {
+        self.admitted = Some(commit.to_owned());
     }
 
     fn sites_parser(&self) -> &dyn SitesParser {
@@ -345,6 +367,7 @@ impl LoopHost for Reader {
             |declared: &Declared| declared.spec.0.contains_key(FILES) || marked(&declared.spec).next().is_some();
         StoredRounds {
             status: source_status(&store, &self.name).unwrap_or_default(),
+            admitted: admitted_commit(record.as_ref()).to_owned(),
             tried: record.and_then(|record| TriedSet::stored(&record.spec)),
             names_files: last_of_source(&self.server, &self.name)
                 .is_ok_and(|set| set.objects.values().any(names_files)),
@@ -364,7 +387,12 @@ impl LoopHost for Reader {
             |now: SourceStatus| SourceStatus { requested: now.requested, reader: reader.clone(), ..status.clone() };
         let manual_before = self.manual_before.take();
         let last_commit = self.last_commit.lock().clone();
-        let round = RoundFacts { read: last_commit.as_ref(), tried, manual_before: manual_before.as_ref() };
+        let round = RoundFacts {
+            read: last_commit.as_ref(),
+            tried,
+            manual_before: manual_before.as_ref(),
+            admitted: self.admitted.as_deref(),
+        };
         while let Err(error) = set_status_and_commit(&self.server, (&self.name, &by), round, edit).await {
             tracing::debug!(source = %self.name, error = %error.message, "the status is not written yet");
             sleep(RETRY).await;

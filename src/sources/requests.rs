@@ -5,7 +5,7 @@ use seedbed_kinds::records::trial::TrialVerdict;
 use seedbed_kinds::source::access::HOOK_SECRET;
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::manual_apply::ManualApply;
-use seedbed_kinds::source::{SourceKind, SourceSpec, SourceState, SourceStatus};
+use seedbed_kinds::source::{ADMITTED_COMMIT, SourceKind, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Change, MemberName, Object, ProjectName, Timestamp};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::{Changes, commit_changes};
@@ -29,6 +29,11 @@ pub fn source_status(store: &Store, name: &str) -> Result<SourceStatus, ApiError
         Some(object) => records::typed(&object),
         None => Ok(SourceStatus::default()),
     }
+}
+
+/// The last commit that has passed the gate of a source, in its status record; empty for none.
+pub fn admitted_commit(record: Option<&Object>) -> &str {
+    record.map_or("", |record| record.spec.text(ADMITTED_COMMIT))
 }
 
 /// The status of a source as clients see it, which depends on the liveness of its reader: see [`SourceStatus::seen`].
@@ -61,6 +66,8 @@ pub struct RoundFacts<'a> {
     pub tried: Option<&'a TriedSet>,
     /// The manual apply that was stored when the last round began. A round cannot have replaced a later one.
     pub manual_before: Option<&'a ManualApply>,
+    /// The last commit that has passed the gate, or an empty text; `None` keeps the stored one.
+    pub admitted: Option<&'a str>,
 }
 
 impl RoundFacts<'_> {
@@ -94,13 +101,19 @@ pub async fn set_status_and_commit(
         let commits = CommitSummary::kept(earlier.clone(), round.read, &stored.commit);
         let tried_before = object.as_ref().and_then(|object| TriedSet::stored(&object.spec));
         let tried = round.tried.or(tried_before.as_ref());
-        if object.is_some() && stored == before && commits == earlier && tried == tried_before.as_ref() {
+        let admitted_before = admitted_commit(object.as_ref());
+        let admitted = round.admitted.unwrap_or(admitted_before);
+        let has_same_facts = commits == earlier && tried == tried_before.as_ref() && admitted == admitted_before;
+        if object.is_some() && stored == before && has_same_facts {
             return Ok(Changes::default());
         }
         let mut spec = records::spec_of(&stored)?;
         CommitSummary::store(&commits, &mut spec);
         manual.into_iter().for_each(|it| it.store(&mut spec));
         tried.into_iter().for_each(|it| it.store(&mut spec));
+        if !admitted.is_empty() {
+            spec.0.insert(ADMITTED_COMMIT.to_owned(), admitted.into());
+        }
         Ok((vec![expect], vec![records::record(key.clone(), spec)]))
     })
     .await?;

@@ -25,6 +25,9 @@ pub struct ControllerReport {
     pub trial: Option<Trial>,
     /// The set of that trial.
     pub tried: Option<TriedSet>,
+    /// The last commit that has passed its gate.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub admitted: String,
 }
 
 /// What a controller reads.

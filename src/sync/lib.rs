@@ -8,7 +8,9 @@
 pub mod child_protocol;
 mod client_target;
 pub mod controller;
+pub mod convergence;
 mod follower;
+pub mod forge;
 pub mod git;
 mod hints;
 mod kept_tree;
@@ -17,6 +19,7 @@ mod program;
 pub mod push_hook;
 mod references;
 pub mod refusal;
+mod retry;
 pub mod round;
 mod scan;
 mod secret;

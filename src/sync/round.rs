@@ -7,13 +7,17 @@
 //! | `take` | one round: load, resolve the secrets, apply or repair |
 //! | `state` | which set is in force, what a repair may change, and when a failure is tried again |
 //! | `outcome` | the status of the source |
+//! | `commit_progress` | the status of a commit, for its forge |
+//! | `forge_link` | the gate and the reports of one run |
 //! | `reach` | which files an edit reaches |
 //!
 //! A [`LoopHost`] gives the loop its parser, its target, and the place for its status.
 
 mod backoff;
+mod commit_progress;
 mod driver;
 mod feed;
+mod forge_link;
 mod host;
 mod outcome;
 mod reach;
@@ -26,13 +30,13 @@ mod take;
 mod tests;
 mod tried;
 
-pub use backoff::retry_delay;
+pub use crate::retry::retry_delay;
 pub use driver::SyncLoop;
 pub use host::{
     CommittedSet, FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet,
     RepairOrder, SetApplyOutcome, StoredRounds,
 };
-pub use outcome::names_unhealed;
+pub use outcome::{names_unhealed, waits_for_first_commit};
 pub use reach::{FileDigests, KnownFiles, ReachedFiles, StoredChanges, is_read_by_plans};
 pub use repair::{RepairReport, RepairRequest, repair, subjects};
 pub use source_set::SourceSet;

@@ -3,6 +3,7 @@
 pub mod access;
 pub mod address;
 pub mod commits;
+pub mod forge;
 pub mod manual_apply;
 mod status;
 mod trust;
@@ -44,6 +45,8 @@ pub const CLIENT_READER: &str = "client";
 
 /// The field of a status record that identifies the set of the last trial.
 pub const TRIED_SET: &str = "tried";
+/// The field of a status record with the last commit that has passed the gate of its source.
+pub const ADMITTED_COMMIT: &str = "admitted";
 
 /// The default polling interval in milliseconds. Polling is needed because there is no notification of a commit.
 const INTERVAL_MS: u64 = 30_000;
@@ -59,7 +62,7 @@ pub struct SourceSpec {
     /// Free text.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub description: String,
-    /// `user.*` keys, `auth.*` keys, `hook.secret`, `sync.rollback` and `sync.strict`.
+    /// `user.*` keys, `auth.*` keys, `status.*` keys, `hook.secret`, `sync.rollback` and `sync.strict`.
     #[serde(default, deserialize_with = "lenient")]
     pub config: Config,
     /// The absolute path of a directory or file on the member that reads it.
@@ -265,6 +268,7 @@ impl Resource for SourceKind {
         problems.extend(site_problems(spec));
         problems.extend(secret_problems(spec));
         problems.extend(access::problems(spec));
+        problems.extend(forge::problems(&key.name, spec));
         if spec.config.value(STRICT_SYNC).is_some_and(|text| value::read_bool(text).is_none()) {
             let text = format!("`{STRICT_SYNC}` must be true or false");
             problems.push(Problem::in_value(Code::WrongValueType, &["config", STRICT_SYNC], text));

@@ -1,9 +1,9 @@
-//! Settings of a source that only users may change: its grants, its location while it has grants, and its trusted
-//! signers. Without this rule a source could pass its grants on to another source, or redirect one that has more.
+//! Settings of a source that only users may change: its grants, its location while it has grants, its trusted
+//! signers, and its commit statuses. Without this rule a source could pass its grants on to another source, or redirect one that has more.
 
 use std::collections::BTreeSet;
 
-use super::{SourceSpec, access};
+use super::{SourceSpec, access, forge};
 use crate::registry::Problem;
 use seedbed_model::Code;
 
@@ -19,6 +19,9 @@ pub fn beyond_sources(old: Option<&SourceSpec>, new: &SourceSpec) -> Vec<Problem
             .filter(is_given)
             .map(|key| Problem { path: vec!["config".to_owned(), key.to_owned()], ..refuse(key, GIVES) }),
     );
+    for key in forge::changed_keys(before, new) {
+        problems.push(Problem { path: vec!["config".to_owned(), key.to_owned()], ..refuse(key, STATUSES) });
+    }
     if has_any(new) {
         problems.extend(redirected(before, new).into_iter().map(|field| refuse(field, REDIRECTS)));
     }
@@ -30,6 +33,7 @@ pub fn beyond_sources(old: Option<&SourceSpec>, new: &SourceSpec) -> Vec<Problem
 
 const GIVES: &str = "would grant a source a permission that only users may grant";
 const REDIRECTS: &str = "would change the location of a source that has permissions";
+const STATUSES: &str = "would change how a source reports on commits, or which ones it accepts";
 const WEAKENS: &str = "would accept commits without a signature of a trusted signer";
 
 fn refuse(field: &str, what: &str) -> Problem {
@@ -49,8 +53,9 @@ fn granted(old: &SourceSpec, new: &SourceSpec) -> Vec<&'static str> {
 }
 
 fn has_any(spec: &SourceSpec) -> bool {
-    let has_credentials =
-        [access::TOKEN, access::SSH_KEY, access::AGE_KEY].iter().any(|key| spec.config.value(key).is_some());
+    let has_credentials = [access::TOKEN, access::SSH_KEY, access::AGE_KEY, forge::API_TOKEN]
+        .iter()
+        .any(|key| spec.config.value(key).is_some());
     spec.may_be_raw() || !spec.secrets_dir.is_empty() || !spec.env.is_empty() || has_credentials
 }
 
@@ -113,6 +118,21 @@ mod tests {
         let private = SourceSpec { config: [(access::TOKEN, "file:/etc/token")].into(), exec: false, ..ops() };
         assert_eq!(fields(None, &private), ["config.auth.token", "git"]);
         assert_eq!(fields(Some(&private), &SourceSpec { git: "https://b/c".to_owned(), ..private.clone() }), ["git"]);
+    }
+
+    #[test]
+    fn a_source_cannot_open_a_gate() {
+        let with = |requires: &str| SourceSpec {
+            config: [(forge::API_TOKEN, "file:/etc/token"), (forge::REQUIRES, requires)].into(),
+            exec: false,
+            ..ops()
+        };
+        let gated = with("staging@bot");
+        assert_eq!(fields(Some(&gated), &gated), [""; 0]);
+        for opened in [with(""), with("staging")] {
+            assert_eq!(fields(Some(&gated), &opened), ["config.status.requires"]);
+        }
+        assert_eq!(fields(Some(&gated), &SourceSpec { reference: "own".to_owned(), ..gated.clone() }), ["ref"]);
     }
 
     #[test]

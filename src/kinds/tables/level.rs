@@ -9,9 +9,9 @@ use crate::instance::service::{AFTER, FILES, HEALTH, order};
 use crate::replication::{self, TARGET_INSTANCE};
 use crate::server::{MASK_ENVIRONMENT, STRICT_API};
 use crate::source::access::AGE_KEY;
-use crate::source::{ROLLBACK, STRICT_SYNC};
+use crate::source::{ROLLBACK, STRICT_SYNC, SourceKind, forge};
 use crate::webhook::OptInEvent;
-use crate::{backups, certificate};
+use crate::{Resource as _, backups, certificate};
 use seedbed_model::{Key, Level, Spec, is_compound_duration};
 use serde_json::Value;
 
@@ -37,7 +37,21 @@ const FIELDS_OF_INSTANCES: [&str; 4] = [FILES, HEALTH, AFTER, SPREAD];
 pub fn unavailable(key: &Key, spec: &Spec, level: Level) -> Vec<(Vec<String>, Level)> {
     let earlier = if level < NEEDED { of_level_2(key, spec) } else { Vec::new() };
     let later = if level < RETIRING { of_level_3(key, spec) } else { Vec::new() };
-    earlier.into_iter().map(|path| (path, NEEDED)).chain(later.into_iter().map(|path| (path, RETIRING))).collect()
+    let latest = if level < ORDERING { of_level_4(key, spec) } else { Vec::new() };
+    let mut all = Vec::new();
+    for (paths, needed) in [(earlier, NEEDED), (later, RETIRING), (latest, ORDERING)] {
+        all.extend(paths.into_iter().map(|path| (path, needed)));
+    }
+    all
+}
+
+/// A leader of an earlier release would ignore the gate of a source.
+fn of_level_4(key: &Key, spec: &Spec) -> Vec<Vec<String>> {
+    if key.kind.as_str() != SourceKind::KIND {
+        return Vec::new();
+    }
+    let keys = spec.config_entries().filter(|(name, value)| name.starts_with(forge::PREFIX) && !value.is_empty());
+    keys.map(|(name, _)| vec!["config".to_owned(), name.to_owned()]).collect()
 }
 
 fn of_level_3(key: &Key, spec: &Spec) -> Vec<Vec<String>> {
@@ -107,6 +121,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_gate_needs_level_4() {
+        let spec = Spec::of(&json!({"config": {"status.requires": "ci"}})).expect("a spec");
+        let refused = |level| unavailable(&SourceKind::key("a"), &spec, level).len();
+        assert_eq!([refused(RETIRING), refused(ORDERING)], [1, 0]);
+    }
 
     #[test]
     fn a_duration_that_older_members_cannot_read_needs_level_3() {

@@ -2,6 +2,7 @@
 
 pub(crate) mod access;
 mod show;
+pub(crate) mod statuses;
 pub(crate) mod stored;
 mod sync;
 
@@ -13,6 +14,7 @@ use hyper::Method;
 use serde_json::{Map, Value, json};
 
 use self::access::RepositoryAccess;
+use self::statuses::CommitStatusArgs;
 use self::stored::{RoundRequest, SOURCES, SourceStore, path};
 use crate::duration;
 use crate::session::Session;
@@ -74,6 +76,8 @@ enum SourceVerb {
         grants: Box<Grants>,
         #[command(flatten)]
         access: Box<RepositoryAccess>,
+        #[command(flatten)]
+        statuses: Box<CommitStatusArgs>,
     },
     /// Read and apply a source now, even if nothing changed, and wait until its objects have converged
     Sync(sync::SyncArgs),
@@ -133,6 +137,8 @@ struct AddArgs {
     grants: Grants,
     #[command(flatten)]
     access: RepositoryAccess,
+    #[command(flatten)]
+    statuses: CommitStatusArgs,
 }
 
 /// Rights that only a person can give to a source. Each of them makes everybody who can change its manifests root on
@@ -214,7 +220,12 @@ impl Limits {
 }
 
 /// The fields of a source that `add` and `set` share.
-fn settings(limits: &Limits, grants: &Grants, access: &RepositoryAccess) -> Result<Map<String, Value>, Failure> {
+fn settings(
+    limits: &Limits,
+    grants: &Grants,
+    access: &RepositoryAccess,
+    statuses: &CommitStatusArgs,
+) -> Result<Map<String, Value>, Failure> {
     let mut fields = limits.fields();
     fields.extend(grants.fields());
     fields.extend(access.field()?);
@@ -224,6 +235,9 @@ fn settings(limits: &Limits, grants: &Grants, access: &RepositoryAccess) -> Resu
         (AGE_KEY, grants.age_key.as_deref()),
     ];
     for (key, value) in keys.into_iter().filter_map(|(key, value)| Some((key, value?))) {
+        fields.entry("config").or_insert(Value::Null)[key] = json!(value);
+    }
+    for (key, value) in statuses.keys()? {
         fields.entry("config").or_insert(Value::Null)[key] = json!(value);
     }
     Ok(fields)
@@ -253,8 +267,8 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
                 if session.lxd().is_some() { "stay, and it still owns them" } else { "stay, without an owner" };
             session.screen.say(&format!("Source {name} removed; its objects {objects}"));
         }
-        SourceVerb::Set { name, reference, interval, variables, limits, grants, access } => {
-            let mut fields = settings(limits, grants, access)?;
+        SourceVerb::Set { name, reference, interval, variables, limits, grants, access, statuses } => {
+            let mut fields = settings(limits, grants, access, statuses)?;
             fields.extend(reference.as_ref().map(|reference| ("ref".to_owned(), json!(reference))));
             fields.extend(interval.as_ref().map(|interval| ("interval".to_owned(), json!(interval))));
             if !variables.is_empty() {
@@ -289,7 +303,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
     if args.name.as_ref().is_some_and(|given| given != name) {
         return Err(Failure::usage("the source of a site has the name of the site").hint("leave out the other name"));
     }
-    let mut spec = settings(&args.limits, &args.grants, &args.access)?;
+    let mut spec = settings(&args.limits, &args.grants, &args.access, &args.statuses)?;
     spec.extend(variables_field(Value::Null, &args.variables));
     let mut set = |field: &str, value: Value| drop(spec.insert(field.to_owned(), value));
     set("name", json!(name));

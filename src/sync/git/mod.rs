@@ -9,6 +9,7 @@
 //! directory of the checked out commits is open to the daemon only.
 
 mod access;
+mod history;
 mod links;
 mod listing;
 mod repository;
@@ -20,10 +21,14 @@ use std::path::{Path, PathBuf};
 
 use super::program::{ProgramError, RunAs};
 pub use access::GitAccess;
+pub use history::{BranchHistory, HISTORY_DEPTH};
 pub use links::leave_out_submodules;
 use repository::{FETCH_BYTES_MAX, Repository};
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_model::Finding;
+
+/// What a commit counts as that was not checked out: until the next success, the repository may keep as much as one fetch.
+const UNKNOWN_COMMIT_BYTES: u64 = FETCH_BYTES_MAX / 2;
 
 /// A branch or tag of a repository.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -129,21 +134,39 @@ pub async fn fetch_with(
     access: GitAccess,
     home: &Path,
 ) -> Result<(Checkout, Option<Finding>), GitError> {
+    let repository = open(remote, access, home).await?;
+    let (commit, ambiguity) = newest(&repository, remote, 1).await?;
+    Ok((take(&repository, commit, remote, home).await?, ambiguity))
+}
+
+async fn open(remote: &GitRemote, access: GitAccess, home: &Path) -> Result<Repository, GitError> {
     let user = remote.user;
     let env = disk(home, move |home| prepare(home, user).and_then(|()| access.environment(home))).await?;
-    let repository = Repository::of(home, user).reaching_with(env);
-    let (fetched, ambiguity) = match repository.fetch(remote).await {
-        Ok((commit, ambiguity)) => (check_out(&repository, commit, remote, home).await, ambiguity),
-        Err(error) => (Err(error), None),
-    };
-    match &fetched {
+    Ok(Repository::of(home, user).reaching_with(env))
+}
+
+/// Fetches the newest commit, and limits what a failure leaves on the disk.
+async fn newest(
+    repository: &Repository,
+    remote: &GitRemote,
+    depth: usize,
+) -> Result<(String, Option<Finding>), GitError> {
+    let fetched = repository.fetch(remote, depth).await;
+    if fetched.is_err() {
+        repository.shrink(UNKNOWN_COMMIT_BYTES).await?;
+    }
+    fetched
+}
+
+/// Checks a fetched commit out, and limits the size of the repository.
+async fn take(repository: &Repository, commit: String, remote: &GitRemote, home: &Path) -> Result<Checkout, GitError> {
+    let taken = check_out(repository, commit, remote, home).await;
+    match &taken {
         Ok((_, None)) => {}
         Ok((_, Some(bytes))) => repository.shrink(*bytes).await?,
-        // The size of a refused commit is unknown: until the next success, the repository may keep as much as one
-        // fetch.
-        Err(_) => repository.shrink(FETCH_BYTES_MAX / 2).await?,
+        Err(_) => repository.shrink(UNKNOWN_COMMIT_BYTES).await?,
     }
-    fetched.map(|(checkout, _)| (checkout, ambiguity))
+    taken.map(|(checkout, _)| checkout)
 }
 
 /// The summary of a commit that was fetched into `home` by this user; `None` when git cannot read it.

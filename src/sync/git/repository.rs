@@ -68,8 +68,8 @@ impl Repository {
         made.map(drop).map_err(|cause| GitError::Fetch { what: "anything".to_owned(), cause })
     }
 
-    /// Fetches the newest commit, without its history, and returns its hash and the warning about an ambiguous reference.
-    pub async fn fetch(&self, remote: &GitRemote) -> Result<(String, Option<Finding>), GitError> {
+    /// Fetches the newest commit with `depth` generations, and returns its hash and the warning about an ambiguous reference.
+    pub async fn fetch(&self, remote: &GitRemote, depth: usize) -> Result<(String, Option<Finding>), GitError> {
         let reference = if remote.reference.is_empty() { "HEAD" } else { &remote.reference };
         let what = format!("{reference} of {}", remote.url);
         let failed = |cause| GitError::Fetch { what: what.clone(), cause };
@@ -83,30 +83,30 @@ impl Repository {
         }
         let (name, format) = resolve(reference, &listed);
         self.create(format).await?;
-        let target = format!("+{name}:{HEAD}");
-        let args = [
-            "fetch",
-            "--quiet",
-            "--depth=1",
-            "--no-tags",
-            "--no-recurse-submodules",
-            "--force",
-            "--",
-            &remote.url,
-            &target,
-        ];
-        let fetch = self.remote_git(&args).run();
-        tokio::select! {
-            fetched = fetch => drop(fetched.map_err(failed)?),
-            () = self.overflow() => {
-                let text = format!("it is larger than {} MiB", FETCH_BYTES_MAX >> 20);
-                return Err(failed(ProgramError::Failed("git".to_owned(), text)));
-            }
-        }
+        self.download(&remote.url, &format!("+{name}:{HEAD}"), depth).await.map_err(failed)?;
         // An annotated tag is an object of its own; `^{commit}` names the commit behind it.
         let peeled = format!("{HEAD}^{{commit}}");
         let name = self.git(&["rev-parse", "--verify", &peeled], LOCAL_LIMIT).run().await.map_err(failed)?;
         Ok((String::from_utf8_lossy(&name).trim().to_owned(), ambiguity(reference, &listed)))
+    }
+
+    /// Fetches what a refspec names.
+    pub async fn download(&self, url: &str, refspec: &str, depth: usize) -> Result<(), ProgramError> {
+        let depth = format!("--depth={depth}");
+        let args = ["fetch", "--quiet", &depth, "--no-tags", "--no-recurse-submodules", "--force", "--", url, refspec];
+        tokio::select! {
+            fetched = self.remote_git(&args).run() => fetched.map(drop),
+            () = self.overflow() => {
+                let text = format!("it is larger than {} MiB", FETCH_BYTES_MAX >> 20);
+                Err(ProgramError::Failed("git".to_owned(), text))
+            }
+        }
+    }
+
+    /// The commits that `git rev-list` names with these arguments, the newest first.
+    pub async fn commits(&self, arguments: &[&str]) -> Result<Vec<String>, ProgramError> {
+        let listed = self.git(&[&["rev-list"], arguments, &["--"]].concat(), LOCAL_LIMIT).run().await?;
+        Ok(String::from_utf8_lossy(&listed).lines().map(str::to_owned).collect())
     }
 
     /// Returns once the repository has grown by more than [`FETCH_BYTES_MAX`].

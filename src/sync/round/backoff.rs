@@ -5,21 +5,15 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::retry::retry_delay;
 use seedbed_kinds::instance::PowerState;
 use seedbed_model::Key;
 use seedbed_plan::{Action, FieldChange, PlannedChange};
 
-/// The wait after the first failure.
-const DELAY_MIN: Duration = Duration::from_secs(1);
 /// The longest wait of one object.
 pub(super) const DELAY_MAX: Duration = Duration::from_secs(300);
 /// An object that needs no repair for this long has recovered.
 const STEADY_TIME: Duration = Duration::from_secs(60);
-
-/// The wait after so many failures in a row: one second, which doubles up to `max`.
-pub fn retry_delay(failures: u32, max: Duration) -> Duration {
-    DELAY_MIN.saturating_mul(1 << failures.saturating_sub(1).min(16)).min(max)
-}
 
 /// The last attempt to change one object.
 pub(super) struct ObjectAttempt {

@@ -1,12 +1,14 @@
 //! The loop: decides when a round or a repair runs, and keeps the status of its source.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
 use super::feed::{FeedEvent, FeedWake, KnownSet, MissingSet, OfferedSet, SetFeed};
+use super::forge_link::ForgeLink;
 use super::host::{HostSignal, LoopEvent, LoopHost, LoopPosition, LoopSettings, StoredRounds};
-use super::outcome::{is_about_set, limited, with_findings, with_unhealed};
+use super::outcome::{is_about_set, limited, with_findings, with_forge_remark, with_unhealed};
 use super::source_set::SourceSet;
 use super::state::{RoundState, is_open};
 use super::take::{Round, RoundCause, RoundResult};
@@ -46,6 +48,12 @@ pub struct SyncLoop<H: LoopHost> {
     tried: Option<TriedSet>,
     /// Whether the running fetch was reported as slow.
     is_fetch_slow: bool,
+    /// `None` for a source without commit statuses.
+    forge: Option<ForgeLink>,
+    /// The remark about the forge that the stored status ends with.
+    forge_remark: String,
+    /// The last commit that has passed the gate, as it is stored.
+    admitted: String,
 }
 
 /// What has ended a wait of the loop.
@@ -70,6 +78,9 @@ impl<H: LoopHost> SyncLoop<H> {
             trial: None,
             tried: None,
             is_fetch_slow: false,
+            forge: None,
+            forge_remark: String::new(),
+            admitted: String::new(),
             settings,
         }
     }
@@ -82,7 +93,9 @@ impl<H: LoopHost> SyncLoop<H> {
     /// Runs until the host signals the end. A loop that runs again, also after a cancellation, still has its set in force.
     pub async fn run(&mut self) {
         let stored = self.host.stored();
-        self.status = stored.status.clone();
+        self.status = with_forge_remark(stored.status.clone(), "");
+        self.forge_remark.clear();
+        self.admitted.clone_from(&stored.admitted);
         self.tried.clone_from(&stored.tried);
         self.feed = None;
         // Only a controller leaves this reason behind.
@@ -100,8 +113,26 @@ impl<H: LoopHost> SyncLoop<H> {
             return;
         }
         let known = self.take_over(&stored);
-        self.feed = Some(SetFeed::open(&self.host, &self.settings, known).await);
+        self.forge = ForgeLink::open(&self.host, &self.settings);
+        let last = if self.admitted.is_empty() { &self.status.commit } else { &self.admitted };
+        let gate = self.forge.as_ref().and_then(|forge| forge.gate(last));
+        self.feed = Some(SetFeed::open(&self.host, &self.settings, known, gate).await);
+        if stored.status.message.starts_with(&self.status.message) && stored.status.message != self.status.message {
+            // The remark of an earlier loop is outdated.
+            self.write(self.status.clone()).await;
+        }
 
+        // The reports end with the loop, so a controller that has lost its lease posts nothing.
+        let reporter = self.forge.as_ref().map(|forge| Arc::clone(&forge.reporter));
+        tokio::select! {
+            biased;
+            () = self.take_turns() => {}
+            Some(never) = async { Some(reporter?.run().await) } => match never {},
+        }
+    }
+
+    /// Runs rounds and repairs until the host signals the end.
+    async fn take_turns(&mut self) {
         let mut tick = interval(self.settings.interval.min(CHECK_INTERVAL));
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         while let Some(feed) = &mut self.feed {
@@ -125,6 +156,44 @@ impl<H: LoopHost> SyncLoop<H> {
                 LoopWake::Host(HostSignal::Drift) | LoopWake::Tick => self.check().await,
                 LoopWake::Feed(Some(wake)) => self.follow(*wake).await,
             }
+            self.report_to_forge().await;
+        }
+    }
+
+    /// Reports on the commit of the status, and stores what the forge says or fails to do.
+    async fn report_to_forge(&mut self) {
+        let (Some(forge), Some(feed)) = (&mut self.forge, &self.feed) else { return };
+        if let Some(commit) = feed.subject() {
+            forge.report(&self.host, commit, &self.status, self.rounds.left_out()).await;
+        }
+        if self.refresh_forge_remark() {
+            self.write(self.status.clone()).await;
+        }
+    }
+
+    /// Returns whether the remark has changed.
+    fn refresh_forge_remark(&mut self) -> bool {
+        let of_gate = self.feed.as_ref().and_then(SetFeed::gate_remark).map(str::to_owned);
+        let of_reports = self.forge.as_ref().and_then(|forge| forge.reporter.failure());
+        let remark = of_gate.into_iter().chain(of_reports).collect::<Vec<_>>().join("; ");
+        if remark == self.forge_remark {
+            return false;
+        }
+        if !remark.is_empty() {
+            self.host.observe(LoopEvent::AtForge(&remark));
+        }
+        self.forge_remark = remark;
+        true
+    }
+
+    /// Stores the commit that has passed the gate before it is applied, so that no later loop returns to an earlier one.
+    async fn store_gate(&mut self) {
+        let admitted = self.feed.as_ref().and_then(SetFeed::admitted).unwrap_or_default().to_owned();
+        let has_new_remark = self.refresh_forge_remark();
+        if admitted != self.admitted || has_new_remark {
+            self.host.set_admitted(&admitted);
+            self.admitted = admitted;
+            self.write(self.status.clone()).await;
         }
     }
 
@@ -185,6 +254,7 @@ impl<H: LoopHost> SyncLoop<H> {
         let event = feed.read(wake, &self.host, is_needed).await;
         let answered = feed.answered(self.host.requested());
         self.is_fetch_slow = false;
+        self.store_gate().await;
         match event {
             FeedEvent::Set(offered) => {
                 let verdict = self.evaluate(*offered, answered).await;
@@ -205,6 +275,9 @@ impl<H: LoopHost> SyncLoop<H> {
     async fn evaluate(&mut self, offered: OfferedSet, answered: u64) -> Verdict {
         let OfferedSet { files, commit, ambiguity } = offered;
         self.host.observe(LoopEvent::RoundBegun);
+        if let Some(forge) = &mut self.forge {
+            forge.begin(&commit);
+        }
         self.check_inputs();
         let requested = if answered > self.status.handled { RoundCause::Requested } else { RoundCause::Routine };
         let cause = self.due.take().map_or(requested, |due| due.max(requested));
@@ -364,6 +437,7 @@ impl<H: LoopHost> SyncLoop<H> {
 
     async fn write(&mut self, status: SourceStatus) {
         self.status = status;
-        self.host.store(&self.status, self.tried.as_ref()).await;
+        let shown = with_forge_remark(self.status.clone(), &self.forge_remark);
+        self.host.store(&shown, self.tried.as_ref()).await;
     }
 }

@@ -5,6 +5,7 @@ mod repository;
 
 use super::host::{FetchedCommit, LoopHost, LoopSettings};
 use crate::follower::FollowerEvent;
+use crate::forge::CommitGate;
 use crate::scan::ScanFailure;
 use crate::site::{DefinitionFailure, SetFiles};
 use crate::tracker::{TrackerCounters, Verdict};
@@ -28,7 +29,7 @@ pub(super) enum FeedWake {
     /// That of the file of sites has one.
     Sites(FollowerEvent),
     /// A fetch has ended.
-    Fetched(FetchedCommit),
+    Fetched(Box<FetchedCommit>),
 }
 
 /// What a feed has found.
@@ -99,13 +100,18 @@ pub(super) struct KnownSet {
 }
 
 impl SetFeed {
-    pub async fn open(host: &impl LoopHost, settings: &LoopSettings, known: Option<KnownSet>) -> Self {
+    pub async fn open(
+        host: &impl LoopHost,
+        settings: &LoopSettings,
+        known: Option<KnownSet>,
+        gate: Option<CommitGate>,
+    ) -> Self {
         if settings.spec.git.is_empty() {
             let known = known.and_then(|known| known.digest);
             return Self::Directory(Box::new(DirectoryFeed::open(host.definition(None), settings, known).await));
         }
         let known = known.map(|known| known.commit).unwrap_or_default();
-        Self::Repository(Box::new(RepositoryFeed::new(settings, known)))
+        Self::Repository(Box::new(RepositoryFeed::new(settings, known, gate)))
     }
 
     /// Begins a fetch if one is due. Its result answers the requests up to the number that the host has now.
@@ -119,7 +125,7 @@ impl SetFeed {
     pub async fn wait(&mut self) -> Option<FeedWake> {
         match self {
             Self::Directory(feed) => Some(feed.wait().await),
-            Self::Repository(feed) => feed.wait().await.map(FeedWake::Fetched),
+            Self::Repository(feed) => feed.wait().await.map(Box::new).map(FeedWake::Fetched),
         }
     }
 
@@ -128,7 +134,7 @@ impl SetFeed {
         match (self, wake) {
             (Self::Directory(feed), FeedWake::Manifests(event)) => feed.read_manifests(event),
             (Self::Directory(feed), FeedWake::Sites(event)) => feed.read_sites(event, host.sites_parser()).await,
-            (Self::Repository(feed), FeedWake::Fetched(fetched)) => feed.read(fetched, host, is_needed).await,
+            (Self::Repository(feed), FeedWake::Fetched(fetched)) => feed.read(*fetched, host, is_needed).await,
             _ => FeedEvent::Pending,
         }
     }
@@ -168,6 +174,30 @@ impl SetFeed {
     /// Whether a fetch has been waiting for its server for some seconds.
     pub fn is_slow(&self) -> bool {
         matches!(self, Self::Repository(feed) if feed.is_slow())
+    }
+
+    /// The commit that the last result is about.
+    pub fn subject(&self) -> Option<&str> {
+        match self {
+            Self::Directory(_) => None,
+            Self::Repository(feed) => feed.subject.as_deref(),
+        }
+    }
+
+    /// Why the newest commit has not passed the gate.
+    pub fn gate_remark(&self) -> Option<&str> {
+        match self {
+            Self::Directory(_) => None,
+            Self::Repository(feed) => feed.gate_remark.as_deref(),
+        }
+    }
+
+    /// The last commit that has passed the gate; `None` without a gate.
+    pub fn admitted(&self) -> Option<&str> {
+        match self {
+            Self::Directory(_) => None,
+            Self::Repository(feed) => feed.admitted(),
+        }
     }
 
     /// How often directories were read; `None` for a repository.

@@ -14,7 +14,8 @@ use super::source_set::SourceSet;
 use super::state::RoundState;
 use super::tried::TriedSet;
 use crate::child_protocol::LoadedSet;
-use crate::git::{Checkout, GitError};
+use crate::forge::{ChosenCommit, CommitGate, ForgeRoute};
+use crate::git::GitError;
 use crate::loader::{ParserFailure, SetRules};
 use crate::secret::Resolver;
 use crate::set::Recipe;
@@ -23,14 +24,15 @@ use crate::sops::SopsKeys;
 use crate::target_error::TargetError;
 use crate::tracker::Verdict;
 use crate::tree::{Digest, RawSource, Tree};
+use seedbed_api::ObjectsReply;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{SourceSpec, SourceStatus};
 use seedbed_manifest::included::FileStamps;
 use seedbed_model::{Desired, Finding, Generation, Key, Revision, Timestamp};
 use seedbed_plan::PlannedChange;
 
-/// The newest commit, and the warning about a reference that is both a branch and a tag.
-pub type FetchedCommit = Result<(Checkout, Option<Finding>), GitError>;
+/// The result of a fetch.
+pub type FetchedCommit = Result<ChosenCommit, GitError>;
 
 /// How a loop runs. It begins anew when they change.
 #[derive(Clone)]
@@ -66,6 +68,8 @@ pub struct StoredRounds {
     pub tried: Option<TriedSet>,
     /// Whether the set in force names files or secrets, which a new loop has to find before it can follow them.
     pub names_files: bool,
+    /// The last commit that has passed the gate; empty for none.
+    pub admitted: String,
 }
 
 /// A parsed set.
@@ -179,6 +183,8 @@ pub enum LoopEvent<'a> {
     LacksSet,
     /// The git server has been silent for some seconds.
     SlowFetch,
+    /// A commit waits at the gate, or the forge fails, for this new reason.
+    AtForge(&'a str),
 }
 
 /// The surroundings of a loop.
@@ -198,8 +204,17 @@ pub trait LoopHost {
     /// What makes up the set: in the directories of this machine, or in a checkout.
     fn definition(&self, checkout: Option<&Path>) -> SetDefinition;
 
-    /// Fetches the newest commit.
-    fn fetch(&self) -> BoxFuture<'static, FetchedCommit>;
+    /// Fetches the commit that is to be applied, with [`fetch`](crate::forge::fetch).
+    fn fetch(&self, gate: Option<CommitGate>) -> BoxFuture<'static, FetchedCommit>;
+
+    /// The way to the forge of the repository.
+    fn forge_route(&self) -> ForgeRoute;
+
+    /// All objects of the target; `None` if it does not answer, or if a person's apply has replaced the set in force.
+    fn objects(&self) -> impl Future<Output = Option<ObjectsReply>>;
+
+    /// Sets [`StoredRounds::admitted`], which is stored with the next status.
+    fn set_admitted(&mut self, commit: &str);
 
     /// The parser of `.seedbed.yaml`.
     fn sites_parser(&self) -> &dyn SitesParser;

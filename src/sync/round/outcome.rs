@@ -21,6 +21,15 @@ const RETRYING_MINUTES_MAX: u64 = 10;
 /// Precedes the list of unhealed objects in the message of a status.
 const UNHEALED: &str = "; not healed, as something would stop: ";
 
+/// Follows the name of a set that has failed its trial.
+pub(super) const ROLLED_BACK: &str = " was rolled back, and is not tried again: ";
+
+/// Precedes what a forge says or fails to do, at the end of a message.
+const AT_FORGE: &str = "; at the forge: ";
+
+/// The message of a source that has no commit, because of its gate.
+pub(super) const NO_COMMIT_PASSED: &str = "no commit has passed the gate yet";
+
 /// What the target has accepted in a round.
 pub(super) struct AcceptedSet {
     pub revision: Option<Revision>,
@@ -74,6 +83,22 @@ pub(super) fn with_unhealed<'a>(message: &str, unhealed: impl IntoIterator<Item 
 /// Whether the message of a status names unhealed objects.
 pub fn names_unhealed(message: &str) -> bool {
     message.contains(UNHEALED)
+}
+
+/// The status with this remark about its forge, in place of an earlier one.
+pub(super) fn with_forge_remark(mut status: SourceStatus, remark: &str) -> SourceStatus {
+    if let Some(start) = status.message.find(AT_FORGE) {
+        status.message.truncate(start);
+    }
+    if !remark.is_empty() {
+        status.message = format!("{}{AT_FORGE}{remark}", status.message);
+    }
+    status
+}
+
+/// Whether a source has nothing to apply until a commit passes its gate.
+pub fn waits_for_first_commit(status: &SourceStatus) -> bool {
+    status.reason == Reason::Progressing && status.message.starts_with(NO_COMMIT_PASSED)
 }
 
 /// Stalls a source whose failure has not passed in time. It is still retried.
@@ -133,10 +158,7 @@ pub fn rolled_back(
     let warning = |RemainingChange { key, why }: &RemainingChange| {
         Code::NoRollback.warning(format!("{key} was not rolled back: {why}"))
     };
-    let message = format!(
-        "{set} was rolled back, and is not tried again: {cause}; to try it anyway: seedbed source retry {}",
-        trial.source
-    );
+    let message = format!("{set}{ROLLED_BACK}{cause}; to try it anyway: seedbed source retry {}", trial.source);
     Some((status.state(SourceState::Stalled, Reason::Refused, &message, now), left.iter().map(warning).collect()))
 }
 

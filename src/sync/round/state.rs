@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::backoff::{DELAY_MAX, ObjectBackoff, retry_delay};
+use super::backoff::{DELAY_MAX, ObjectBackoff};
+use crate::retry::retry_delay;
 use crate::target_error::{TargetError, TargetErrorKind};
 use crate::tracker::Verdict;
 use seedbed_kinds::directives;
-use seedbed_model::{Code, CollectMap as _, Finding, Key};
+use seedbed_model::{Code, CollectMap as _, Finding, Key, Severity};
 use seedbed_model::{Declared, Desired};
 use seedbed_plan::{Action, Impact, Plan, PlannedChange};
 
@@ -25,6 +26,12 @@ const DEFERRING: [Code; 3] = [Code::Held, Code::LevelTooLow, Code::MemberStateUn
 /// Whether a round with these findings has left work that a later one may finish.
 pub fn is_open(findings: &[Finding]) -> bool {
     findings.iter().any(|finding| Code::is_any(&finding.code, &OPEN))
+}
+
+/// Whether a note of a plan says that a declared change is not made.
+fn leaves_change_out(note: &Finding) -> bool {
+    let is_unlisted_kind = note.code == Code::OtherVersion && note.severity == Severity::Warning;
+    is_unlisted_kind || note.code == Code::NotInForce || Code::is_any(&note.code, &DEFERRING)
 }
 
 /// Whether the keys of a change interrupt a service.
@@ -72,6 +79,8 @@ pub struct RoundState<S> {
     is_partial: bool,
     /// The findings on what the set in force has left open.
     open: Vec<Finding>,
+    /// The first note on a change of that set which is not made.
+    left_out: Option<Finding>,
     objects: ObjectBackoff,
     /// The repairs in a row that have failed as a whole.
     failures: u32,
@@ -84,7 +93,17 @@ impl<S> RoundState<S> {
     /// The state before the first round. `interval` is the usual time between two rounds.
     pub fn new(interval: Duration) -> Self {
         let (open, objects) = (Vec::new(), ObjectBackoff::default());
-        Self { in_force: None, is_newest: false, is_partial: false, open, objects, failures: 0, interval, due: None }
+        Self {
+            in_force: None,
+            is_newest: false,
+            is_partial: false,
+            open,
+            left_out: None,
+            objects,
+            failures: 0,
+            interval,
+            due: None,
+        }
     }
 
     /// The set that repairs restore.
@@ -95,6 +114,11 @@ impl<S> RoundState<S> {
     /// The set in force, if it is the newest and was applied completely. Another apply of it could only repair.
     pub fn settled(&self) -> Option<&S> {
         self.in_force().filter(|_| self.is_newest && !self.is_partial)
+    }
+
+    /// Why a declared change of the set in force is not made.
+    pub(super) fn left_out(&self) -> Option<&Finding> {
+        self.left_out.as_ref()
     }
 
     /// Whether the set in force is the newest.
@@ -155,11 +179,16 @@ impl<S> RoundState<S> {
             return;
         }
         (self.in_force, self.is_partial, self.objects) = (Some(set), outcome.is_err(), ObjectBackoff::default());
-        self.open = open_among(outcome.unwrap_or_default());
+        self.remember(outcome.unwrap_or_default());
         if self.is_partial {
             self.objects.record(changes, true, now);
         }
         (self.failures, self.due) = (0, self.objects.next_after(now));
+    }
+
+    fn remember(&mut self, notes: &[Finding]) {
+        self.open = open_among(notes);
+        self.left_out = notes.iter().find(|note| leaves_change_out(note)).cloned();
     }
 
     /// Records work of the newest set that its last round has left to a later one.
@@ -233,7 +262,7 @@ impl<S> RoundState<S> {
         if let Some(notes) = notes.filter(|_| self.is_newest) {
             let has_deletions = changes.iter().any(|change| change.action == Action::Delete);
             self.is_partial = (self.is_partial || has_deletions) && self.objects.has_failures();
-            self.open = open_among(notes);
+            self.remember(notes);
         }
         (self.failures, self.due) = (0, self.objects.next_after(begun));
     }

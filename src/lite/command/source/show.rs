@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::stored::{SourceStore, StoredSource};
 use crate::session::{Session, failure};
 use crate::status_view::{DisplayTime, rfc3339};
-use seedbed_kinds::source::{SITES_FILE, SourceSpec, SourceState, SourceStatus};
+use seedbed_kinds::source::{SITES_FILE, SourceSpec, SourceState, SourceStatus, forge};
 use seedbed_model::Finding;
 use seedbed_status::DEGRADED;
 use seedbed_status::source_health::{SourceHealth, SourceObjects};
@@ -73,6 +73,12 @@ pub async fn one(source: &StoredSource, session: &Session) -> Result<(), Failure
     }
     if !spec.windows.is_empty() {
         lines.push(format!("  applies only within {} (UTC)", spec.windows.join(" or ")));
+    }
+    if forge::is_configured(spec) {
+        lines.push(format!("  reports on its commits as {}", forge::context(name, spec)));
+    }
+    if let Some(required) = spec.config.value(forge::REQUIRES) {
+        lines.push(format!("  only commits with a success of {required}"));
     }
     lines.extend(given(spec));
     let owned = owned(name, &all);

@@ -7,11 +7,10 @@ use crate::session::{Session, failure};
 use crate::{apply, duration};
 use clap::Args;
 
-use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
-use seedbed_model::{ClusterState, CollectMap as _, Key, Object};
-use seedbed_plan::users;
+use seedbed_sync::convergence::awaited_objects;
+use seedbed_sync::round::waits_for_first_commit;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use std::time::{Duration, Instant};
@@ -34,14 +33,7 @@ pub struct SyncArgs {
 /// Waits until the members have made the objects of a source, and the instances that have its profiles.
 async fn converge(name: &str, status: &SourceStatus, limit: Duration, session: &Session) -> Result<Exit, Failure> {
     let all = session.target().read(&[]).await.map_err(failure)?.objects;
-    let state = ClusterState {
-        objects: all.into_iter().map(|it| (it.key.clone(), it)).collect_map(),
-        ..ClusterState::default()
-    };
-    let is_owned = |object: &&Object| object.management.source.as_deref() == Some(name);
-    let mut keys: Vec<Key> = state.objects.values().filter(is_owned).map(|object| object.key.clone()).collect();
-    let profiles: Vec<Key> = keys.iter().filter(|key| is_heritable(key)).cloned().collect();
-    keys.extend(users(&profiles, &state).into_values().flatten());
+    let keys = awaited_objects(name, all);
     if keys.is_empty() {
         return Ok(Exit::Done);
     }
@@ -120,7 +112,7 @@ pub async fn run(
         let source = store.one(name).await?;
         let status = &source.status;
         // A revision on trial has no result yet.
-        if status.handled >= round && status.reason != Reason::Progressing {
+        if status.handled >= round && (status.reason != Reason::Progressing || waits_for_first_commit(status)) {
             session.screen.say(&format!("Source {name}: {:?}: {}", status.state, status.message));
             status.findings.iter().flat_map(show::finding_lines).for_each(|line| session.screen.say(&line));
             return Ok(match status.state {

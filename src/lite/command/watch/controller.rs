@@ -15,6 +15,7 @@ use super::seat::{ControllerSeat, SeatClaim};
 use super::subject::WatchSubject;
 use crate::session::{Session, failure};
 use crate::site::server;
+use seedbed_kinds::source::forge;
 use seedbed_sync::TargetError;
 use seedbed_sync::controller::ControllerOrders;
 use seedbed_sync::round::{LoopPosition, LoopSettings, SyncLoop};
@@ -37,6 +38,11 @@ pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) 
     };
     board.set_server(session);
     let is_controller = !args.once && !args.dry_run && (subject.site.is_some() || session.lxd().is_some());
+    // Only a controller knows the commit that was applied last, and is the only one that reports on it.
+    if !is_controller && forge::is_configured(&subject.spec) {
+        return Err(Failure::usage("commit statuses need a controller")
+            .hint("leave out --once and --dry-run, and on a Seedbed cluster follow a site: --site NAME"));
+    }
     let mut spec = subject.spec.clone();
     spec.heal = Some(is_controller);
     let settings = LoopSettings {

@@ -19,12 +19,14 @@ use crate::apply::{self, How};
 use crate::session::{Session, holder};
 use crate::site::{self, server};
 use crate::status_view::DisplayTime;
+use seedbed_api::ObjectsReply;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
 use seedbed_manifest::{Source, Variables};
-use seedbed_model::{Code, Desired, Finding, Key, Revision, Timestamp};
+use seedbed_model::{Code, Config, Desired, Finding, Key, Revision, Timestamp};
 use seedbed_remote::ServerChange;
 use seedbed_sync::controller::{ControllerOrders, ControllerReport};
+use seedbed_sync::forge::{CommitGate, ForgeRoute};
 use seedbed_sync::git::GitError;
 use seedbed_sync::round::{
     FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, ParsedSet, RepairOrder, RepairReport, RoundState,
@@ -103,6 +105,8 @@ pub struct WatchHost<'a> {
     last_retry: Option<Instant>,
     /// Whether the loop has a set in force.
     pub has_set: bool,
+    /// The last commit that has passed the gate.
+    admitted: String,
 }
 
 impl<'a> WatchHost<'a> {
@@ -134,6 +138,7 @@ impl<'a> WatchHost<'a> {
             changes: Vec::new(),
             last_retry: None,
             has_set: false,
+            admitted: String::new(),
         })
     }
 
@@ -180,7 +185,10 @@ impl<'a> WatchHost<'a> {
             status.state(SourceState::Reconciling, Reason::Progressing, "its controller has started", self.now());
         self.orders = Some(orders);
         self.hints = Some(hints);
-        self.reports.send_replace(Some(ControllerReport { status, trial: self.trial(), tried: stored.tried }));
+        self.admitted = stored.admitted;
+        let report =
+            ControllerReport { status, trial: self.trial(), tried: stored.tried, admitted: self.admitted.clone() };
+        self.reports.send_replace(Some(report));
     }
 
     /// The orders with which the loop begins.
@@ -297,11 +305,23 @@ impl LoopHost for WatchHost<'_> {
         SetDefinition::Given(loader)
     }
 
-    fn fetch(&self) -> BoxFuture<'static, FetchedCommit> {
+    fn fetch(&self, gate: Option<CommitGate>) -> BoxFuture<'static, FetchedCommit> {
         match &self.repository {
-            Some(repository) => repository.fetch(),
+            Some(repository) => repository.fetch(gate),
             None => Box::pin(async { Err(GitError::without_access("the repository", "--git is missing".to_owned())) }),
         }
+    }
+
+    fn forge_route(&self) -> ForgeRoute {
+        ForgeRoute { env: apply::resolver().env, settings: Box::new(Config::default) }
+    }
+
+    async fn objects(&self) -> Option<ObjectsReply> {
+        self.session.target().read(&[]).await.ok()
+    }
+
+    fn set_admitted(&mut self, commit: &str) {
+        commit.clone_into(&mut self.admitted);
     }
 
     fn sites_parser(&self) -> &dyn SitesParser {
@@ -410,7 +430,7 @@ impl LoopHost for WatchHost<'_> {
 
     fn stored(&self) -> StoredRounds {
         let ControllerReport { status, tried, .. } = self.reports.borrow().clone().unwrap_or_default();
-        StoredRounds { status, tried, names_files: false }
+        StoredRounds { status, tried, names_files: false, admitted: self.admitted.clone() }
     }
 
     fn requested(&self) -> u64 {
@@ -425,8 +445,12 @@ impl LoopHost for WatchHost<'_> {
             self.log.state(&format!("suspended; to resume it: seedbed source resume {}", self.subject.name));
         }
         self.board.set_status(status);
-        let report =
-            Some(ControllerReport { status: self.reported(status), trial: self.trial(), tried: tried.cloned() });
+        let report = Some(ControllerReport {
+            status: self.reported(status),
+            trial: self.trial(),
+            tried: tried.cloned(),
+            admitted: self.admitted.clone(),
+        });
         self.reports.send_if_modified(|last| std::mem::replace(last, report.clone()) != report);
     }
 }

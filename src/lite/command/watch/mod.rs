@@ -29,6 +29,7 @@ use futures_util::future::join_all;
 use tokio::time::sleep;
 
 use super::source::access::RepositoryAccess;
+use super::source::statuses::CommitStatusArgs;
 use crate::apply::How;
 use crate::duration;
 use crate::session::Session;
@@ -110,6 +111,8 @@ pub struct WatchArgs {
     webhook: WatchWebhookArgs,
     #[command(flatten)]
     access: RepositoryAccess,
+    #[command(flatten)]
+    statuses: CommitStatusArgs,
 }
 
 fn repository(url: &str) -> Result<String, &'static str> {
@@ -135,6 +138,10 @@ pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
     let hook_secret = spec.config.value(HOOK_SECRET).map(str::to_owned);
     if hook_secret.is_some() && args.listen.is_none() {
         return Err(Failure::usage("--hook-secret-file needs --listen, where the git server calls /hook"));
+    }
+    if args.all_sites && args.statuses.is_of_one_site() {
+        return Err(Failure::usage("--status-context and --status-requires are for one site")
+            .hint("run a controller for that site alone: seedbed watch --site NAME"));
     }
     let webhook = WebhookSender::start(&args.webhook, session.screen)?;
     let subjects = tokio::select! {

@@ -9,9 +9,12 @@ use tempfile::TempDir;
 
 use super::WatchArgs;
 use crate::apply;
+use crate::command::source::statuses::with_options;
 use seedbed_kinds::Resource;
+use seedbed_kinds::source::forge::PREFIX as STATUS_PREFIX;
 use seedbed_kinds::source::{ROLLBACK, SITES_FILE, STRICT_SYNC, SourceKind, SourceSpec, access};
-use seedbed_sync::git::{self, GitAccess, GitError, GitRemote};
+use seedbed_sync::forge::{self, CommitGate};
+use seedbed_sync::git::{GitAccess, GitError, GitRemote};
 use seedbed_sync::round::FetchedCommit;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -26,7 +29,7 @@ pub fn spec_of(args: &WatchArgs) -> Result<SourceSpec, Failure> {
         windows: args.windows.iter().filter(|window| !window.is_empty()).cloned().collect(),
         ..SourceSpec::default()
     };
-    for (key, value) in args.access.keys()? {
+    for (key, value) in args.access.keys()?.into_iter().chain(args.statuses.keys()?) {
         spec.config.insert(key.to_owned(), value);
     }
     if args.strict {
@@ -35,12 +38,14 @@ pub fn spec_of(args: &WatchArgs) -> Result<SourceSpec, Failure> {
     if let Some(time) = args.rollback.time() {
         spec.config.insert(ROLLBACK.to_owned(), format!("{}s", time.as_secs()));
     }
-    check(&spec)?;
+    if args.has_sites() {
+        spec.layers = vec![SITES_FILE.to_owned()];
+    }
+    check(args.site.as_deref().unwrap_or("watch"), &spec)?;
     if args.git.is_some() {
         check_paths_in_repository(args)?;
     }
     if args.has_sites() {
-        spec.layers = vec![SITES_FILE.to_owned()];
         return Ok(spec);
     }
     spec.layers = [args.paths.join(" ")].into_iter().chain(args.layers.overlays.iter().cloned()).collect();
@@ -58,16 +63,18 @@ pub fn spec_of(args: &WatchArgs) -> Result<SourceSpec, Failure> {
 /// The settings that the server may show: no credentials, and nothing that names them.
 pub fn shown(spec: &SourceSpec) -> SourceSpec {
     let mut shown = SourceSpec { heal: None, suspended_until: None, ..spec.clone() };
-    shown.config.retain(|key, _| !access::KEYS.contains(&key.as_str()));
+    shown.config.retain(|key, _| !access::KEYS.contains(&key.as_str()) && !key.starts_with(STATUS_PREFIX));
     shown
 }
 
-/// The rules of a source for its windows and credentials.
-fn check(spec: &SourceSpec) -> Result<(), Failure> {
-    let problems = Resource::check(&SourceKind, &SourceKind::key("watch"), spec, &BTreeMap::new());
+/// The rules of a source for its windows, credentials and statuses.
+fn check(name: &str, spec: &SourceSpec) -> Result<(), Failure> {
+    let problems = Resource::check(&SourceKind, &SourceKind::key(name), spec, &BTreeMap::new());
     let is_of_option = |path: &[String]| path.first().is_some_and(|field| field == "windows" || field == "config");
     match problems.into_iter().find(|problem| is_of_option(&problem.path)) {
-        Some(problem) => Err(Failure::usage(problem.message).hint("see the options: seedbed watch --help")),
+        Some(problem) => {
+            Err(Failure::usage(with_options(&problem.message)).hint("see the options: seedbed watch --help"))
+        }
         None => Ok(()),
     }
 }
@@ -119,8 +126,8 @@ impl RepositoryCopy {
         Ok(Some(Self { spec: Arc::new(spec.clone()), home }))
     }
 
-    /// Fetches the newest commit.
-    pub fn fetch(&self) -> BoxFuture<'static, FetchedCommit> {
+    /// Fetches the newest commit, or the newest that passes a gate.
+    pub fn fetch(&self, gate: Option<CommitGate>) -> BoxFuture<'static, FetchedCommit> {
         let spec = Arc::clone(&self.spec);
         let home = self.home.path().join("git");
         Box::pin(async move {
@@ -133,7 +140,7 @@ impl RepositoryCopy {
                 signers: spec.verify.clone(),
                 user: None,
             };
-            git::fetch_with(&remote, access, &home).await
+            forge::fetch(&remote, access, &home, gate).await
         })
     }
 }

@@ -32,6 +32,7 @@ impl WatchHost<'_> {
                 self.has_set = has_set;
                 self.end_round(verdict, status);
             }
+            LoopEvent::AtForge(remark) => self.log.line(remark),
             LoopEvent::Loaded(_)
             | LoopEvent::Healed { .. }
             | LoopEvent::DriftRemains

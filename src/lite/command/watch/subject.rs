@@ -139,8 +139,10 @@ async fn read_sites(
 ) -> Result<Vec<Site>, Failure> {
     let root = match repository {
         Some(repository) => {
-            let (checkout, _) =
-                repository.fetch().await.map_err(|error| Failure::new(Exit::NoInput, error.to_string()))?;
+            let chosen =
+                repository.fetch(None).await.map_err(|error| Failure::new(Exit::NoInput, error.to_string()))?;
+            let checkout =
+                chosen.checkout.ok_or_else(|| Failure::new(Exit::NoInput, "the repository has no commit"))?;
             SiteRoot { dir: checkout.dir, is_commit: true }
         }
         None => SiteRoot { dir: subject.dir.clone(), is_commit: false },

@@ -6,9 +6,11 @@ use futures_util::future::BoxFuture;
 use tokio::time::{Instant, sleep_until};
 
 use super::{FeedEvent, MissingSet, OfferedSet};
+use crate::forge::{ChosenCommit, CommitGate, GateNote};
 use crate::git::{Checkout, GitError};
-use crate::round::backoff::retry_delay;
+use crate::retry::retry_delay;
 use crate::round::host::{FetchedCommit, LoopHost, LoopSettings};
+use crate::round::outcome::NO_COMMIT_PASSED;
 use crate::tracker::Verdict;
 use crate::tree::{Digest, GitLock};
 use seedbed_kinds::source::{Reason, SourceState};
@@ -16,6 +18,10 @@ use seedbed_model::Finding;
 
 /// Repairs do not wait for a fetch that takes longer.
 const SLOW_AFTER: Duration = Duration::from_secs(5);
+
+/// Forges limit the calls of a token. So a gate asks for so many commits at each poll, and for all only at this interval.
+const POLLED_COMMITS: usize = 5;
+const ALL_COMMITS_INTERVAL: Duration = Duration::from_secs(300);
 
 pub struct RepositoryFeed {
     interval: Duration,
@@ -40,11 +46,18 @@ pub struct RepositoryFeed {
     is_evaluated: bool,
     /// Whether a failure was reported since.
     has_failed: bool,
+    gate: Option<CommitGate>,
+    /// When the gate asks for all fetched commits again.
+    all_commits_due: Instant,
+    /// Why the newest commit has not passed it.
+    pub gate_remark: Option<String>,
+    /// The commit that the last result is about.
+    pub subject: Option<String>,
 }
 
 impl RepositoryFeed {
     /// `known` is the commit that is applied already, or empty.
-    pub fn new(settings: &LoopSettings, known: String) -> Self {
+    pub fn new(settings: &LoopSettings, known: String, gate: Option<CommitGate>) -> Self {
         Self {
             interval: settings.interval,
             is_strict: settings.spec.is_strict(),
@@ -59,6 +72,10 @@ impl RepositoryFeed {
             ambiguity: None,
             is_evaluated: true,
             has_failed: false,
+            gate,
+            all_commits_due: Instant::now(),
+            gate_remark: None,
+            subject: None,
         }
     }
 
@@ -66,8 +83,22 @@ impl RepositoryFeed {
         if self.fetch.is_none() && self.at <= Instant::now() {
             self.answered = host.requested();
             self.at = Instant::now();
-            self.fetch = Some(host.fetch());
+            self.fetch = Some(host.fetch(self.next_gate()));
         }
+    }
+
+    fn next_gate(&mut self) -> Option<CommitGate> {
+        let mut gate = self.gate.clone()?;
+        if !self.is_requested && self.at < self.all_commits_due {
+            gate.commits_max = POLLED_COMMITS;
+        } else {
+            self.all_commits_due = self.at + ALL_COMMITS_INTERVAL;
+        }
+        Some(gate)
+    }
+
+    pub fn admitted(&self) -> Option<&str> {
+        self.gate.as_ref().map(|gate| gate.last.as_str())
     }
 
     /// Waits for the end of the running fetch; without one, returns `None` when the next is due. Cancel-safe.
@@ -82,16 +113,36 @@ impl RepositoryFeed {
     }
 
     pub async fn read(&mut self, fetched: FetchedCommit, host: &impl LoopHost, is_needed: bool) -> FeedEvent {
-        let (checkout, ambiguity) = match fetched {
-            Ok(fetched) => fetched,
-            Err(error) => return self.fail(of_error(&error), true),
+        let ChosenCommit { checkout, ambiguity, note } = match fetched {
+            Ok(chosen) => chosen,
+            Err(error) => {
+                self.subject = commit_of(&error);
+                self.gate_remark = None;
+                return self.fail(of_error(&error), true);
+            }
         };
+        self.subject = checkout.as_ref().map(|checkout| checkout.commit.clone());
+        self.gate_remark = note.clone().map(|(GateNote::Waits(text) | GateNote::Unanswered(text))| text);
+        let is_unanswered = matches!(note, Some(GateNote::Unanswered(_)));
+        if is_unanswered {
+            self.all_commits_due = Instant::now();
+        }
+        let Some(checkout) = checkout else {
+            self.is_requested = false;
+            return self.fail(self.closed_gate(is_unanswered), false);
+        };
+        if let Some(gate) = &mut self.gate {
+            gate.last.clone_from(&checkout.commit);
+        }
         if let Some(ambiguity) = ambiguity.as_ref().filter(|_| self.is_strict) {
             return self
                 .fail(MissingSet::new(SourceState::Stalled, Reason::SourceMissing, ambiguity.message.clone()), false);
         }
         let is_same = self.is_evaluated && checkout.commit == self.commit && ambiguity == self.ambiguity;
         if is_same && !self.is_requested && !is_needed {
+            if is_unanswered {
+                return self.fail(self.closed_gate(true), false);
+            }
             self.schedule(false);
             let was_missing = std::mem::take(&mut self.has_failed);
             return FeedEvent::Unchanged(self.digest.clone().filter(|_| was_missing));
@@ -118,6 +169,20 @@ impl RepositoryFeed {
                 self.fail(missing, is_passing)
             }
         }
+    }
+
+    /// The state of a source whose gate passes nothing. Repairs go on after a failed fetch, so that is the reason where it can be.
+    fn closed_gate(&self, is_unanswered: bool) -> MissingSet {
+        let last = self.admitted().unwrap_or_default();
+        let (reason, message) = if is_unanswered {
+            (Reason::FetchFailed, "the gate is closed".to_owned())
+        } else if last.is_empty() {
+            (Reason::Progressing, NO_COMMIT_PASSED.to_owned())
+        } else {
+            let short = last.get(..12).unwrap_or(last);
+            (Reason::FetchFailed, format!("the repository no longer has commit {short}, and no other passes the gate"))
+        };
+        MissingSet::new(SourceState::Reconciling, reason, message)
     }
 
     fn fail(&mut self, missing: MissingSet, is_retried: bool) -> FeedEvent {
@@ -150,6 +215,14 @@ impl RepositoryFeed {
 
     pub fn is_slow(&self) -> bool {
         self.fetch.is_some() && self.at.elapsed() >= SLOW_AFTER
+    }
+}
+
+/// The commit that an error is a fault of.
+fn commit_of(error: &GitError) -> Option<String> {
+    match error {
+        GitError::Unsigned { commit, .. } | GitError::Unusable { commit, .. } => Some(commit.clone()),
+        GitError::Fetch { .. } | GitError::Disk { .. } => None,
     }
 }
 
