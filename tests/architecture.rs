@@ -67,6 +67,8 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/lite/command/source.rs", 1, "a field"),
     ("src/lite/command/watch/webhook.rs", 4, "an option"),
     ("src/lite/site/mod.rs", 1, "an option"),
+    ("src/lite/render/mod.rs", 3, "an option"),
+    ("src/manifest/schema/rendered.rs", 1, "a field"),
     ("src/cli/sandbox/mod.rs", 1, "an option"),
     ("src/cli/sandbox/show.rs", 2, "a word for people"),
     ("src/linux/storage/mod.rs", 1, "a key of pools"),

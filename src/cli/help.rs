@@ -6,7 +6,7 @@ use clap::Command;
 
 /// The groups, each with its commands separated by blanks. A command that is in none is listed under the last one.
 const GROUPS: [(&str, &str); 6] = [
-    ("Manifests", "validate plan apply confirm history rollback export migrate explain schema"),
+    ("Manifests", "validate render plan apply confirm history rollback export migrate explain schema"),
     ("GitOps and ownership", "source watch drift adopt protect hold undelete"),
     (
         "Instances",

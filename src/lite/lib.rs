@@ -14,6 +14,7 @@ mod output;
 mod overwrite;
 mod parallel;
 pub mod remote;
+mod render;
 pub mod schema;
 pub mod session;
 mod site;

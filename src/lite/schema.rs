@@ -12,7 +12,7 @@ use seedbed_terminal::screen::{Format, Screen};
 /// The arguments of `seedbed schema`.
 #[derive(Args, Debug)]
 pub struct SchemaArgs {
-    /// Write seedbed.schema.json, its draft-07 version, and the schemas of overlays, of .seedbed.yaml and of `validate --report json` into DIR
+    /// Write seedbed.schema.json, its draft-07 version, and the schemas of overlays, of .seedbed.yaml, of `validate --report json` and of `render` into DIR
     #[arg(long, value_name = "DIR", num_args = 0..=1, default_missing_value = "schemas")]
     write: Option<PathBuf>,
     /// Print the draft-07 version, for programs that support no newer draft

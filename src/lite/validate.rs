@@ -253,25 +253,25 @@ async fn input_of_sites(
         None => sites.file.sites.as_slice(),
     };
     let mut inputs = Vec::new();
-    for site in chosen {
-        let adapt = |input: &mut Input| {
-            if compare.is_none() {
-                site::adapt_offline(site, input);
-            }
+    for batch in chosen.chunks(site::PARALLEL_SITES) {
+        let loaded = match (&compare, batch) {
+            (Some(_), [site]) => vec![sites.input(site, &|_| ()).await],
+            _ => sites.offline_inputs(batch).await,
         };
-        let mut input = sites.input(site, &adapt).await;
-        let (paths, layers) = sites.inputs(site);
-        for (option, file) in args.outputs() {
-            overwrite::check(option, file, &paths, &layers)?;
-            overwrite::check_loaded(option, file, &input)?;
+        for (site, mut input) in batch.iter().zip(loaded) {
+            let (paths, layers) = sites.inputs(site);
+            for (option, file) in args.outputs() {
+                overwrite::check(option, file, &paths, &layers)?;
+                overwrite::check_loaded(option, file, &input)?;
+            }
+            if let Some(compare) = &compare {
+                compare(&mut input).await?;
+            }
+            if args.site.is_some() {
+                return Ok(input);
+            }
+            inputs.push((site.name.as_str(), trimmed(input, false)));
         }
-        if let Some(compare) = &compare {
-            compare(&mut input).await?;
-        }
-        if args.site.is_some() {
-            return Ok(input);
-        }
-        inputs.push((site.name.as_str(), trimmed(input, false)));
     }
     Ok(site::merged(inputs))
 }

@@ -8,6 +8,7 @@
 //! - `set`: the objects of all documents, with layers and the `cluster:` section
 //! - `lint`: rules beyond the schema, and comments that suppress findings
 //! - `outline`: which files a later load may omit
+//! - `origins`: the file and the line of each value
 //! - `report`: the findings in the formats of people and programs
 //!
 //! [`sites`] reads `.seedbed.yaml`, which says what the sets of a repository are.
@@ -22,6 +23,7 @@ pub mod linked_dir;
 mod lint;
 mod load;
 mod loaded;
+pub mod origins;
 mod outline;
 mod regular;
 pub mod report;
@@ -51,7 +53,7 @@ pub use set::left_out::SECRET_LEFT_OUT;
 pub use set::member_remotes::MEMBER_REMOTE;
 pub use source::{Layers, Source};
 pub use walk::IGNORE_FILE;
-pub use yaml::emit::{EmitOptions, emit};
+pub use yaml::emit::{EmitDetails, EmitOptions, emit, emit_with};
 pub use yaml::encoding::decode;
 pub use yaml::substitute::Variables;
 
@@ -64,10 +66,11 @@ pub fn schemas() -> [(&'static str, serde_json::Value); 3] {
     ]
 }
 
-/// All published schemas by file name: those of [`schemas`], then those of overlays and of sites.
+/// All published schemas by file name: those of [`schemas`], then those of overlays, of sites and of `render`.
 pub fn all_schemas() -> Vec<(&'static str, serde_json::Value)> {
     let mut all = Vec::from(schemas());
     all.push(("overlay.schema.json", overlay_schema()));
     all.push(("sites.schema.json", sites::schema()));
+    all.push(("render.schema.json", schema::rendered::schema()));
     all
 }

@@ -110,7 +110,7 @@ pub use rules::preconditions::receiving_members;
 pub use rules::references::{meant, users};
 pub use rules::{effective, hazards};
 pub use secrets::{not_compared, remove_unusable};
-pub use select::{Selected, of_selection, select};
+pub use select::{Selected, glob, of_selection, select};
 pub use succession::detaching;
 pub use succession::failover;
 pub use succession::namesakes::namesakes;

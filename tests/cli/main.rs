@@ -8,6 +8,7 @@
 mod confined;
 mod hostile;
 mod reference;
+mod rendered;
 
 use std::fmt::Write as _;
 use std::fs;

@@ -19,6 +19,7 @@ mod watch;
 
 use clap::Subcommand;
 
+use crate::render;
 use crate::session::Session;
 use crate::site::{LocalSites, server};
 use seedbed_terminal::exit::Exit;
@@ -30,6 +31,8 @@ use seedbed_terminal::remote_hints;
 pub enum ManifestVerb {
     /// Check manifests without any daemon
     Validate(validate::ValidateAgainstArgs),
+    /// Print manifests as they will be applied, without any daemon
+    Render(Box<render::RenderArgs>),
     /// Show what an apply would change
     #[command(alias = "diff")]
     Plan(Box<plan::PlanArgs>),
@@ -85,13 +88,14 @@ impl ManifestVerb {
     }
 
     async fn run_on(&self, session: &Session) -> Result<Exit, Failure> {
-        let session = &session.detected().await?;
+        let session = &if matches!(self, Self::Render(_)) { session.clone() } else { session.detected().await? };
         // A controller joins no server: a commit could otherwise erase any remote of its machine.
         if let (Some(lxd), Self::Validate(_) | Self::Plan(_) | Self::Apply(_)) = (session.lxd(), self) {
             lxd.allow_forming(crate::remote::of_members());
         }
         match self {
             Self::Validate(args) => validate::run(args, session).await,
+            Self::Render(args) => render::run(args, session.screen).await,
             Self::Plan(args) => plan::run(args, session).await,
             Self::Apply(args) => apply::run(args, session).await,
             Self::Confirm(args) => confirm::run(args, session).await,

@@ -4,10 +4,12 @@ mod merged;
 pub mod server;
 pub mod siblings;
 
+use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 
 use crate::apply::How;
 use crate::apply::as_source::{complete, parse_with, texts};
+use crate::parallel;
 use seedbed_kinds::source::DELETES_MAX;
 use seedbed_manifest::sites::{SITES_FILE, Site};
 use seedbed_manifest::{Dialect, Loaded};
@@ -28,6 +30,9 @@ pub use merged::merged;
 pub const DECLARED_OPTIONS: [&str; 4] = ["overlays", "variables", "vars", "env_file"];
 /// The options whose values a site declares, of the commands that apply it.
 pub const DECLARED_RULES: [&str; 4] = ["source", "merge", "prune", "max_deletes"];
+
+/// How many sets are in memory while [`LocalSites::offline_inputs`] loads them.
+pub const PARALLEL_SITES: usize = 8;
 
 /// The sites of a directory of this machine.
 pub struct LocalSites {
@@ -119,17 +124,58 @@ impl LocalSites {
 
     /// Loads the set of a site as its loop would. `adapt` applies the rules of its product. Every error is a finding.
     pub async fn input(&self, site: &Site, adapt: &dyn Fn(&mut Input)) -> Input {
-        let SetFiles { loader, mut tree, mut findings, .. } = match self.file.read_set(site, GitLock::Ignored).await {
+        match self.files(site).await {
+            Ok(files) => {
+                let input = parse_with(files.tree.clone(), &files.loader.recipe, adapt);
+                self.completed(site, files, input).await
+            }
+            Err(input) => *input,
+        }
+    }
+
+    /// The same for a few sites, each with the rules of its own product. They are parsed in parallel.
+    pub async fn offline_inputs(&self, sites: &[Site]) -> Vec<Input> {
+        let mut read = Vec::new();
+        for site in sites {
+            read.push((site, self.files(site).await));
+        }
+        let parse = |(site, files): &(&Site, Result<SetFiles, Box<Input>>)| {
+            let files = files.as_ref().ok()?;
+            Some(parse_with(files.tree.clone(), &files.loader.recipe, &|input| adapt_offline(site, input)))
+        };
+        let mut parsed = Vec::new();
+        let Ok(()) = parallel::in_order(&read, parse, |input| {
+            parsed.push(input);
+            Ok::<(), Infallible>(())
+        });
+        let mut inputs = Vec::new();
+        for ((site, files), input) in read.into_iter().zip(parsed) {
+            match (files, input) {
+                (Ok(files), Some(input)) => inputs.push(self.completed(site, files, input).await),
+                (Ok(_), None) => inputs.push(self.unreadable(site, "it was not parsed")),
+                (Err(input), _) => inputs.push(*input),
+            }
+        }
+        inputs
+    }
+
+    /// The files of a site, or the input that says why there are none.
+    async fn files(&self, site: &Site) -> Result<SetFiles, Box<Input>> {
+        let mut files = match self.file.read_set(site, GitLock::Ignored).await {
             Ok(files) => files,
-            Err(DefinitionFailure::Files(why)) => return self.unreadable(site, &why.to_string()),
-            Err(failure) => return input_of(failure),
+            Err(DefinitionFailure::Files(why)) => return Err(Box::new(self.unreadable(site, &why.to_string()))),
+            Err(failure) => return Err(Box::new(input_of(failure))),
         };
         // A loop that follows the repository does not fetch them.
-        leave_out_submodules(&mut tree, &loader.roots.paths);
+        leave_out_submodules(&mut files.tree, &files.loader.roots.paths);
+        Ok(files)
+    }
+
+    /// Adds the files that the manifests name, and the findings about the site.
+    async fn completed(&self, site: &Site, files: SetFiles, mut input: Input) -> Input {
+        let SetFiles { loader, tree, mut findings, .. } = files;
         findings.splice(0..0, self.file.findings.iter().cloned());
         findings.extend(loader.skipped_files());
-
-        let mut input = parse_with(tree.clone(), &loader.recipe, adapt);
         if let Err(why) = complete(&loader, &tree, &mut input).await {
             findings.push(unreadable(site, &why));
         }

@@ -19,7 +19,7 @@ fn of_object(found: &SetObject<'_>) -> Vec<Finding> {
 /// Whether a secret is a placeholder. Missing variables are reported for all keys by another rule.
 pub fn is_placeholder(secret: &str) -> bool {
     const WORDS: [&str; 6] = ["changeme", "change_me", "change-me", "placeholder", "todo", "redacted"];
-    const MARKS: [&str; 3] = ["<", "{{", "__"];
+    const MARKS: [&str; 4] = ["<", "{{", "__", "(secret)"];
     let lower = secret.to_ascii_lowercase();
     let is_marked = MARKS.iter().any(|mark| secret.starts_with(mark));
     matches!(lower.as_str(), "true" | "false") || is_marked || WORDS.iter().any(|word| lower.contains(word))

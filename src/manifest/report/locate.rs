@@ -60,17 +60,17 @@ pub fn locate_with_variables(findings: &mut [Finding], sources: &[Source], varia
 }
 
 /// A node that declares an object, or a part of it.
-struct Declaration<'d> {
-    key: Key,
+pub(crate) struct Declaration<'d> {
+    pub key: Key,
     document: &'d Document<'d>,
-    node: &'d YamlNode<'d>,
+    pub node: &'d YamlNode<'d>,
     /// The pointer to the node.
     pointer: String,
     /// The span that the loader gives the object: its name, or the section of the server.
-    span: Span,
+    pub span: Span,
 }
 
-fn declarations_in<'d>(document: &'d Document<'d>) -> Vec<Declaration<'d>> {
+pub(crate) fn declarations_in<'d>(document: &'d Document<'d>) -> Vec<Declaration<'d>> {
     let mut declarations = Vec::new();
     for section in section::applied().chain([CERTIFICATES]) {
         let Some(entry) = document.root.entry(section.name) else { continue };

@@ -4,5 +4,6 @@ pub mod editor;
 pub mod fast_check;
 pub mod grammar;
 pub mod json_schema;
+pub mod rendered;
 pub mod section;
 pub mod validate;

@@ -38,7 +38,7 @@ impl PathReach {
 }
 
 /// Whether a value is merged with that of a lower layer. `{sops: FILE}` and `{find: FILTER}` stand for one text.
-fn is_merged(node: &YamlNode<'_>) -> bool {
+pub fn is_merged(node: &YamlNode<'_>) -> bool {
     let is_text = ["sops", "find"].into_iter().any(|key| node.get(key).and_then(YamlNode::text).is_some());
     matches!(node.value, Value::Map(_)) && !is_text
 }

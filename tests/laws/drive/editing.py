@@ -77,11 +77,12 @@ def deliver(world, owner, site, origins=None, way="apply", follow_hints=False, k
 
 
 def review_against_base(world: World, owner: str, plan: Plan) -> None:
-    """Plans a draft against the one before it, without the cluster. Its output is searched for secrets like any other."""
+    """Plans a draft against the one before it, and renders it. That output is searched for secrets like any other."""
     if world.is_remote or not world.is_calm or plan.refusals or not any(Path("base").iterdir()):
         return
     offline = Plan.of(world.lab.do(f"seedbed plan draft/{owner} --base ./base -f json"))
     world.report(verdict.agrees(plan, "the plan against a base", offline.refusals))
+    world.lab.do(f"seedbed render draft/{owner} --origins; seedbed render draft/{owner} -f json")
 
 
 def skips_an_edit(plan, site, target):

@@ -6,6 +6,8 @@ mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::{Map, Value};
+
 use crate::schema::section::{self, KindSection};
 use seedbed_model::{CollectMap as _, Config, Declared, Desired, Key, MemberName, Policy, Spec};
 use tree::{EmitEntry, EmitNode};
@@ -19,6 +21,16 @@ pub struct EmitOptions {
     pub comments: BTreeMap<Key, Vec<String>>,
 }
 
+/// What [`emit_with`] adds to a manifest.
+pub struct EmitDetails<'a> {
+    /// Further fields of the `cluster:` section.
+    pub cluster: Map<String, Value>,
+    /// The order of the members, of which the first forms the cluster. Others follow by name.
+    pub members: Vec<MemberName>,
+    /// The comment for a value of an object, by its path with dots.
+    pub remark: &'a dyn Fn(&Key, &str) -> Option<String>,
+}
+
 /// The fields at the start of an object, in this order. `members` comes last, and all others are in between.
 const FIRST: [&str; 7] = ["name", "driver", "type", "address", "failure_domain", "description", "config"];
 
@@ -26,49 +38,73 @@ const FIRST: [&str; 7] = ["name", "driver", "type", "address", "failure_domain",
 ///
 /// Objects of kinds that manifests cannot declare are left out.
 pub fn emit(desired: &Desired, options: &EmitOptions) -> String {
+    emit_with(desired, options, &EmitDetails { cluster: Map::new(), members: Vec::new(), remark: &|_, _| None })
+}
+
+/// The same with details.
+pub fn emit_with(desired: &Desired, options: &EmitOptions, details: &EmitDetails<'_>) -> String {
     let mut sections: Vec<String> =
-        cluster(desired, options).into_iter().map(|entry| EmitNode::Map(vec![entry]).render()).collect();
+        cluster(desired, options, details).into_iter().map(|entry| EmitNode::Map(vec![entry]).render()).collect();
     for section in section::applied().chain([section::CERTIFICATES]) {
-        let entry = if section.is_map() { server(desired, options) } else { list(&section, desired, options) };
+        let entry = if section.is_map() {
+            server(desired, options, details)
+        } else {
+            list(&section, desired, options, details)
+        };
         sections.extend(entry.map(|entry| EmitNode::Map(vec![entry]).render()));
     }
     sections.join("\n")
 }
 
+fn remarked(mut node: EmitNode, key: &Key, prefix: &str, details: &EmitDetails<'_>) -> EmitNode {
+    node.add_remarks(prefix, &|path| (details.remark)(key, path));
+    node
+}
+
 // The members with their own keys, including member-specific server keys.
-fn cluster(desired: &Desired, options: &EmitOptions) -> Option<EmitEntry> {
+fn cluster(desired: &Desired, options: &EmitOptions, details: &EmitDetails<'_>) -> Option<EmitEntry> {
     let server = desired.objects.get(&Key::server());
     let own: BTreeMap<&MemberName, &Config> = server.into_iter().flat_map(|server| &server.members).collect_map();
     let records: BTreeMap<MemberName, &Declared> =
         of_kind(desired, Key::MEMBER).map(|(key, declared)| (MemberName(key.name.clone()), declared)).collect_map();
     let names: BTreeSet<&MemberName> = own.keys().copied().chain(records.keys()).collect();
+    let mut names = Vec::from_iter(names);
+    names.sort_by_key(|name| details.members.iter().position(|listed| listed == *name).unwrap_or(usize::MAX));
     let mut members = Vec::new();
     for name in names {
         let mut spec = records.get(name).map(|declared| declared.spec.clone()).unwrap_or_default();
         if let Some(own) = own.get(name).filter(|own| !own.is_empty()) {
             spec.set_config(&spec.config().overlaid(own));
         }
-        members.push(EmitNode::Map(fields(&spec, &Config::default())).under(name.as_str()));
+        let node = EmitNode::Map(fields(&spec, &Config::default()));
+        members.push(remarked(node, &Key::member(name), "", details).under(name.as_str()));
     }
     let mut entries: Vec<EmitEntry> = comments(options, &Key::membership());
     entries.extend(options.enabled.map(|enabled| EmitNode::Text(enabled.to_string()).under("enabled")));
+    entries.extend(details.cluster.iter().map(|(field, value)| EmitNode::from(value).under(field)));
     if !members.is_empty() {
         entries.push(EmitNode::Map(members).under("members"));
     }
     (!entries.is_empty()).then(|| EmitNode::Map(entries).under("cluster"))
 }
 
-fn server(desired: &Desired, options: &EmitOptions) -> Option<EmitEntry> {
+fn server(desired: &Desired, options: &EmitOptions, details: &EmitDetails<'_>) -> Option<EmitEntry> {
     let declared = desired.objects.get(&Key::server())?;
     let config = declared.spec.config().overlaid(&declared.here);
     let mut entries = comments(options, &Key::server());
     entries.extend(config.iter().map(|(key, value)| EmitNode::Text(value.clone()).under(key)));
-    (!entries.is_empty()).then(|| EmitNode::Map(entries).under("config"))
+    (!entries.is_empty()).then(|| remarked(EmitNode::Map(entries), &Key::server(), "config.", details).under("config"))
 }
 
-fn list(section: &KindSection, desired: &Desired, options: &EmitOptions) -> Option<EmitEntry> {
+fn list(
+    section: &KindSection,
+    desired: &Desired,
+    options: &EmitOptions,
+    details: &EmitDetails<'_>,
+) -> Option<EmitEntry> {
     let objects = of_kind(desired, section.kind.words().kind);
-    let items: Vec<EmitNode> = objects.map(|(key, declared)| object(section, key, declared, options)).collect();
+    let items: Vec<EmitNode> =
+        objects.map(|(key, declared)| remarked(object(section, key, declared, options), key, "", details)).collect();
     (!items.is_empty()).then(|| EmitNode::List(items).under(section.name))
 }
 

@@ -20,6 +20,8 @@ pub enum EmitNode {
 pub enum EmitEntry {
     /// A key with its value.
     Key(String, EmitNode),
+    /// The same with a comment at the end of the first line.
+    Remarked { key: String, value: EmitNode, remark: String },
     /// A comment.
     Comment(String),
 }
@@ -28,6 +30,23 @@ impl EmitNode {
     /// An entry with this value.
     pub fn under(self, key: &str) -> EmitEntry {
         EmitEntry::Key(key.to_owned(), self)
+    }
+
+    /// Adds comments to the scalars and lists of a mapping, at any depth. `remark` gets the path of each, after `prefix`.
+    pub fn add_remarks(&mut self, prefix: &str, remark: &dyn Fn(&str) -> Option<String>) {
+        let Self::Map(entries) = self else { return };
+        for entry in entries {
+            let EmitEntry::Key(key, value) = entry else { continue };
+            let path = format!("{prefix}{key}");
+            match value {
+                Self::Map(_) => value.add_remarks(&format!("{path}."), remark),
+                Self::Text(_) | Self::List(_) => {
+                    if let Some(remark) = remark(&path) {
+                        *entry = EmitEntry::Remarked { key: key.clone(), value: value.clone(), remark };
+                    }
+                }
+            }
+        }
     }
 
     /// The text of the document.
@@ -88,6 +107,12 @@ impl EmitEntry {
     fn write(&self, indent: usize, text: &mut String) {
         match self {
             Self::Comment(remark) => text.push_str(&format!("# {remark}\n")),
+            Self::Remarked { key, value, remark } => {
+                let start = text.len();
+                value.clone().under(key).write(indent, text);
+                let end = text[start..].find('\n').map_or(text.len(), |length| start + length);
+                text.insert_str(end, &format!("  # {remark}"));
+            }
             Self::Key(key, value) => {
                 text.push_str(&scalar::key(key));
                 text.push(':');
