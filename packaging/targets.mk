@@ -57,7 +57,7 @@ deb-test: test-package
 	}
 	tests/cargo test --test cluster images::package -- --ignored
 
-# One file that runs in any image of a pipeline.
+# The whole program as one file. `make dist` has such a file of seedbed-lite, without a second Rust target.
 static: PACKAGES := musl-tools openssl
 static: packages toolchain
 	rustup target add $(STATIC_TARGET)
@@ -70,12 +70,26 @@ reproducible: toolchain
 	packaging/reproduce
 
 # The small program for pip and uv. pyproject.toml says how it is packed, and with which maturin.
-wheel: PACKAGES := python3-venv
-wheel: packages toolchain
-	[ -x target/pip/bin/pip ] || python3 -m venv target/pip
+wheel maturin: PACKAGES := python3-venv
+wheel: maturin
 	rm -rf target/wheel
+	target/pip/bin/maturin build --out target/wheel --profile $(or $(WHEEL_PROFILE),release)
+
+.PHONY: maturin dist dist-test
+maturin: packages toolchain
+	[ -x target/pip/bin/pip ] || python3 -m venv target/pip
 	target/pip/bin/pip install --quiet --disable-pip-version-check "$$(grep -o 'maturin==[0-9.]*' pyproject.toml)"
-	target/pip/bin/maturin build --out target/wheel $(if $(WHEEL_PROFILE),--profile $(WHEEL_PROFILE),--release)
+
+# Everything that a release offers, in target/dist. Needs root. SEEDBED_DOWNLOAD_URL overrides packaging/download-url.
+dist:
+	$(MAKE) packages maturin PACKAGES='python3-venv binutils mmdebstrap umoci'
+	$(MAKE) deb
+	packaging/dist $(DEB)
+
+# Uses each of these files outside of the checkout.
+dist-test: dist
+	$(MAKE) packages PACKAGES='curl dnsmasq-base iproute2 openssl skopeo'
+	tests/install/dist.sh
 
 # Installs outside of the checkout, and uses what was installed. ONLY names one way: wheel, hook or cargo.
 test-install: PACKAGES := python3-venv git
