@@ -58,7 +58,7 @@ test-quick: packages toolchain
 test-rest: packages toolchain lxd incus
 	tests/run rest
 
-ci-tools: packages toolchain lxd incus client-tools
+ci-tools: packages toolchain lxd incus client-tools pipeline-tools
 
 test-all:
 	tests/run-suites all
@@ -88,6 +88,7 @@ include tests/machine/targets.mk
 include tests/laws/targets.mk
 include tests/sites/targets.mk
 include tests/preseeds/targets.mk
+include tests/pipelines/targets.mk
 include tests/backups/targets.mk
 include tests/failover/targets.mk
 

@@ -6,63 +6,11 @@ use serde_json::Value;
 
 use super::markdown::{read, root};
 use super::page::Page;
-use super::setup::{certificate, sh, with_cluster, with_daemons};
+use super::setup::{sh, with_cluster, with_daemons};
 use crate::instances::equip;
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_seedbed");
-
-/// What the forge gives to a job. A small file stands for the program that is fetched.
-const JOB: &str = r#"export CLUSTER_URL=https://10.93.0.1:8443 CLUSTER_CERT="$(cat node1/cluster.crt)"
-export CLIENT_CERT="$(cat ci.crt)" CLIENT_KEY="$(cat ci.key)" SEEDBED_DIR=/nowhere
-export PROGRAM_URL="file://$PWD/ci.crt" PROGRAM_SHA256="$(sha256sum ci.crt | cut -c -64)"
-export RUNNER_TEMP="$PWD" GITHUB_PATH=path GITHUB_STEP_SUMMARY=summary
-cd checkout
-"#;
-
-/// The job of a pull request has only the key that plans. Functions stand for the calls that post its comment.
-const REVIEW: &str = r#"unset CLIENT_KEY; PLAN_CERT="$(cat ../pr.crt)" PLAN_KEY="$(cat ../pr.key)"
-gh() { echo "$*" | grep -e '--body-file plan.md' && cp plan.md comment; }
-curl() { echo "$*" | grep body@plan.md && cp plan.md comment; }
-"#;
 
 fn yaml(path: &str) -> Value {
     serde_saphyr::from_str(&read(path)).expect(path)
-}
-
-/// Runs the jobs of a pipeline for a commit that changes something, and for one that does not.
-fn run_pipeline(steps_of: impl Fn(&str) -> Value, report: &str) {
-    with_cluster(1, "fake", |lab| {
-        let one = &lab.nodes[0];
-        certificate(lab, "ci");
-        certificate(lab, "pr");
-        sh(one, "seedbed config trust add ci.crt; seedbed config trust add pr.crt --type plan");
-        for verdict in ["changes", "no changes"] {
-            sh(one, "rm -rf checkout; cp -r examples/gitops checkout");
-            for (job, setup) in [("validate", ""), ("review", REVIEW), ("plan", ""), ("apply", "")] {
-                let steps = steps_of(job);
-                let steps = steps.as_array().expect("steps").iter();
-                for script in steps.filter_map(|step| step.as_str().or(step["run"].as_str())) {
-                    sh(one, &format!("{JOB}{setup}{script}"));
-                }
-            }
-            sh(one, &format!("grep -x '### seedbed plan: {verdict}' checkout/comment"));
-            assert_eq!(one.get("/1.0/profiles/web").expect("applied")["config"]["limits.cpu"], "4");
-            sh(one, &format!("test -s checkout/{report}"));
-        }
-    });
-}
-
-#[test]
-fn the_workflow_for_github_applies_the_production_site() {
-    let file = yaml("examples/gitops/.github/workflows/manifests.yml");
-    run_pipeline(|job| file["jobs"][job]["steps"].clone(), "seedbed.sarif");
-}
-
-#[test]
-fn the_pipeline_for_gitlab_applies_the_production_site() {
-    let file = yaml("examples/gitops/.gitlab-ci.yml");
-    let lines = |job: &str, part: &str| file[job][part].as_array().cloned().unwrap_or_default();
-    run_pipeline(|job| [lines(job, "script"), lines(job, "after_script")].concat().into(), "gl-code-quality.json");
 }
 
 #[test]
