@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
+use seedbed_kinds::instance::service::files::{self, DeclaredFile};
+use seedbed_kinds::tables::key_table::SECRET_WORDS;
 use seedbed_kinds::{self as kinds, directives, secrets};
 use seedbed_manifest::included::EncryptedValue;
 use seedbed_model::{Declared, Key, SecretReference};
@@ -41,12 +43,23 @@ struct MaskingWalk<'a> {
     display: SecretDisplay,
     /// The paths that the declaration lists under `secrets`, and that were not met yet.
     marked: BTreeSet<String>,
+    /// The paths of the texts of files that only their owner or group may read.
+    private_files: BTreeSet<String>,
     found: ConcealedValues,
 }
 
 /// Masks a declaration in place.
 pub fn conceal(key: &Key, declared: &mut Declared, display: SecretDisplay) -> ConcealedValues {
-    let mut walk = MaskingWalk { key, display, marked: secrets::paths([&declared.spec]), found: BTreeMap::new() };
+    let is_private =
+        |(_, file): &(String, DeclaredFile)| u32::from_str_radix(&file.mode, 8).is_ok_and(|mode| mode & 0o004 == 0);
+    let private_files = files::of(&declared.spec).into_iter().filter(is_private);
+    let mut walk = MaskingWalk {
+        key,
+        display,
+        marked: secrets::paths([&declared.spec]),
+        private_files: private_files.map(|(path, _)| format!("{}.{path}.{}", secrets::FILES, files::CONTENT)).collect(),
+        found: BTreeMap::new(),
+    };
     for (field, value) in &mut declared.spec.0 {
         walk.value(field, field, value);
     }
@@ -102,11 +115,12 @@ impl MaskingWalk<'_> {
             Concealed::Reference
         } else if self.display == SecretDisplay::Shown {
             return;
-        } else if is_secret || has_credentials(path, text) {
+        } else if is_secret || self.private_files.contains(path) || looks_secret(path, text) {
             MASK.clone_into(text);
             Concealed::Masked
         } else {
             let (_, shown) = masked_text::pair(path, None, Some(text));
+            let shown = if path.ends_with("network-config") { Some(masked_lines(text)) } else { shown };
             // Elsewhere, a text of several lines is a certificate or a list of public keys.
             let may_have_secrets = has_free_values || text.contains("PRIVATE KEY") || masked_text::is_user_data(path);
             let Some(shown) = shown.filter(|shown| may_have_secrets && shown != text) else { return };
@@ -117,7 +131,18 @@ impl MaskingWalk<'_> {
     }
 }
 
-/// In an environment variable, the user of a URL often is a token.
-fn has_credentials(path: &str, text: &str) -> bool {
-    masked_text::has_url_password(text) || path.starts_with("config.environment.") && masked_text::has_credentials(text)
+/// The output may become an artifact of a pipeline, so this masks more than a plan, which has to show its changes.
+fn looks_secret(path: &str, text: &str) -> bool {
+    let variable = path.strip_prefix("config.environment.");
+    let file = files::path_of_text(path);
+    let name = variable.or(file).unwrap_or_default().to_ascii_lowercase();
+    let has_secret_name = SECRET_WORDS.iter().any(|word| name.contains(word)) && !name.ends_with("authorized_keys");
+    // In an environment variable, the user of a URL and the path of a webhook often are tokens.
+    let has_token =
+        variable.is_some() && (masked_text::has_credentials(text) || text.contains("://") && text.contains("hook"));
+    has_secret_name || has_token || masked_text::has_url_password(text)
+}
+
+fn masked_lines(text: &str) -> String {
+    masked_text::masked(&text.split('\n').collect::<Vec<_>>()).join("\n")
 }

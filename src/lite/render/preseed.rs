@@ -105,7 +105,7 @@ pub fn of_member(set: &RenderedSet, request: &PreseedRequest<'_>) -> Result<Memb
     };
     let details = EmitDetails { cluster, members: Vec::new(), remark: &|_, _| None };
     let text = emit_with(&draft.desired, &EmitOptions { enabled, ..EmitOptions::default() }, &details);
-    check(&text, request)?;
+    check(&text, set, request)?;
     Ok(MemberPreseed { text, left_to_apply })
 }
 
@@ -115,7 +115,10 @@ fn part_of<'a>(set: &'a RenderedSet, request: &PreseedRequest<'_>) -> Result<Mem
     let part = match members.iter().position(|member| member.name == *name) {
         Some(0) => MemberPart::Forms(&members[0]),
         Some(position) => MemberPart::Joins(&members[position]),
-        None if members.is_empty() => MemberPart::Alone,
+        None if members.is_empty() => {
+            check_named(set, name)?;
+            MemberPart::Alone
+        }
         None => {
             let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
             return Err(Failure::usage(format!("`{name}` is not among cluster.members: {}", names.join(", "))));
@@ -131,6 +134,18 @@ fn part_of<'a>(set: &'a RenderedSet, request: &PreseedRequest<'_>) -> Result<Mem
         }
         _ => Ok(part),
     }
+}
+
+/// Refuses a name that no object has keys for while others have, because it is probably misspelt.
+fn check_named(set: &RenderedSet, name: &MemberName) -> Result<(), Failure> {
+    let all = set.desired.objects.values().flat_map(|declared| declared.members.keys());
+    let named: BTreeSet<&str> = all.map(MemberName::as_str).collect();
+    if named.is_empty() || named.contains(name.as_str()) || named.contains(MemberName::EVERY) {
+        return Ok(());
+    }
+    let names = Vec::from_iter(named).join(", ");
+    Err(Failure::usage(format!("these files have keys for {names}, and none for `{name}`"))
+        .hint(format!("if it needs none, add it to the `members` of an object: {name}: {{}}")))
 }
 
 impl PreseedDraft<'_> {
@@ -282,11 +297,12 @@ fn refusal(request: &PreseedRequest<'_>, obstacles: &[PreseedObstacle]) -> Failu
 }
 
 /// Validates the result as a preseed of its product, which ignores or refuses the fields that it lacks.
-fn check(text: &str, request: &PreseedRequest<'_>) -> Result<(), Failure> {
+fn check(text: &str, set: &RenderedSet, request: &PreseedRequest<'_>) -> Result<(), Failure> {
     let options = Options { dialect: Dialect::Of(request.product), only_findings: true, ..Options::default() };
     let mut errors = load(&[Source::new("preseed", text)], &options).findings;
     // The manifests had a warning for a key that only later releases have removed.
     errors.retain(|finding| finding.is_error() && finding.code != Code::RemovedFromProduct);
+    errors.retain(|finding| !set.allowed_codes.contains(&finding.code));
     if errors.is_empty() {
         return Ok(());
     }

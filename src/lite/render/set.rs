@@ -1,6 +1,6 @@
 //! A valid set, ready to be printed. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::masking::{self, Concealed, ConcealedValues, SecretDisplay};
 use seedbed_manifest::DeclaredCluster;
@@ -15,6 +15,8 @@ pub struct RenderedSet {
     /// The values of each object that are not printed as the server will get them.
     pub concealed: BTreeMap<Key, ConcealedValues>,
     pub secrets: SecretDisplay,
+    /// The codes of the findings that comments allow.
+    pub allowed_codes: BTreeSet<String>,
     /// Empty unless they are printed.
     origins: SetOrigins,
 }
@@ -32,7 +34,8 @@ impl RenderedSet {
         }
         let origins =
             if has_origins { SetOrigins::of(&sources, reading.variables.as_ref()) } else { SetOrigins::default() };
-        Self { desired, cluster: loaded.cluster, concealed, secrets, origins }
+        let allowed_codes = loaded.allowed.into_iter().map(|allowed| allowed.finding.code).collect();
+        Self { desired, cluster: loaded.cluster, concealed, secrets, allowed_codes, origins }
     }
 
     /// The number of masked values.
