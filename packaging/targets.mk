@@ -91,9 +91,9 @@ dist-test: dist
 	$(MAKE) packages PACKAGES='curl dnsmasq-base iproute2 openssl skopeo'
 	tests/install/dist.sh
 
-# Installs outside of the checkout, and uses what was installed. ONLY names one way: wheel, hook or cargo.
+# Installs outside of the checkout, and uses what was installed. ONLY names one way: wheel, hook, cargo or action.
 test-install: PACKAGES := python3-venv git
-test-install: packages toolchain $(if $(filter hook cargo,$(ONLY)),,test-program)
+test-install: packages toolchain $(if $(filter hook cargo action,$(ONLY)),,test-program)
 	tests/install/run $(ONLY)
 
 PORTABLE_TARGETS := aarch64-apple-darwin x86_64-apple-darwin x86_64-unknown-freebsd
