@@ -13,9 +13,10 @@ fi
 call() { nsenter --net=/run/netns/node1 curl -fsS -o /dev/null -H "Authorization: Bearer $1" -d "$3" "$api/$repository/$2"; }
 # post AUTHOR COMMIT CONTEXT STATE
 post() { call "$1" "statuses/$2" "{\"$field\": \"$3\", \"state\": \"$4\"}"; }
+# checked COMMIT [STATE]
 checked() {
-    if [ "$product" = gitlab ]; then post ci "$1" validate success; return; fi
-    call ci "check-runs/$1" '{"name": "validate", "conclusion": "success", "app": {"slug": "github-actions"}}'
+    if [ "$product" = gitlab ]; then post ci "$1" validate "${2:-success}"; return; fi
+    call ci "check-runs/$1" "{\"name\": \"validate\", \"conclusion\": \"${2:-success}\", \"app\": {\"slug\": \"github-actions\"}}"
 }
 release() { echo "profiles: [{name: web, config: {user.release: $1}}]" >site/web.yaml && commit "$1" && head_commit; }
 last_status() { grep "^$1 bot " posted | tail -n 1 | cut -d' ' -f3-; }
@@ -38,6 +39,45 @@ checked "$first"
 for number in $(seq 101); do post eve "$first" "other/$number" success; done
 expect 0 '' seedbed source resume site
 eventually '^success Has converged$' last_status "$first"
+
+section a long history does not hide an ancestor
+for number in $(seq 55); do latest=$(release "r$number"); done
+checked "$(in_site rev-parse HEAD~50)" && checked "$(in_site rev-parse HEAD~5)" && checked "$latest"
+eventually '^success' last_status "$latest"
+in_site checkout -q --detach HEAD~5 && commit side && in_site merge -q --no-edit main && in_site checkout -q -B main
+expect 0 "commit ${latest:0:12} is in force; .* waits for" seedbed source sync site
+for earlier in "$latest~5" "$first"; do
+    in_site reset -q --hard "$earlier"
+    expect 0 "commit ${latest:0:12} is in force; .* the branch is back" seedbed source sync site
+done
+in_site reset -q --hard "$latest"
+
+section a commit that waits for a window has to pass the gate again
+day=$(LC_ALL=C date -u -d '+3 days' +%a)
+expect 0 changed seedbed source set site --window "${day,} 02:00-03:00"
+withdrawn=$(release withdrawn)
+checked "$withdrawn"
+eventually "commit ${withdrawn:0:12} waits for the window" seedbed source show site
+checked "$withdrawn" $failed
+expect 0 changed seedbed source set site --window ''
+eventually "commit ${latest:0:12} is in force; .* waits for validate.* \\($failed\\)" seedbed source show site
+
+section a deletion that a hold keeps back is no success
+echo 'profiles: [{name: extra}]' >site/extra.yaml
+extra=$(release extra)
+checked "$extra"
+eventually '^success' last_status "$extra"
+expect 0 changed seedbed source set site --prune
+expect 0 '' seedbed hold profile/extra --for 1h --reason test
+rm site/extra.yaml
+held=$(release held)
+checked "$held"
+eventually '1 not pruned' seedbed source show site
+expect 0 '' seedbed source sync site
+expect 0 '^pending' last_status "$held"
+expect 0 '' seedbed hold release profile/extra
+eventually '^success' last_status "$held"
+expect 0 changed seedbed source set site --prune off
 
 section a commit that is replaced has no result
 expect 0 changed seedbed source set site --status-after 1h

@@ -62,7 +62,7 @@ pub struct RequiredStatus {
 impl RequiredStatus {
     /// The statuses that a source requires. One that is written wrongly is never met.
     pub fn of_source(spec: &SourceSpec) -> Vec<Self> {
-        let entries = spec.config.value(REQUIRES).into_iter().flat_map(|text| text.split(','));
+        let entries = spec.config.value(REQUIRES).into_iter().flat_map(entries);
         entries.map(Self::read).collect()
     }
 
@@ -76,8 +76,22 @@ impl RequiredStatus {
     }
 
     fn is_complete(&self) -> bool {
-        !self.context.is_empty() && self.author.as_ref().is_none_or(|author| !author.is_empty())
+        let is_balanced = self.context.matches('(').count() == self.context.matches(')').count();
+        is_balanced && !self.context.is_empty() && self.author.as_ref().is_none_or(|author| !author.is_empty())
     }
+}
+
+/// Splits a list at its commas, except those in parentheses, which the names of matrix jobs have.
+fn entries(text: &str) -> impl Iterator<Item = &str> {
+    let mut depth = 0_usize;
+    text.split(move |letter: char| {
+        match letter {
+            '(' => depth += 1,
+            ')' => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+        letter == ',' && depth == 0
+    })
 }
 
 impl std::fmt::Display for RequiredStatus {
@@ -300,6 +314,13 @@ mod tests {
             let ForgeAddress { api, repository, .. } = ForgeAddress::of_source(&spec).expect(git);
             assert_eq!(format!("{api} {repository}"), wanted);
         }
+    }
+
+    #[test]
+    fn a_comma_in_parentheses_belongs_to_the_context() {
+        let spec = source("https://git.example/ops/site", &[(REQUIRES, "ci (a, b)@bot, staging")]);
+        let required: Vec<String> = RequiredStatus::of_source(&spec).iter().map(ToString::to_string).collect();
+        assert_eq!(required, ["ci (a, b)@bot", "staging"]);
     }
 
     #[test]

@@ -26,6 +26,14 @@ use seedbed_model::{
     PlacementPolicy, Severity, SyncPolicy,
 };
 
+/// Begins the reason why a hold keeps an object.
+const HELD: &str = "it is held";
+
+/// Whether a note says that only a hold keeps an object from being deleted for now.
+pub fn is_kept_by_hold(note: &Finding) -> bool {
+    note.code == Code::NotPruned && note.message.contains(HELD)
+}
+
 /// How many objects are listed by name.
 const NAMED_MAX: usize = 10;
 
@@ -189,7 +197,7 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
         return Some("its members are still removing it".to_owned());
     }
     if let Some(hold) = input.held.get(&object.key) {
-        return Some(format!("it is held ({}); to end that: seedbed hold release {}", hold.description, object.key));
+        return Some(format!("{HELD} ({}); to end that: seedbed hold release {}", hold.description, object.key));
     }
     if object.management.protect {
         return Some(format!("it is protected; to remove the protection: seedbed protect {} --off", object.key));

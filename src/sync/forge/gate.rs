@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::api::{Forge, ForgeCalls, ForgeError};
 use super::wire::{ListedStatus, SUCCESS, StatusList, latest};
-use crate::git::{self, BranchHistory, Checkout, GitAccess, GitError, GitRemote};
+use crate::git::{self, BranchHistory, Checkout, GitAccess, GitError, GitRemote, HISTORY_DEPTH};
 use seedbed_kinds::source::forge::{ForgeProduct, RequiredStatus};
 use seedbed_model::{Finding, printable};
 
@@ -96,7 +96,10 @@ impl CommitGate {
                 decision.passed = Some(commit.clone());
                 break;
             }
-            let text = format!("commit {} waits for {}", short(commit), lacking.join(", "));
+            let mut text = format!("commit {} waits for {}", short(commit), lacking.join(", "));
+            if history.later.len() == HISTORY_DEPTH {
+                text.push_str(&format!(", and only the last {HISTORY_DEPTH} commits can pass"));
+            }
             decision.note.get_or_insert(GateNote::Waits(text));
         }
         Ok(decision)

@@ -10,6 +10,9 @@ use seedbed_model::Finding;
 /// How many commits of a branch are fetched.
 pub const HISTORY_DEPTH: usize = 50;
 
+/// The depth that git takes for a whole history.
+const WHOLE_DEPTH: usize = 0x7fff_ffff;
+
 /// The fetched end of a branch, as seen from the commit that a source has taken last.
 pub struct BranchHistory<'a> {
     repository: Repository,
@@ -45,19 +48,19 @@ impl<'a> BranchHistory<'a> {
 
     /// For a last commit that is not among the first parents: it is far behind, or the branch was merged or rewritten.
     async fn leave_out_ancestors(&mut self, last: &str) {
+        let mut is_whole = false;
+        let mut ancestors = BTreeSet::new();
         // It comes from a stored status, and must not be read as an option.
         if last.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            // The server may have dropped it, and an earlier fetch may have it nevertheless.
-            drop(self.repository.download(&self.remote.url, last, HISTORY_DEPTH).await);
-            if let Ok(ancestors) = self.repository.commits(&[last]).await {
-                let ancestors = BTreeSet::from_iter(ancestors);
-                self.later.retain(|commit| !ancestors.contains(commit));
-                self.has_last = true;
-                return;
-            }
+            // Only its whole history shows that a commit is no ancestor.
+            is_whole = self.repository.download(&self.remote.url, last, WHOLE_DEPTH).await.is_ok();
+            // If the server has dropped it, an earlier fetch may have it nevertheless.
+            ancestors.extend(self.repository.commits(&[last]).await.unwrap_or_default());
         }
-        // Any parent of the head may be older than the last commit.
-        self.later.truncate(1);
+        self.has_last = !ancestors.is_empty();
+        let count = self.later.iter().take_while(|commit| !ancestors.contains(*commit)).count();
+        // Without that history, any parent of the head may be older than the last commit.
+        self.later.truncate(if is_whole && self.has_last { count } else { count.min(1) });
     }
 
     /// Verifies one of its commits, and checks it out. Without one, it only limits the size of the repository.

@@ -210,9 +210,11 @@ impl CommitProgress {
             ObjectsProgress::Open { first, .. } if is_overdue => {
                 Some(CommitReport::new(CommitState::Failure, &format!("Has not converged: {first}")))
             }
-            ObjectsProgress::Open { .. } | ObjectsProgress::Unknown => {
-                Some(CommitReport::new(CommitState::Pending, BEING_APPLIED))
-            }
+            ObjectsProgress::Open { .. } => Some(CommitReport::new(CommitState::Pending, BEING_APPLIED)),
+            ObjectsProgress::Unknown => Some(CommitReport::new(
+                CommitState::Pending,
+                "Is not known to be in force: the server does not answer, or a person has applied other files",
+            )),
         }
     }
 }

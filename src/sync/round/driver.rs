@@ -8,7 +8,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 use super::feed::{FeedEvent, FeedWake, KnownSet, MissingSet, OfferedSet, SetFeed};
 use super::forge_link::ForgeLink;
 use super::host::{HostSignal, LoopEvent, LoopHost, LoopPosition, LoopSettings, StoredRounds};
-use super::outcome::{is_about_set, limited, with_findings, with_forge_remark, with_unhealed};
+use super::outcome::{is_about_set, limited, may_have_written, with_findings, with_forge_remark, with_unhealed};
 use super::source_set::SourceSet;
 use super::state::{RoundState, is_open};
 use super::take::{Round, RoundCause, RoundResult};
@@ -258,7 +258,9 @@ impl<H: LoopHost> SyncLoop<H> {
         match event {
             FeedEvent::Set(offered) => {
                 let verdict = self.evaluate(*offered, answered).await;
-                self.feed.iter_mut().for_each(|feed| feed.took(verdict));
+                let has_reached_target = self.rounds.is_newest() || may_have_written(&self.status);
+                self.feed.iter_mut().for_each(|feed| feed.took(verdict, has_reached_target));
+                self.store_gate().await;
             }
             FeedEvent::NoSet(missing) => self.report_missing(missing, answered).await,
             FeedEvent::Unchanged(digest) => self.restore(digest.as_ref()).await,

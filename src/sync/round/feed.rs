@@ -147,11 +147,11 @@ impl SetFeed {
         }
     }
 
-    /// Reports the outcome of the last set.
-    pub fn took(&mut self, verdict: Verdict) {
+    /// Reports the outcome of the last set, and whether the target may have taken any of it.
+    pub fn took(&mut self, verdict: Verdict, has_reached_target: bool) {
         match self {
             Self::Directory(feed) => feed.took(verdict),
-            Self::Repository(feed) => feed.took(verdict),
+            Self::Repository(feed) => feed.took(verdict, has_reached_target),
         }
     }
 

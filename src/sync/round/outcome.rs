@@ -129,6 +129,11 @@ pub fn is_about_set(reason: Reason) -> bool {
     matches!(reason, Reason::Applied | Reason::Invalid | Reason::Unread | Reason::Refused | Reason::ApplyFailed)
 }
 
+/// Whether a round with this status may have changed the target, although its set is not in force.
+pub fn may_have_written(status: &SourceStatus) -> bool {
+    status.reason == Reason::ApplyFailed || status.message.contains(ROLLED_BACK)
+}
+
 /// The status while a trial is open. It still names the last good set as applied.
 pub fn on_trial(trial: &Trial, set: &str, status: SourceStatus, now: Timestamp) -> Option<SourceStatus> {
     let until = rfc3339(Timestamp(trial.until.0 - trial.until.0.rem_euclid(1000)));

@@ -5,7 +5,7 @@ use super::host::{RunningRound, WatchEnd, WatchHost};
 use crate::apply::as_source;
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
 use seedbed_model::Finding;
-use seedbed_sync::round::LoopEvent;
+use seedbed_sync::round::{LoopEvent, waits_for_first_commit};
 use seedbed_sync::{RawSource, Verdict};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -54,6 +54,10 @@ impl WatchHost<'_> {
         let why = &status.message;
         if is_waiting {
             self.log.state(&format!("not read yet: {why}"));
+            return;
+        }
+        if waits_for_first_commit(status) {
+            self.log.state(why);
             return;
         }
         if self.log.state(&format!("nothing to load: {why}; the last applied set stays in force")) {

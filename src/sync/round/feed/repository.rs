@@ -47,6 +47,8 @@ pub struct RepositoryFeed {
     /// Whether a failure was reported since.
     has_failed: bool,
     gate: Option<CommitGate>,
+    /// Whether the round of the offered commit is running.
+    is_in_round: bool,
     /// When the gate asks for all fetched commits again.
     all_commits_due: Instant,
     /// Why the newest commit has not passed it.
@@ -73,6 +75,7 @@ impl RepositoryFeed {
             is_evaluated: true,
             has_failed: false,
             gate,
+            is_in_round: false,
             all_commits_due: Instant::now(),
             gate_remark: None,
             subject: None,
@@ -89,7 +92,9 @@ impl RepositoryFeed {
 
     fn next_gate(&mut self) -> Option<CommitGate> {
         let mut gate = self.gate.clone()?;
-        if !self.is_requested && self.at < self.all_commits_due {
+        // A commit that waits for a window, for example, must not be lost behind newer ones.
+        let is_offer_open = !self.commit.is_empty() && self.commit != gate.last;
+        if !self.is_requested && !is_offer_open && self.at < self.all_commits_due {
             gate.commits_max = POLLED_COMMITS;
         } else {
             self.all_commits_due = self.at + ALL_COMMITS_INTERVAL;
@@ -98,7 +103,8 @@ impl RepositoryFeed {
     }
 
     pub fn admitted(&self) -> Option<&str> {
-        self.gate.as_ref().map(|gate| gate.last.as_str())
+        let gate = self.gate.as_ref()?;
+        Some(if self.is_in_round { &self.commit } else { &gate.last })
     }
 
     /// Waits for the end of the running fetch; without one, returns `None` when the next is due. Cancel-safe.
@@ -131,9 +137,6 @@ impl RepositoryFeed {
             self.is_requested = false;
             return self.fail(self.closed_gate(is_unanswered), false);
         };
-        if let Some(gate) = &mut self.gate {
-            gate.last.clone_from(&checkout.commit);
-        }
         if let Some(ambiguity) = ambiguity.as_ref().filter(|_| self.is_strict) {
             return self
                 .fail(MissingSet::new(SourceState::Stalled, Reason::SourceMissing, ambiguity.message.clone()), false);
@@ -151,6 +154,7 @@ impl RepositoryFeed {
         match host.definition(Some(&dir)).read(GitLock::Ignored, host.sites_parser()).await {
             Ok(files) => {
                 self.commit.clone_from(&commit);
+                self.is_in_round = true;
                 self.digest = Some(files.tree.digest.clone());
                 self.ambiguity.clone_from(&ambiguity);
                 self.is_requested = false;
@@ -191,7 +195,12 @@ impl RepositoryFeed {
         FeedEvent::NoSet(missing)
     }
 
-    pub fn took(&mut self, verdict: Verdict) {
+    /// A commit that has not reached the target has to pass the gate again, since its statuses may change until it does.
+    pub fn took(&mut self, verdict: Verdict, has_reached_target: bool) {
+        self.is_in_round = false;
+        if let Some(gate) = self.gate.as_mut().filter(|_| has_reached_target) {
+            gate.last.clone_from(&self.commit);
+        }
         self.is_evaluated = verdict != Verdict::Later;
         self.schedule(verdict == Verdict::Later);
     }
