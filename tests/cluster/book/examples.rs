@@ -9,6 +9,8 @@ use super::page::Page;
 use super::setup::{sh, with_cluster, with_daemons};
 use crate::instances::equip;
 
+const PROGRAM: &str = env!("CARGO_BIN_EXE_seedbed");
+
 fn yaml(path: &str) -> Value {
     serde_saphyr::from_str(&read(path)).expect(path)
 }
