@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Uses each file of target/dist outside of the checkout, as a user would. It needs root.
-export PROGRAM=target/release/seedbed LAB_HOST=fake DRIVER=dir
+export PROGRAM=${PROGRAM:-target/release/seedbed} LAB_HOST=fake DRIVER=dir
 # shellcheck source=tests/lab/checks.sh
 . "$(dirname "$0")/../lab/checks.sh"
 top=${here%/tests/lab}
@@ -15,7 +15,7 @@ same "$(wc -l <release/SHA256SUMS)" 5
 mkdir damaged && cp release/{SHA256SUMS,"$program"} damaged && echo >>"damaged/$program"
 python3 -m http.server --bind 127.0.0.1 8000 >/dev/null 2>&1 &
 eventually Installed install_from release bin
-expect 0 '1 valid' bin/seedbed-lite validate good.yaml
+expect 0 '4 valid' bin/seedbed-lite validate good.yaml
 expect 1 'nothing was installed' install_from damaged other
 SEEDBED_SHA256=0 expect 1 'nothing was installed' install_from release other
 expect 1 'cannot download' install_from missing other
@@ -26,7 +26,7 @@ section the single file runs in an empty root, with a name lookup and TLS
 machine node1 && start_member node1 >/dev/null
 mkdir -p empty/etc
 cp bin/seedbed-lite good.yaml empty/
-expect 0 '1 valid' chroot empty /seedbed-lite validate good.yaml
+expect 0 '4 valid' chroot empty /seedbed-lite validate good.yaml
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ci -keyout empty/ci.key -out empty/ci.crt 2>/dev/null
 seedbed config set core.https_address=10.87.0.1:8443 && seedbed config trust add empty/ci.crt
 cp node1/server.crt empty/
@@ -56,5 +56,5 @@ umount --lazy bundle/rootfs/dev
 
 section the package
 dpkg-deb --extract release/*.deb package
-expect 0 '1 valid' package/usr/bin/seedbed validate good.yaml
+expect 0 '4 valid' package/usr/bin/seedbed validate good.yaml
 echo "each file of the release was used in $SECONDS s"
