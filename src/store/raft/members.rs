@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
-use openraft::error::{ChangeMembershipError, ClientWriteError, PreconditionFailed, RaftError};
+use openraft::error::{ChangeMembershipError, ClientWriteError, ForwardReason, PreconditionFailed, RaftError};
 use openraft::{ChangeMembers, Precondition, RaftMetrics};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -242,8 +242,13 @@ where
     store.check()?;
     let turn = async {
         let _turn = store.changing.lock().await;
+        // A new leader has no lease until a quorum acknowledges one of its messages. One that is cut off gets none.
+        let lease_deadline = Instant::now() + Duration::from_millis(store.timing.election_ms_max);
         loop {
             match change().await {
+                Err(Refusal::Raft(refusal)) if lacks_lease(&refusal) && Instant::now() < lease_deadline => {
+                    sleep(RETRY_PAUSE).await
+                }
                 Err(Refusal::Raft(refusal)) if is_transient(&refusal) => sleep(RETRY_PAUSE).await,
                 ended => return ended,
             }
@@ -277,6 +282,11 @@ fn is_transient(refusal: &RaftRefusal) -> bool {
                 | ClientWriteError::PreconditionFailed(LastMembershipLogIdMismatch { .. })
         )
     )
+}
+
+fn lacks_lease(refusal: &RaftRefusal) -> bool {
+    let RaftError::APIError(ClientWriteError::ForwardToLeader(forward)) = refusal else { return false };
+    forward.reason == ForwardReason::LeaseExpired
 }
 
 fn not_leader(store: &Inner) -> StoreError {

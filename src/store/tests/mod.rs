@@ -7,6 +7,7 @@ mod audit;
 mod cluster;
 mod disk;
 mod golden;
+mod hand_over;
 mod joint;
 mod large;
 mod learners;
