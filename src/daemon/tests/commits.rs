@@ -193,13 +193,16 @@ async fn a_decision_about_a_member_is_refused_when_the_member_has_got_a_volume_s
     let before = server.replica.store().state().expect("it is read");
     let record = before.get(&Key::member(&"node2".into())).expect("a member");
     // A rename and a removal rely on the member's record in the same way.
-    let (mut expect, changes) = membership::rename(record, &"other".into(), &before).expect("it may be renamed");
+    let (mut expect, _) = membership::rename(record, &"other".into(), &before).expect("it may be renamed");
     expect.retain(|expected| expected.key == record.key);
 
     let volume = json!({"name": "home", "type": "custom", "content_type": "filesystem"});
     let path = "/1.0/storage-pools/default/volumes/custom?target=node2";
     machines[0].client.post::<Value>(path, &volume).await.expect("created");
 
+    // Changes that lack the id of the volume would be refused for that, before the log sees them.
+    let after = server.replica.store().state().expect("it is read");
+    let (_, changes) = membership::rename(record, &"other".into(), &after).expect("it may be renamed");
     let refusal = commit_once(server, "test", (expect, changes)).await.expect_err("it has not seen the volume");
     assert!(refusal.message.contains("in the meantime: member/node2;"), "{}", refusal.message);
 }

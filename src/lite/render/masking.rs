@@ -115,7 +115,7 @@ impl MaskingWalk<'_> {
             Concealed::Reference
         } else if self.display == SecretDisplay::Shown {
             return;
-        } else if is_secret || self.private_files.contains(path) || looks_secret(path, text) {
+        } else if is_secret || self.private_files.contains(path) || may_be_secret(path, text) {
             MASK.clone_into(text);
             Concealed::Masked
         } else {
@@ -132,7 +132,7 @@ impl MaskingWalk<'_> {
 }
 
 /// The output may become an artifact of a pipeline, so this masks more than a plan, which has to show its changes.
-fn looks_secret(path: &str, text: &str) -> bool {
+fn may_be_secret(path: &str, text: &str) -> bool {
     let variable = path.strip_prefix("config.environment.");
     let file = files::path_of_text(path);
     let name = variable.or(file).unwrap_or_default().to_ascii_lowercase();
