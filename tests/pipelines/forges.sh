@@ -74,6 +74,8 @@ held=$(release held)
 checked "$held"
 eventually '1 not pruned' seedbed source show site
 expect 0 '' seedbed source sync site
+eventually '^pending' last_status "$held"
+sleep 3
 expect 0 '^pending' last_status "$held"
 expect 0 '' seedbed hold release profile/extra
 eventually '^success' last_status "$held"

@@ -51,9 +51,9 @@ first=$(release first)
 start_controller
 eventually 'no commit has passed the gate yet.* waits for seedbed/staging@bot \(missing\), ci/validate \(missing\)' production
 expect 4 'no commit has passed' seedbed source sync production --remote incus
-expect 0 added seedbed source add --site staging "${access[@]}" --rollback=60s --status-after 3s
+expect 0 added seedbed source add --site staging "${access[@]}" --rollback=60s --status-after 6s
 eventually '^success:Has converged$' last_status "$first" seedbed/staging
-expect 0 '^pending:Has converged, and has to stay so for 3' statuses "$first" seedbed/staging
+expect 0 '^pending:Has converged, and has to stay so for 6' statuses "$first" seedbed/staging
 eventually 'waits for ci/validate \(missing\)' production
 same "$(in_production)" None
 checked "$first"
@@ -84,7 +84,7 @@ section the newest commit that passes is taken, also after a change of the leade
 kill_controller
 second=$(release second)
 checked "$second"
-eventually '^pending' last_status "$second" seedbed/staging
+eventually '^pending' statuses "$second" seedbed/staging
 lost=$(leader)
 kill_member "$lost"
 start_member "$lost" >/dev/null
