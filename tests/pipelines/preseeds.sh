@@ -71,7 +71,7 @@ eventually '^3$' bash -c "curl -s --unix-socket node1/unix.socket 'http://server
 section the original only adopts
 # Until it is restarted, a member that has joined LXD 5.0 shows the server's keys as they were before.
 export LXD_DIR=$LAB/node3 INCUS_DIR=$LAB/node3
-expect 2 '' seedbed plan "${set[@]}" --exclude 'network-acl/*' --quiet --format json
+expect 0 '' seedbed plan "${set[@]}" --exclude 'network-acl/*' --quiet --format json
 cp said plan.json
 changed='[(change["key"], field["path"]) for change in it["changes"] for field in change.get("fields", []) if field["path"] != "protect"]'
 same "$(json "$changed" <plan.json)" '[]'
