@@ -2,8 +2,11 @@
 //!
 //! One program, `seedbed`, is two things: a clustered daemon in the manner of LXD, whose members share one replicated
 //! database and answer LXD's REST API, and a reconciler in the manner of a Kubernetes operator, which drives every
-//! member until it has what a manifest declares. This page explains the architecture. The
-//! repository's `README.md` explains how to use the program.
+//! member until it has what a manifest declares. The repository's `README.md` explains how to use the program, and
+//! `docs/glossary.md` defines its terms.
+//!
+//! This page is a tour of the code. To find the core, read "The two-phase create" with its files open. The sections after it
+//! follow a commit of a repository, deleted data and a rollback. Paths are relative to `src`.
 //!
 //! # The crates
 //!
@@ -45,6 +48,40 @@
 //! `ServerCore` or the replica is not enough. Features do not use each other, except that `recovery` replaces the store
 //! through `membership`. `sources` is apart from `sync` because it needs the store, and `sync` must work without a daemon.
 //!
+//! Two names can mislead. `lite` has the main commands of both programs, such as `plan` and `apply`. `plan/lxd` decides the
+//! requests of LXD's API that a Seedbed member serves; the code that talks to a real LXD is in `remote`.
+//!
+//! # The two-phase create
+//!
+//! A storage pool or a network is one object for the whole cluster, but each member may need keys of its own, such as the disk
+//! of a pool. So it is first *defined* for each member, and then *created* on all of them:
+//!
+//! ```text
+//! seedbed storage create --target node1 data zfs source=/dev/vdb1    # define it for node1
+//! seedbed storage create --target node2 data zfs source=/dev/vdc1    # define it for node2
+//! seedbed storage create data zfs                                    # create it everywhere
+//! ```
+//!
+//! The store has one [`model::Object`] with the shared keys and a [`model::Phase`]. That object has a [`model::Placement`] for
+//! each member, with the member's own keys and its last report.
+//!
+//! 1. **Define.** A request with a target reaches `define` in `plan/lxd/define.rs`. It returns a command that adds the member's
+//!    placement, with `Stage::Define`. When the entry is committed, `phase_after` in `store/machine/placements.rs` gives the
+//!    object the phase `Pending`. No host changes, because `Decider::task` in `reconcile/task.rs` has no task for such an object.
+//! 2. **Create.** The request without a target reaches `create` in `plan/lxd/create.rs`. It checks that every member has a
+//!    definition and is reachable, and returns a command with `Stage::Live`. The members try the change on their hosts first
+//!    (`service/commit/host_check.rs`), so a missing disk is refused before the commit. The phase becomes `Creating`.
+//! 3. **Reconcile.** The entry wakes the loop of each member (`reconcile/member.rs`), and `Decider::task` now returns a task.
+//!    `reconcile/attempt.rs` gives it to the [`kinds::Actuator`] of the kind, which observes the host, computes the missing
+//!    steps and performs them. A failed attempt is repeated after a delay.
+//! 4. **Report.** `reconcile/reporter.rs` writes the result to the log, as the [`model::Condition`] of the member's placement.
+//! 5. **Converge.** After a report, `rolled_up` in `store/machine/placements.rs` derives the phase: `Created` once every member
+//!    has the object, and `Errored` while one has failed. The request waits for that in `service/commit/settle.rs`.
+//!
+//! A manifest has the keys of all members, so its plan writes all placements with `Stage::Live` in one entry, and goes on at
+//! step 3. If a member is offline, the plan writes `Stage::Define` instead (`plan/diff/object.rs`). The leader's loop
+//! (`reconcile/leader.rs`) then performs step 2 when all members answer again, as `plan/resume_pending.rs` decides.
+//!
 //! # How one manifest flows
 //!
 //! | step | where | from | to |
@@ -70,6 +107,49 @@
 //! | read what the decision needs | `service/objects/change.rs`, [`plan::read_set`] |
 //! | decide | [`plan::lxd::define`] |
 //! | commit, and decide again when another entry came first | `service/commit`, [`store`] |
+//!
+//! # The round: following a directory or a repository
+//!
+//! A source in the daemon and `seedbed watch` run the same loop, `SyncLoop` in `sync/round/driver.rs`. One pass of it is a
+//! *round*. A changed file, a new commit, drift or a timer starts one:
+//!
+//! 1. `sync/round/feed.rs` reads the directory or fetches the commit. `sync/site.rs` selects the files and variables of a site.
+//! 2. `sync/round/take.rs` validates the set and resolves its secrets. It stops here if the set is invalid or was rolled back, and
+//!    the last applied set stays in force.
+//! 3. The loop's `Target` plans the set and commits the plan. The target is the member's own store (`service/target.rs`), a
+//!    cluster behind its API (`sync/client_target.rs`), or an LXD or Incus (`remote/target.rs`).
+//! 4. `sync/round/outcome.rs` turns the result into the status of the source, and `sync/round/backoff.rs` schedules a retry.
+//!
+//! After drift, the loop plans the set in force again (`sync/round/repair.rs`). `sync/round/state.rs` decides what such a repair
+//! must leave out, such as a deletion or a restart. The loop reaches its surroundings through the trait `LoopHost`, which
+//! `sources/reader.rs` implements for the daemon, and `lite/command/watch/host.rs` for `watch`.
+//!
+//! # Kept data: deleting in two steps
+//!
+//! A planner can be wrong, so its plan alone destroys no files. This is the way of an instance that is pruned:
+//!
+//! 1. Its root has a `DataId` (`kinds/data/id.rs`), which survives renames and moves. The plan lists that id as a loss.
+//! 2. Before the commit, `reconcile/loss_check.rs` passes the entry to `plan/kept`. `plan/kept/losses.rs` computes what the entry
+//!    really gives up. A loss that the plan did not list, or that the stored object does not permit, is refused.
+//! 3. The entry is completed with an order to keep or to destroy the files (`plan/kept/orders.rs`), and with a `KeptData` record
+//!    if they are kept (`plan/kept/retire.rs`).
+//! 4. The member obeys that order in `kinds/data/disposal.rs`. Without an order, it waits and destroys nothing.
+//! 5. Kept files return when a plan declares their object again (`plan/kept/returning.rs`), or on request
+//!    (`plan/kept/restore.rs`). Otherwise the collector (`replication/collector.rs`) destroys them when their time is over, as
+//!    `plan/kept/collect.rs` decides.
+//!
+//! # Undo: one merge for every rollback
+//!
+//! Each apply records the earlier objects in the history (`plan/rollback/history.rs`). Three triggers undo it: the command
+//! `seedbed rollback`, an `apply --confirm` that nobody confirms, and a failed trial of `--rollback`. The leader watches for the
+//! last two in `reconcile/open_applies.rs`, so they need no client.
+//!
+//! All three reach `plan/rollback/undo.rs`. It merges three versions of each object field by field: before the apply, after it,
+//! and now. It matches instances and volumes by their `DataId`, so it finds them under a new name. `plan/rollback/revert.rs`
+//! plans the way to the merged state, and that plan is committed like any other, with the check of losses.
+//!
+//! An LXD or Incus has no leader that could do this. There the client runs the trial (`remote/write/trial.rs`), and the history
+//! is stored on the server (`remote/records`).
 //!
 //! # What holds everywhere
 //!
