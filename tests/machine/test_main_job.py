@@ -189,8 +189,8 @@ class FirstManifest(ThreeMachines):
         for guest in [one, two]:
             guest.run("cat >cluster.yaml", manifest)
             self.type(guest, "seedbed init --preseed cluster.yaml")
-        # The third machine gets a line beside each of the second.
-        third = re.sub(r"(?m)^ +node2:.*\n", lambda line: line[0] + line[0].replace("node2", "node3"), manifest)
+        # The third machine gets an entry beside each of the second.
+        third = re.sub(r"(?m)^ +node2:\n.*\n", lambda line: line[0] + line[0].replace("node2", "node3"), manifest)
         before, _, after = third.rpartition(two.address)
         for guest in [one, three]:
             guest.run("cat >cluster.yaml", before + three.address + after)

@@ -8,13 +8,13 @@ use crate::instances::equip;
 use crate::lab::{Lab, wait_for, with};
 
 /// Writes the files that a page shows, and types all of it.
-fn follow(lab: &Lab, mut page: Page) {
+pub fn follow(lab: &Lab, mut page: Page) {
     page.prepare(lab);
     page.run_rest(lab);
 }
 
 /// Types the page up to its `watch`, and lets that run while the reader does more.
-fn while_watching(lab: &Lab, page: &mut Page, more: impl FnOnce(&mut Page)) {
+pub fn while_watching(lab: &Lab, page: &mut Page, more: impl FnOnce(&mut Page)) {
     page.prepare(lab);
     page.run_until(lab, "seedbed watch");
     let watch = page.take("seedbed watch");
@@ -31,20 +31,6 @@ fn the_readme_validates_applies_and_watches() {
             lab.sh(0, "seedbed init --preseed site/host.yaml; sed -i 's/cpu: 1/cpu: 2/' site/host.yaml", &[]);
             lab.until("seedbed profile get default limits.cpu | grep -x 2 && grep -e '->' watch.log");
         });
-    });
-}
-
-#[test]
-fn a_watched_directory_gets_the_changes_that_ci_has_checked() {
-    with_daemons(1, "fake", |lab| {
-        let mut page = Page::read("docs/first-pipeline.md");
-        page.replace("commit -q", "-c user.name=ops -c user.email=ops@example.org -c commit.gpgsign=false commit -q");
-        while_watching(lab, &mut page, |page| {
-            page.run_until(lab, "seedbed profile get");
-            lab.until("seedbed profile get web limits.cpu | grep -x 4");
-        });
-        page.run_rest(lab);
-        lab.sh(0, "cat plan.md", &["### seedbed plan: changes", "2 -> 4", "profile/legacy"]);
     });
 }
 
@@ -97,7 +83,7 @@ fn networks_are_connected_filtered_and_forwarded() {
 #[test]
 fn a_pipeline_validates_plans_and_applies_over_https() {
     with_cluster(1, "fake", |lab| {
-        let mut page = Page::read("docs/ci.md");
+        let mut page = Page::read("docs/pipelines.md");
         page.prepare(lab);
         page.run_until(lab, "export ");
         let exports = page.take("export ").line;

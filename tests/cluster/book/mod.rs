@@ -20,6 +20,7 @@
 
 mod chapters;
 mod examples;
+mod jobs;
 mod markdown;
 mod page;
 mod real_lxd;

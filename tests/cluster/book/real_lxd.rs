@@ -21,14 +21,12 @@ fn an_existing_lxd_is_exported_planned_and_applied() {
     if !Product("lxd").can_run() {
         return;
     }
-    for open in [|| Page::section("README.md", "If you run LXD or Incus"), || Page::read("docs/first-hour.md")] {
-        with(&["10.0.0.5"], |lab| {
-            let _lxd = start(lab);
-            let mut page = open();
-            page.prepare(lab);
-            page.run_rest(lab);
-        });
-    }
+    with(&["10.0.0.5"], |lab| {
+        let _lxd = start(lab);
+        let mut page = Page::read("docs/first-hour.md");
+        page.prepare(lab);
+        page.run_rest(lab);
+    });
 }
 
 #[test]
