@@ -49,6 +49,7 @@ pub mod storage_volume;
 pub mod tables;
 pub mod token;
 mod unsupported;
+mod user_data;
 pub mod webhook;
 pub mod zone_record;
 

@@ -21,7 +21,8 @@ pub use lint::lint;
 /// The keys of an interface that cannot change while it exists.
 pub const FIXED_OF_INTERFACES: [&str; 7] = ["host_name", "hwaddr", "mtu", "name", "network", "parent", "type"];
 
-const TYPES: [&str; 12] = [
+/// The types of devices.
+pub const TYPES: [&str; 12] = [
     "none",
     "nic",
     "disk",

@@ -290,7 +290,13 @@ impl Resource for Instance {
     }
 
     fn lint(&self, object: &dyn DeclaredObject) -> Vec<Finding> {
-        [device::lint(object), crate::secrets::unlisted_references(object), service::lint(object)].concat()
+        [
+            device::lint(object),
+            crate::secrets::unlisted_references(object),
+            service::lint(object),
+            crate::user_data::lint(object),
+        ]
+        .concat()
     }
 
     fn needs(&self, key: &Key, spec: &InstanceSpec) -> Vec<Need> {

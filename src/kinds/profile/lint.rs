@@ -4,12 +4,13 @@ use serde_json::{Map, Value};
 
 use crate::declared_object::DeclaredObject;
 use crate::registry::Spot;
-use crate::{device, secrets};
+use crate::{device, secrets, user_data};
 use seedbed_model::{Code, Finding, Key, ProjectName};
 
 /// All findings of these rules.
 pub fn lint(profile: &dyn DeclaredObject) -> Vec<Finding> {
     let mut findings = secrets::unlisted_references(profile);
+    findings.extend(user_data::lint(profile));
     let devices = profile.spec().0.get("devices").and_then(Value::as_object);
     let Some(devices) = devices.filter(|devices| !devices.is_empty()) else { return findings };
     findings.extend(device::lint(profile));

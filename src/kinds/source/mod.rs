@@ -5,6 +5,7 @@ pub mod address;
 pub mod commits;
 pub mod forge;
 pub mod manual_apply;
+pub mod signers;
 mod status;
 mod trust;
 mod window;
@@ -379,6 +380,10 @@ fn path_problems(spec: &SourceSpec, path: &str) -> Vec<Problem> {
 
 fn git_problems(spec: &SourceSpec, git: &str) -> Vec<Problem> {
     let mut problems = Vec::new();
+    if let Some(fault) = signers::fault(&spec.verify).filter(|_| !spec.verify.is_empty()) {
+        let text = format!("`verify` {fault}, so every commit is refused");
+        problems.push(Problem::in_key(Code::AmbiguousInput, &["verify"], text).helping(signers::FORMAT).as_warning());
+    }
     if let Some(fault) = address::fault(git) {
         problems.push(Problem::in_value(
             Code::InvalidServerValue,

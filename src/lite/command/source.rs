@@ -21,6 +21,7 @@ use crate::session::Session;
 use crate::site::server::stored_source;
 use seedbed_api::paths;
 use seedbed_kinds::source::access::AGE_KEY;
+use seedbed_kinds::source::signers;
 use seedbed_kinds::source::{READER, ROLLBACK, Reason, SITES_FILE, STRICT_SYNC};
 use seedbed_model::CollectMap as _;
 use seedbed_terminal::exit::Exit;
@@ -327,8 +328,8 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
     if let Some(keys) = &args.verify_signatures {
         let text = std::fs::read_to_string(keys)
             .map_err(|cause| Failure::because(format!("read the signers {}", keys.display()), &cause))?;
-        if text.trim().is_empty() {
-            return Err(Failure::usage(format!("{} names no signer", keys.display())));
+        if let Some(fault) = signers::fault(&text) {
+            return Err(Failure::usage(format!("{} {fault}", keys.display())).hint(signers::FORMAT));
         }
         set("verify", json!(text));
     }

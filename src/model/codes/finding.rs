@@ -170,6 +170,7 @@ text_enum! {
         UndecidedChange = "SB241",
         InvalidSite = "SB250",
         SkippedFile = "SB251",
+        MissingCloudConfigHeader = "SB260",
     }
 }
 

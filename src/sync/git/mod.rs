@@ -27,6 +27,9 @@ use repository::{FETCH_BYTES_MAX, Repository};
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_model::Finding;
 
+/// What a user may have signed in vain.
+const NOT_CHECKED: &str = " (only SSH signatures of the commit count, and not that of a tag)";
+
 /// What a commit counts as that was not checked out: until the next success, the repository may keep as much as one fetch.
 const UNKNOWN_COMMIT_BYTES: u64 = FETCH_BYTES_MAX / 2;
 
@@ -78,7 +81,7 @@ pub enum GitError {
         cause: ProgramError,
     },
     /// The commit has no signature, or none of an allowed signer.
-    #[error("commit {commit} has no signature of an allowed signer{}", .cause.as_ref().map(|cause| format!(": {cause}")).unwrap_or_default())]
+    #[error("commit {commit} has no signature of an allowed signer{}", .cause.as_ref().map_or_else(|| NOT_CHECKED.to_owned(), |cause| format!(": {cause}")))]
     Unsigned {
         /// The commit.
         commit: String,

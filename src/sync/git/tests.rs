@@ -246,7 +246,7 @@ async fn only_commits_of_allowed_signers_are_taken() {
     };
     fixture.commit("unsigned", &[]);
     let refused = fixture.fetch(&remote).await.expect_err("unsigned").to_string();
-    assert!(refused.ends_with(" has no signature of an allowed signer"), "{refused}");
+    assert!(refused.contains(" has no signature of an allowed signer (") && refused.contains("tag"), "{refused}");
     signed(&good, "good");
     assert_eq!(text(&fixture.fetch(&remote).await.expect("signed")), "good");
     signed(&bad, "bad");

@@ -12,6 +12,7 @@ use crate::apply;
 use crate::command::source::statuses::with_options;
 use seedbed_kinds::Resource;
 use seedbed_kinds::source::forge::PREFIX as STATUS_PREFIX;
+use seedbed_kinds::source::signers;
 use seedbed_kinds::source::{ROLLBACK, SITES_FILE, STRICT_SYNC, SourceKind, SourceSpec, access};
 use seedbed_sync::forge::{self, CommitGate};
 use seedbed_sync::git::{GitAccess, GitError, GitRemote};
@@ -103,8 +104,8 @@ fn signers(file: &Path) -> Result<String, Failure> {
     let read = std::fs::read_to_string(file);
     let text =
         read.map_err(|cause| Failure::because(format!("read {}", file.display()), &cause).exiting(Exit::NoInput))?;
-    if text.trim().is_empty() {
-        return Err(Failure::usage(format!("{} names no signer", file.display())));
+    if let Some(fault) = signers::fault(&text) {
+        return Err(Failure::usage(format!("{} {fault}", file.display())).hint(signers::FORMAT));
     }
     Ok(text)
 }

@@ -66,4 +66,9 @@ pub(super) const OF_COMMANDS: &[Rule] = &[
         "a file that looks like a manifest and is not read",
         "In a directory, only files that end with .yaml or .yml in lower case are read. Rename the file if it is a manifest; JSON is valid YAML. Otherwise list it in .seedbedignore.",
     ).mandatory(),
+    rule(
+        Code::MissingCloudConfigHeader,
+        "user data without the header of cloud-config",
+        "cloud-init recognises the format of user data and vendor data by the first line. Without #cloud-config there, it ignores the text, and the instance starts without its users, packages and commands.",
+    ),
 ];

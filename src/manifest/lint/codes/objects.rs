@@ -268,7 +268,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::NotPruned,
         "an undeclared object that is not deleted",
-        "A source deletes only objects that it owns and that are no longer needed. Objects stay while they have users, are protected, may contain data, or are on an offline member. An empty set deletes nothing. Before a source deletes data, it waits until it can read all other sources. The source checks again with every sync.",
+        "A source deletes only objects that it owns and that are no longer needed. Objects stay while they have users, are protected, may contain data without having `delete: allow`, or are on an offline member. An empty set deletes nothing. Before a source deletes data, it waits until it can read all other sources. The source checks again with every sync.",
     )
     .mandatory(),
     rule(

@@ -1,0 +1,5 @@
+profiles:
+- name: web
+  config:
+    cloud-init.user-data: |
+      packages: [nginx]
