@@ -36,6 +36,24 @@ pub fn decode(path: &str, bytes: Vec<u8>) -> Result<String, Box<Finding>> {
     })
 }
 
+/// Encodes a text as the file with these bytes is encoded.
+pub fn encode_like(file: &[u8], text: &str) -> Vec<u8> {
+    let (encoding, mark) = Encoding::marked(file);
+    let mut bytes = file[..mark].to_vec();
+    match encoding {
+        Encoding::Utf8 => bytes.extend(text.bytes()),
+        Encoding::Utf16 { is_big_endian } => {
+            let write = if is_big_endian { u16::to_be_bytes } else { u16::to_le_bytes };
+            bytes.extend(text.encode_utf16().flat_map(write));
+        }
+        Encoding::Utf32 { is_big_endian } => {
+            let write = if is_big_endian { u32::to_be_bytes } else { u32::to_le_bytes };
+            bytes.extend(text.chars().map(u32::from).flat_map(write));
+        }
+    }
+    bytes
+}
+
 impl Encoding {
     // With the length of the byte-order mark. The mark of UTF-8 is kept in the text, where it is reported and skipped.
     fn marked(bytes: &[u8]) -> (Self, usize) {

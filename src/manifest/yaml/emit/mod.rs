@@ -1,7 +1,7 @@
 //! Writes a desired state as a manifest, the inverse of [`load`](crate::load). Pure, with a fixed order:
 //! sections in the order of the registry, objects and keys by name.
 
-mod scalar;
+pub(super) mod scalar;
 mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -140,10 +140,14 @@ fn fields(spec: &Spec, here: &Config) -> Vec<EmitEntry> {
     if !here.is_empty() {
         spec.set_config(&spec.config().overlaid(here));
     }
-    let rank = |field: &str| FIRST.iter().position(|first| *first == field).unwrap_or(FIRST.len());
     let mut fields: Vec<_> = spec.0.iter().filter(|(_, value)| !value.is_null()).collect();
-    fields.sort_by_key(|(field, _)| (rank(field), field.as_str()));
+    fields.sort_by_key(|(field, _)| (field_rank(field), field.as_str()));
     fields.into_iter().map(|(field, value)| EmitNode::from(value).under(field)).collect()
+}
+
+/// The position of a field among those that come first.
+pub(super) fn field_rank(field: &str) -> usize {
+    FIRST.iter().position(|first| *first == field).unwrap_or(FIRST.len())
 }
 
 fn map(config: &Config) -> EmitNode {

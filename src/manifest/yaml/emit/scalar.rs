@@ -5,11 +5,12 @@ use seedbed_model::is_printable;
 
 /// A text as a value. A long text may become a block, whose lines are indented by `indent`.
 pub fn value(text: &str, indent: usize) -> String {
-    match text {
-        _ if is_count(text) || matches!(text, "true" | "false") => text.to_owned(),
-        _ if is_block(text) => block(text, indent),
-        _ => key(text),
-    }
+    if text.trim_end_matches('\n').contains('\n') && fits_block(text) { block(text, indent) } else { one_line(text) }
+}
+
+/// A text as a value on one line.
+pub fn one_line(text: &str) -> String {
+    if is_count(text) || matches!(text, "true" | "false") { text.to_owned() } else { key(text) }
 }
 
 /// A text as a key.
@@ -66,18 +67,19 @@ fn is_number(text: &str) -> bool {
     hex || octal || binary || is_float || is_sixty || is_date
 }
 
-// Text that a block preserves: no line ends with a space, and the first line does not start with one.
-fn is_block(text: &str) -> bool {
+/// Whether a block preserves a text: no line ends with a space, and the first line does not start with one.
+pub fn fits_block(text: &str) -> bool {
     let body = text.strip_suffix('\n').unwrap_or(text);
     let keeps = |line: &str| !line.ends_with([' ', '\t']) && line.chars().all(is_kept);
-    body.contains('\n') && !body.ends_with('\n') && !body.starts_with([' ', '\n', '\t']) && body.split('\n').all(keeps)
+    !body.is_empty() && !body.ends_with('\n') && !body.starts_with([' ', '\n', '\t']) && body.split('\n').all(keeps)
 }
 
 fn is_kept(character: char) -> bool {
     character == '\t' || is_printable(character) && !matches!(character, '\u{fffe}' | '\u{ffff}')
 }
 
-fn block(text: &str, indent: usize) -> String {
+/// A text as a literal block.
+pub fn block(text: &str, indent: usize) -> String {
     let (chomping, body) = match text.strip_suffix('\n') {
         Some(body) => ("", body),
         None => ("-", text),
@@ -88,7 +90,8 @@ fn block(text: &str, indent: usize) -> String {
     format!("|{chomping}\n{}", lines.join("\n"))
 }
 
-fn quoted(text: &str) -> String {
+/// A text in double quotes.
+pub fn quoted(text: &str) -> String {
     let mut quoted = String::with_capacity(text.len() + 2);
     quoted.push('"');
     for character in text.chars() {
