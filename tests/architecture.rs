@@ -61,6 +61,8 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/remote/mapping/network.rs", 1, "a field"),
     ("src/lite/command/remotes.rs", 1, "an option"),
     ("src/lite/command/drift.rs", 2, "an option"),
+    ("src/manifest/edit/fixes.rs", 1, "a field"),
+    ("src/manifest/lint/misplaced.rs", 1, "a field"),
     ("src/cli/command/launch.rs", 1, "an option"),
     ("src/cli/sandbox/mod.rs", 1, "an option"),
     ("src/cli/command/noun/mod.rs", 2, "an option"),

@@ -6,6 +6,7 @@ mod base;
 mod checkout;
 pub mod command;
 pub mod duration;
+mod editing;
 pub mod explain;
 pub mod follow;
 pub mod global;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use crate::overwrite;
-use seedbed_manifest::report::{ReportFormat, Run, report};
+use seedbed_manifest::report::{ReportFormat, ReportedFix, Run, report, report_with_fixes};
 use seedbed_manifest::{Colour, render};
 use seedbed_model::{decode, printable_json};
 use seedbed_terminal::failure::Failure;
@@ -116,7 +116,7 @@ impl<'a> Outputs<'a> {
         Ok(())
     }
 
-    pub fn finish(&self, run: &Run<'_>) -> Result<(), Failure> {
+    pub fn finish(&self, run: &Run<'_>, fixes: &[ReportedFix]) -> Result<(), Failure> {
         for ReportOption { format, file } in self.reports {
             let has_allowed = self.sarif_allowed || *format != Some(ReportFormat::Sarif);
             let run = &Run { allowed: if has_allowed { run.allowed } else { &[] }, ..*run };
@@ -124,9 +124,12 @@ impl<'a> Outputs<'a> {
                 (None, _) => {}
                 // The log of a CI job is shown like a terminal: control characters are escaped.
                 (Some(ReportFormat::Github), None) => self.screen.write(&report(ReportFormat::Github, run))?,
-                (Some(format), None) => self.screen.write_exactly(&printable_json(&report(*format, run)))?,
+                (Some(format), None) => {
+                    self.screen.write_exactly(&printable_json(&report_with_fixes(*format, run, fixes)))?
+                }
                 (Some(format), Some(file)) => {
-                    std::fs::write(file, report(*format, run)).map_err(|cause| unwritable(file, &cause))?;
+                    std::fs::write(file, report_with_fixes(*format, run, fixes))
+                        .map_err(|cause| unwritable(file, &cause))?;
                 }
             }
         }

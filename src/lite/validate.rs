@@ -1,18 +1,22 @@
 //! `seedbed validate PATH…`: validates manifests without a daemon or a network, with the same result on any machine.
 
+pub mod fixing;
+
 use std::path::PathBuf;
 use std::time::Instant;
 
 use clap::{Args, ValueEnum};
 
 use super::checkout;
+use crate::editing::fix::FixChoice;
+use crate::editing::fixable::FixableFindings;
 use crate::output::{Outputs, Rendered, ReportOption, append};
 use crate::overwrite;
 use crate::parallel;
 use crate::site::{self, LocalSites};
 use crate::total::{LeftOut, Total, trimmed};
 use seedbed_kinds::tables::dialect::Product;
-use seedbed_manifest::report::{Run, markdown};
+use seedbed_manifest::report::{ReportFormat, Run, markdown};
 use seedbed_manifest::{Dialect, Options};
 use seedbed_model::{Severity, millis};
 use seedbed_terminal::exit::Exit;
@@ -47,6 +51,12 @@ pub struct ValidateArgs {
     /// The lowest severity that makes the command fail
     #[arg(long, value_name = "SEVERITY", value_enum, default_value_t = FailOn::Error)]
     fail_on: FailOn,
+    /// Correct findings in the files: those whose fix keeps the meaning, or with =all also misspelt, renamed and misplaced keys
+    #[arg(long, value_name = "WHICH", value_enum, num_args = 0..=1, require_equals = true, default_missing_value = "safe")]
+    fix: Option<FixChoice>,
+    /// Print the edits of --fix as a diff in place of the findings, and change no file
+    #[arg(long, conflicts_with_all = ["report", "summary"])]
+    diff: bool,
     /// Write a report for programs: text, json, sarif, github, gitlab or junit, to FILE or standard output; may be given several times
     #[arg(long, value_name = "FORMAT[=FILE]")]
     report: Vec<ReportOption>,
@@ -165,6 +175,24 @@ impl ValidateArgs {
         Ok(input)
     }
 
+    fn check_site_options(&self, has_server: bool) -> Result<(), Failure> {
+        if self.site.is_some() {
+            return Ok(());
+        }
+        if site::find_dir().is_none() {
+            return Err(site::no_input());
+        }
+        if !self.layers.is_empty() || self.each || self.dialect != DialectName::Auto || has_server {
+            return Err(Failure::usage("without a PATH, the sites decide their layers, variables and products")
+                .hint("name a PATH for these options, or one site for a server: --site NAME"));
+        }
+        Ok(())
+    }
+
+    fn fixable(&self, inputs: &[&Input]) -> FixableFindings {
+        FixableFindings::of(inputs, self.report.iter().any(|report| report.format == Some(ReportFormat::Sarif)))
+    }
+
     fn fail_on(&self) -> FailOn {
         if self.strict { FailOn::Warning } else { self.fail_on }
     }
@@ -180,9 +208,13 @@ pub fn run(args: &ValidateArgs, screen: Screen) -> Result<Exit, Failure> {
     let renderer = validation.output.renderer();
     let adapt = |input: Input| if args.dialect == DialectName::Auto { input.for_any_product() } else { input };
     // The text of a set is not needed any more once its findings are rendered.
-    let done = |input: Input| (renderer.render(&input), trimmed(input, args.each));
+    let done = |input: Input| (args.fixable(&[&input]), (renderer.render(&input), trimmed(input, args.each)));
     let gather = |set: &&[String]| args.gather(set, &options).map(adapt).map(done);
-    parallel::in_order(&args.sets(), gather, |input| validation.take(input?))?;
+    parallel::in_order(&args.sets(), gather, |result| {
+        let (fixable, set) = result?;
+        validation.fixable.absorb(fixable);
+        validation.take(set)
+    })?;
     validation.finish()
 }
 
@@ -216,18 +248,11 @@ pub async fn run_sites(
     screen: Screen,
     compare: Option<impl AsyncFn(&mut Input) -> Result<(), Failure>>,
 ) -> Result<Exit, Failure> {
-    if args.site.is_none() && site::find_dir().is_none() {
-        return Err(site::no_input());
-    }
-    if args.site.is_none()
-        && (!args.layers.is_empty() || args.each || args.dialect != DialectName::Auto || compare.is_some())
-    {
-        return Err(Failure::usage("without a PATH, the sites decide their layers, variables and products")
-            .hint("name a PATH for these options, or one site for a server: --site NAME"));
-    }
+    args.check_site_options(compare.is_some())?;
     let start = Instant::now();
+    let mut fixable = FixableFindings::default();
     let mut input = match LocalSites::read(site::dir_of(&args.paths)?).await {
-        Ok(sites) => input_of_sites(args, &sites, compare).await?,
+        Ok(sites) => input_of_sites(args, &sites, compare, &mut fixable).await?,
         Err(failure) => site::input_of(failure),
     };
     let read: Vec<String> = input.sources.iter().map(|source| source.path.clone()).collect();
@@ -237,7 +262,7 @@ pub async fn run_sites(
     }
     // With a site, a PATH is a whole repository, in which a report may lie.
     let args = &ValidateArgs { paths: Vec::new(), ..args.clone() };
-    let mut validation = Validation { start, ..Validation::begin(args, screen)? };
+    let mut validation = Validation { start, fixable, ..Validation::begin(args, screen)? };
     validation.take((validation.output.renderer().render(&input), trimmed(input, false)))?;
     validation.finish()
 }
@@ -246,6 +271,7 @@ async fn input_of_sites(
     args: &ValidateArgs,
     sites: &LocalSites,
     compare: Option<impl AsyncFn(&mut Input) -> Result<(), Failure>>,
+    fixable: &mut FixableFindings,
 ) -> Result<Input, Failure> {
     let chosen = match args.site.as_ref().map(|name| sites.file.site(name)) {
         Some(Ok(site)) => std::slice::from_ref(site),
@@ -267,13 +293,16 @@ async fn input_of_sites(
             if let Some(compare) = &compare {
                 compare(&mut input).await?;
             }
-            if args.site.is_some() {
-                return Ok(input);
-            }
             inputs.push((site.name.as_str(), trimmed(input, false)));
         }
     }
-    Ok(site::merged(inputs))
+    if compare.is_none() {
+        *fixable = args.fixable(&Vec::from_iter(inputs.iter().map(|(_, input)| input)));
+    }
+    Ok(match inputs.pop_if(|_| args.site.is_some()) {
+        Some((_, only)) => only,
+        None => site::merged(inputs),
+    })
 }
 
 /// A run over one set or several.
@@ -281,6 +310,7 @@ struct Validation<'a> {
     args: &'a ValidateArgs,
     output: Outputs<'a>,
     total: Total,
+    fixable: FixableFindings,
     start: Instant,
 }
 
@@ -296,12 +326,13 @@ impl<'a> Validation<'a> {
             start: Instant::now(),
             output: Outputs::open(&args.report, !args.no_sarif_allowed, screen)?,
             total,
+            fixable: FixableFindings::default(),
         })
     }
 
     fn take(&mut self, (rendered, input): (Rendered, Input)) -> Result<(), Failure> {
         self.total.is_something |= !input.is_nothing();
-        if self.args.each || self.total.is_something {
+        if (self.args.each || self.total.is_something) && !self.args.diff {
             self.output.show(&rendered)?;
         }
         self.total.absorb(input);
@@ -309,7 +340,7 @@ impl<'a> Validation<'a> {
     }
 
     fn finish(self) -> Result<Exit, Failure> {
-        let Self { args, output, mut total, start } = self;
+        let Self { args, output, mut total, fixable, start } = self;
         output.write_texts()?;
         if !total.is_something {
             // Findings that were shown already are not repeated.
@@ -320,9 +351,12 @@ impl<'a> Validation<'a> {
         let Total { sources, findings, allowed, counts, .. } = &total;
         let checkout = checkout::find();
         let run = Run { sources, findings, allowed, counts, checkout: checkout.as_ref(), elapsed_ms };
-        output.finish(&run)?;
+        output.finish(&run, &fixable.reported)?;
         if let Some(file) = &args.summary {
             append(file, &markdown(&run))?;
+        }
+        if let Some(line) = fixable.line().filter(|_| !args.diff && args.fix != Some(FixChoice::All)) {
+            output.screen.say(&line);
         }
         output.screen.say(&summary_line(&run, &left_out));
         Ok(if fails(&run, args.fail_on()) { Exit::Failed } else { Exit::Done })
@@ -364,7 +398,6 @@ mod tests {
     use clap::FromArgMatches;
 
     use super::*;
-    use seedbed_manifest::report::ReportFormat;
     use seedbed_manifest::{Counts, Source};
     use seedbed_model::Finding;
 

@@ -10,10 +10,12 @@
 //! - `outline`: which files a later load may omit
 //! - `origins`: the file and the line of each value
 //! - `report`: the findings in the formats of people and programs
+//! - `edit`: changes users' files, for `validate --fix` and `drift --write`
 //!
 //! [`sites`] reads `.seedbed.yaml`, which says what the sets of a repository are.
 
 mod dialect;
+pub mod edit;
 pub mod env_file;
 mod files;
 mod image_files;

@@ -1,5 +1,6 @@
 //! An LXD or Incus as a [`Target`].
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -24,7 +25,7 @@ use seedbed_api::{ApplyReply, ApplyRequest, DriftReport, DriftRequest, ObjectsRe
 use seedbed_client::Client;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::Dialect;
-use seedbed_model::{Desired, Key, Revision};
+use seedbed_model::{Desired, Key, Revision, Spec};
 use seedbed_plan::Plan;
 use seedbed_sync::TargetError;
 use seedbed_sync::target::{SecretsInPlan, Target, TargetCapabilities, TargetFuture};
@@ -150,6 +151,15 @@ impl LxdTarget {
     pub fn finish_export(&self, desired: &mut Desired) -> Result<Vec<Key>, TargetError> {
         let last = self.last.lock();
         last.as_ref().map_or(Ok(Vec::new()), |last| view::finish_export(desired, &last.snapshot))
+    }
+
+    /// The last applied declarations at the last read. A value is known if the server or `desired` still has it.
+    ///
+    /// # Errors
+    /// When the inventory cannot be read.
+    pub fn last_declarations(&self, desired: &Desired) -> Result<BTreeMap<Key, Spec>, TargetError> {
+        self.with_last_read(|snapshot| view::last_declarations(desired, snapshot))
+            .unwrap_or_else(|| Ok(BTreeMap::new()))
     }
 
     /// A sentence for each kind of the last read that an export leaves out, and for each that only a further request shows.

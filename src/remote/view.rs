@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::maintenance::evacuation;
 use crate::mapping::image;
 use crate::planned::virtual_feature;
-use crate::records::inventory::{Inventory, started_at};
+use crate::records::digests;
+use crate::records::inventory::{Inventory, declarations, started_at};
 use crate::snapshot::ServerSnapshot;
 use crate::{mapping, state};
 use seedbed_api::ObjectsReply;
@@ -102,6 +103,19 @@ fn stall(object: &mut Object, message: &str, (since, snapshot): (Timestamp, &Ser
             false => Condition { message: message.to_owned(), ..condition.clone() },
         };
     }
+}
+
+/// The last applied declaration of each object that has one, from its digests.
+pub fn last_declarations(desired: &Desired, snapshot: &ServerSnapshot) -> Result<BTreeMap<Key, Spec>, TargetError> {
+    let state = state::of(snapshot);
+    let declared = declarations(desired, &state);
+    let mut applied = BTreeMap::new();
+    for (key, entry) in Inventory::of(snapshot)?.entries() {
+        let Some((object, recorded)) = state.get(&key).zip(entry.digests.as_ref()) else { continue };
+        let own = declared.get(&key).or_else(|| declared.get(&key.unlocated())).copied();
+        applied.insert(key, digests::restored(object, recorded, own));
+    }
+    Ok(applied)
 }
 
 /// What an export takes from the last declaration: the directives, the name of the image, and which keys it has.

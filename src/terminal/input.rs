@@ -53,7 +53,8 @@ impl Reading {
 /// Seedbed.
 const FOR_FILES_ALONE: [Code; 2] = [Code::UndeclaredReference, Code::TwoProducts];
 
-const ADVISORIES: [Code; 6] = [
+const ADVISORIES: [Code; 7] = [
+    Code::MissingCloudConfigHeader,
     Code::UnreachableRule,
     Code::Ciphertext,
     Code::UnencryptedSecret,
@@ -107,6 +108,23 @@ impl Input {
     pub fn of_loaded(loaded: Loaded, layers: Vec<Vec<Source>>, variables: Option<Variables>) -> Self {
         let reading = Reading { layers: layers.iter().map(Vec::len).collect(), variables, ..Reading::default() };
         Self { sources: layers.into_iter().flatten().collect(), loaded, reading }
+    }
+
+    /// Loads layers that are in memory. The files that they name are not read.
+    pub fn of_layers(layers: Vec<Vec<Source>>, variables: Option<Variables>, options: &Options) -> Self {
+        let loaded = manifest::load_layers(&Layers { layers: &layers, variables: variables.as_ref() }, options);
+        Self::of_loaded(loaded, layers, variables)
+    }
+
+    /// The sources of all layers, without those that only have findings, such as the file of sites.
+    pub fn layered_sources(&self) -> impl Iterator<Item = &Source> {
+        self.sources.iter().take(self.reading.layers.iter().sum())
+    }
+
+    /// A copy of the sources of each layer.
+    pub fn layers(&self) -> Vec<Vec<Source>> {
+        let mut sources = self.sources.iter().cloned();
+        self.reading.layers.iter().map(|count| sources.by_ref().take(*count).collect()).collect()
     }
 
     /// Loads the same texts for another product. This input does not change.

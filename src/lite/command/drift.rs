@@ -1,7 +1,9 @@
 //! `seedbed drift`: shows what differs from the manifests or on members, who changed it and since when. It changes
-//! nothing, unless it is told to adopt a change or to put it back.
+//! nothing, unless it is told to adopt a change, to put it back, or to write it into the files.
 
 mod expect;
+mod repairs;
+mod write;
 
 use clap::Args;
 
@@ -10,12 +12,13 @@ use crate::site::{self, LocalSites, server};
 use crate::status_view::DisplayTime;
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
-use seedbed_model::{Desired, Key};
+use seedbed_model::Key;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
-use seedbed_terminal::input::plural;
+use seedbed_terminal::input::{Input, plural};
 use seedbed_terminal::layers::LayerArgs;
 use seedbed_terminal::screen::{Screen, Table};
+use write::{TargetLayer, WriteArgs};
 
 /// The arguments of `seedbed drift`.
 #[derive(Args, Debug)]
@@ -40,6 +43,17 @@ pub struct DriftArgs {
     /// Apply the last declaration of this object again
     #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "expect"])]
     put_back: Option<Key>,
+    #[command(flatten)]
+    write: WriteArgs,
+}
+
+/// The manifests of the command.
+struct DeclaredSet {
+    input: Input,
+    /// The arguments that name them to another command.
+    arguments: Vec<String>,
+    /// The layer to edit, with `--write`.
+    target: Option<TargetLayer>,
 }
 
 /// Shows drift. There is an exit code for drift, and one for members without an answer.
@@ -58,10 +72,15 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
         Some(file) => Expectations::read(file)?,
         None => Expectations::default(),
     };
-    let desired = declared(args, session).await?;
+    let set = declared(args, session).await?;
+    let desired = set.as_ref().map(|set| set.input.loaded.desired.clone());
     let request = DriftRequest { desired, source: args.source.clone() };
     let mut report: DriftReport = session.target().drift(&request).await.map_err(failure)?;
     let messages = expectations.mark(&mut report.drift, DisplayTime::here().day());
+    if let Some((set, target)) = set.as_ref().and_then(|set| Some((set, set.target.as_ref()?))) {
+        messages.iter().for_each(|line| session.screen.say(line));
+        return write::run(&args.write, (set, target), &report, session).await;
+    }
     show(&report, session.screen)?;
     if !session.screen.format.is_for_programs() {
         summarize(&report, session.screen);
@@ -75,16 +94,22 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
 }
 
 /// What the manifests of the command declare, if it names any.
-async fn declared(args: &DriftArgs, session: &Session) -> Result<Option<Desired>, Failure> {
+async fn declared(args: &DriftArgs, session: &Session) -> Result<Option<DeclaredSet>, Failure> {
     if let Some(name) = &args.site {
         let sites = LocalSites::open(&args.paths, session.screen).await?;
         let site = sites.site(name, session.screen)?;
         server::check_product(site, session)?;
-        let input = sites.input(site, &|input| session.adapt(input)).await;
-        return Ok(Some(input.checked(&site::arguments(site, &args.paths), session.screen)?.loaded.desired));
+        let target = args.write.write.then(|| TargetLayer::of_site(&sites, site)).transpose()?;
+        let arguments = site::arguments(site, &args.paths);
+        let input = sites.input(site, &|input| session.adapt(input)).await.checked(&arguments, session.screen)?;
+        return Ok(Some(DeclaredSet { input, arguments, target }));
     }
+    let target = args.write.write.then(|| TargetLayer::of_paths(&args.paths, &args.layers)).transpose()?;
     if !args.paths.is_empty() {
-        return Ok(Some(session.read_manifests(&args.paths, &args.layers)?.loaded.desired));
+        let input = session.read_manifests(&args.paths, &args.layers)?;
+        // The options of layers may have values that do not belong into a log.
+        let options = (!args.layers.is_empty()).then(|| "(with the same overlays and variables)".to_owned());
+        return Ok(Some(DeclaredSet { input, arguments: args.paths.iter().cloned().chain(options).collect(), target }));
     }
     if !args.layers.is_empty() {
         return Err(Failure::usage("overlays and variables need a PATH"));
@@ -121,7 +146,8 @@ fn show(report: &DriftReport, screen: Screen) -> Result<(), Failure> {
     screen.write_table(&table, &value)
 }
 
-fn summarize(report: &DriftReport, screen: Screen) {
+/// Names what could not be compared.
+fn say_unsettled(report: &DriftReport, screen: Screen) {
     for item in &report.pending {
         let on = item.member.as_ref().map(|member| format!(" on {member}")).unwrap_or_default();
         screen.say(&format!("{}{on} has not converged, which does not count as drift: {}", item.key, item.why));
@@ -134,6 +160,10 @@ fn summarize(report: &DriftReport, screen: Screen) {
                 .say(&format!("{} gives no answer: {}; the state of its host is unknown", unknown.member, unknown.why));
         }
     }
+}
+
+fn summarize(report: &DriftReport, screen: Screen) {
+    say_unsettled(report, screen);
     let expected = report.drift.len() - report.unexpected().count();
     let objects = report.objects().len();
     let known = if expected > 0 { format!(", {expected} expected") } else { String::new() };

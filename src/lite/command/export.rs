@@ -1,6 +1,9 @@
 //! `seedbed export`: prints the stored state as a manifest. A plan of that manifest changes nothing.
 
+mod repository;
+
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
@@ -33,6 +36,9 @@ pub struct ExportArgs {
     /// Include the objects of sources, which are left out otherwise because their manifests are elsewhere
     #[arg(long)]
     with_sources: bool,
+    /// Write a repository into this empty directory: a file for each project and kind, .seedbed.yaml, and schemas for editors
+    #[arg(long, value_name = "DIR")]
+    directory: Option<PathBuf>,
 }
 
 /// A selected kind or object.
@@ -47,6 +53,7 @@ struct Choice {
 /// A kind or an object that does not exist, or an error of the daemon.
 pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> {
     let choices = args.only.iter().map(|word| choice(word, session)).collect::<Result<Vec<_>, _>>()?;
+    args.directory.as_deref().map_or(Ok(()), repository::check_empty)?;
     let reply = read_all(session).await?;
     let mut remarks = partly_defined(&reply);
     let unfinished = if session.lxd().is_some() { unfinished(&reply) } else { Vec::new() };
@@ -99,19 +106,22 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
         frame.comments.entry(key).or_default().push(remark);
     }
     left_out.iter().for_each(|line| session.screen.say(line));
-    if session.screen.format.is_for_programs() {
+    if session.screen.format.is_for_programs() && args.directory.is_none() {
         session.screen.write_value(&json!(export.desired))?;
         return Ok(exit);
     }
     let heading: String = left_out.iter().map(|line| format!("# {}\n", printable(line))).collect();
-    let text = heading + &emit(&export.desired, &frame);
-    session.screen.write_exactly(&text)?;
+    let text = heading.clone() + &emit(&export.desired, &frame);
+    match &args.directory {
+        Some(directory) => repository::write(directory, &export.desired, &frame, &heading, session)?,
+        None => session.screen.write_exactly(&text)?,
+    }
     warn_if_invalid(&text, session);
     Ok(exit)
 }
 
 /// Applying an export with placeholders would overwrite the values that they stand for.
-async fn read_all(session: &Session) -> Result<ObjectsReply, Failure> {
+pub(crate) async fn read_all(session: &Session) -> Result<ObjectsReply, Failure> {
     if session.may_only_plan().await {
         let text = "this certificate may only read and plan: its export would have placeholders in place of secrets";
         return Err(Failure::new(Exit::Refused, text).hint("use a certificate of the type `client`"));

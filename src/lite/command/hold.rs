@@ -114,6 +114,13 @@ async fn all(session: &Session) -> Result<Vec<Value>, Failure> {
     Ok(value.as_array().cloned().unwrap_or_default())
 }
 
+/// The objects that are held now.
+pub(super) async fn held_keys(session: &Session) -> Result<Vec<String>, Failure> {
+    let display_time = session.skew().await.display_time();
+    let current = all(session).await?.into_iter().filter(|hold| !display_time.is_past(end(hold)));
+    Ok(current.filter_map(|hold| Some(hold["key"].as_str()?.to_owned())).collect())
+}
+
 // All holds, or the one of an object, which must exist.
 async fn selected(only: Option<&str>, session: &Session) -> Result<Vec<Value>, Failure> {
     let mut holds = all(session).await?;

@@ -27,6 +27,11 @@ pub async fn run(
     session: &Session,
 ) -> Result<Exit, Failure> {
     let files = &files.with_fallback();
+    let of_fixes = validate::fixing::run(files, against.place(session).is_some(), session.screen).await?;
+    Ok(Exit::worst([check(files, against, session).await?, of_fixes]))
+}
+
+async fn check(files: &validate::ValidateArgs, against: &Against, session: &Session) -> Result<Exit, Failure> {
     if files.has_sites() {
         let compare = async |input: &mut Input| against.check(input, session).await;
         return validate::run_sites(files, session.screen, against.place(session).map(|_| compare)).await;

@@ -5,6 +5,7 @@ pub mod codes;
 pub mod dialect;
 pub mod foreign;
 pub mod linter;
+pub mod misplaced;
 pub mod overlap;
 pub mod placeholder;
 pub mod references;

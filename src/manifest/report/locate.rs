@@ -65,7 +65,7 @@ pub(crate) struct Declaration<'d> {
     document: &'d Document<'d>,
     pub node: &'d YamlNode<'d>,
     /// The pointer to the node.
-    pointer: String,
+    pub pointer: String,
     /// The span that the loader gives the object: its name, or the section of the server.
     pub span: Span,
 }

@@ -18,6 +18,7 @@ use seedbed_model::Finding;
 
 pub use checkout::RunDirectories;
 pub use markdown::markdown;
+pub use sarif::ReportedFix;
 
 /// The formats with their names on the command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,9 +70,14 @@ impl ReportFormat {
 
 /// The report as text, with a final line feed.
 pub fn report(format: ReportFormat, run: &Run<'_>) -> String {
+    report_with_fixes(format, run, &[])
+}
+
+/// The same with the fixes of findings, which only SARIF has a place for.
+pub fn report_with_fixes(format: ReportFormat, run: &Run<'_>, fixes: &[ReportedFix]) -> String {
     match format {
         ReportFormat::Json => pretty(&json::report(run)),
-        ReportFormat::Sarif => pretty(&sarif::report(run)),
+        ReportFormat::Sarif => pretty(&sarif::report(run, fixes)),
         ReportFormat::Github => github::report(run),
         ReportFormat::Gitlab => pretty(&gitlab::report(run)),
         ReportFormat::Junit => junit::report(run),

@@ -23,6 +23,23 @@ pub(super) fn redact_with<'a>(text: &'a str, listed: &BTreeSet<&str>) -> Cow<'a,
     Cow::Owned(text.split_inclusive('\n').map(|line| redact_line(line, listed)).collect())
 }
 
+/// The same for a whole file: also the keys that it lists under `secrets`, and the further lines of their values.
+pub fn redact_file(text: &str) -> String {
+    let listed = listed(text);
+    let mut open_secret = None;
+    let mut shown = String::with_capacity(text.len());
+    for line in text.split_inclusive(if text.contains('\n') { '\n' } else { '\r' }) {
+        let depth = indentation(line, &[' ']);
+        if open_secret.is_some_and(|key| depth > key || line.trim().is_empty()) {
+            shown.extend(line.chars().map(|character| if character.is_whitespace() { character } else { '*' }));
+            continue;
+        }
+        open_secret = opens_secret(line, &listed).then(|| indentation(line, &[' ', '-']));
+        shown.push_str(&redact_line(line, &listed));
+    }
+    shown
+}
+
 /// Masks lines that continue the value of a secret key, whose key is in the text `above` them; `None` for other lines.
 pub(super) fn redact_continuation(above: &str, lines: &str, listed: &BTreeSet<&str>) -> Option<String> {
     let mut depth = indentation(lines, &[' ']);

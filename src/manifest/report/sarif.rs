@@ -1,6 +1,6 @@
 //! SARIF 2.1.0, for GitHub and other code scanning tools.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
@@ -9,18 +9,43 @@ use super::Run;
 use super::subject::{LineSpan, Paths, ReportedFinding, allowed, from_root, shown_path, span, subjects, whole_message};
 use crate::codes;
 use crate::lint::suppress::SuppressedFinding;
-use seedbed_model::Severity;
 use seedbed_model::program;
+use seedbed_model::{Place, Severity};
 
 /// The maximum number of results that GitHub accepts in a run.
 const RESULTS_MAX: usize = 25_000;
 
-pub(super) fn report(run: &Run<'_>) -> Value {
+/// The fix of a finding, as a replacement of whole lines.
+#[derive(Clone, Debug)]
+pub struct ReportedFix {
+    /// The code of the finding.
+    pub code: String,
+    /// Its place.
+    pub place: Place,
+    /// What the fix does.
+    pub title: String,
+    /// The first line that changes, from 1.
+    pub first_line: usize,
+    /// The old lines. A report has only their extent.
+    pub deleted: String,
+    /// The new lines.
+    pub inserted: String,
+}
+
+pub(super) fn report(run: &Run<'_>, fixes: &[ReportedFix]) -> Value {
     let subjects = subjects(run, Paths::Rooted);
     let all = run.findings.iter().chain(run.allowed.iter().map(|allowed| &allowed.finding));
     let used: BTreeSet<&str> = all.map(|finding| finding.code.as_str()).collect();
     let codes: Vec<&str> = used.into_iter().collect();
-    let results = subjects.iter().map(|subject| result(subject, &codes, run));
+    let fixes: HashMap<_, _> = fixes.iter().map(|fix| ((&fix.code, &fix.place.file, fix.place.start), fix)).collect();
+    let results = subjects.iter().map(|subject| {
+        let mut result = result(subject, &codes, run);
+        let place = subject.finding.place.as_ref();
+        if let Some(found) = place.and_then(|place| fixes.get(&(&subject.finding.code, &place.file, place.start))) {
+            result["fixes"] = json!([fix(found, &subject.span.path)]);
+        }
+        result
+    });
     let allowed = allowed(run, Paths::Rooted).map(|(subject, allowed)| {
         let mut result = result(&subject, &codes, run);
         result["suppressions"] = json!([suppression(allowed, run)]);
@@ -80,6 +105,26 @@ fn result(subject: &ReportedFinding<'_>, codes: &[&str], run: &Run<'_>) -> Value
         result["relatedLocations"] = related.collect();
     }
     result
+}
+
+fn fix(fix: &ReportedFix, path: &str) -> Value {
+    // A byte-order mark is no character of the first line.
+    let deleted = fix.deleted.trim_start_matches('\u{feff}');
+    let last_line = deleted.rsplit('\n').next().unwrap_or_default();
+    let region = json!({
+        "startLine": fix.first_line,
+        "startColumn": 1,
+        "endLine": fix.first_line + deleted.matches('\n').count(),
+        "endColumn": 1 + last_line.chars().count(),
+    });
+    let inserted = json!({"text": fix.inserted.trim_start_matches('\u{feff}')});
+    json!({
+        "description": {"text": fix.title},
+        "artifactChanges": [{
+            "artifactLocation": {"uri": uri(path)},
+            "replacements": [{"deletedRegion": region, "insertedContent": inserted}],
+        }],
+    })
 }
 
 fn suppression(allowed: &SuppressedFinding, run: &Run<'_>) -> Value {

@@ -10,8 +10,8 @@ use serde_json::{Map, Value as Json};
 use super::fast_check::FastSchema;
 use super::json_schema::SCHEMA;
 use super::section;
-use crate::lint::foreign;
 use crate::lint::suppress::Suppressions;
+use crate::lint::{foreign, misplaced};
 use crate::report::findings::Findings;
 use crate::set::object_set::LIKELY_MAX;
 use crate::yaml::dom::{Document, Value, YamlNode};
@@ -118,13 +118,14 @@ impl SchemaError<'_, '_> {
         // A mapping that is no reference to an encrypted file stands where a text is expected.
         if self.known().contains(&"sops") && self.node().is_some_and(|node| node.entry("sops").is_none()) {
             if validation.broken.insert(pointer(&self.path)) {
-                validation.findings.push(self.wrong_type(&TypeKind::Single(jsonschema::JsonType::String)));
+                let finding = self.wrong_type(&TypeKind::Single(jsonschema::JsonType::String));
+                validation.findings.push(misplaced::noted(finding, self.document));
             }
             return;
         }
         if let ValidationErrorKind::AdditionalProperties { unexpected } = self.error.kind() {
             for key in unexpected.iter().take(UNKNOWN_MAX) {
-                let finding = self.unknown(key);
+                let finding = misplaced::noted(self.unknown(key), self.document);
                 validation.broken.extend(finding.place.iter().map(|place| place.pointer.clone()));
                 validation.findings.push(finding);
             }
@@ -133,7 +134,7 @@ impl SchemaError<'_, '_> {
         validation.broken.insert(pointer(&self.path));
         let finding = match self.error.kind() {
             ValidationErrorKind::Required { property } => self.missing(property.as_str().unwrap_or_default()),
-            ValidationErrorKind::Type { kind } => Some(self.wrong_type(kind)),
+            ValidationErrorKind::Type { kind } => Some(misplaced::noted(self.wrong_type(kind), self.document)),
             ValidationErrorKind::Enum { options } => Some(self.not_among(options)),
             _ => Some(Code::WrongFieldType.error(self.error.masked().to_string()).at(self.place())),
         };
@@ -175,32 +176,13 @@ impl SchemaError<'_, '_> {
     }
 
     fn hint(&self, key: &str, known: &[&'static str]) -> Option<Hint> {
-        let is_top = self.path.is_empty();
-        let note = |text: &str| Some(Hint::Note(text.to_owned()));
-        if is_top && key == "pools" {
-            return note("that is its name in LXD 2.14; it has been `storage_pools` since 2017");
-        }
         if let Some(bare) = key.strip_prefix('-').filter(|bare| known.contains(bare) || *bare == "name") {
             return Some(Hint::Note(format!("a space is missing between the dash and `{bare}`")));
         }
-        if known.contains(&"config") && (key.contains('.') || self.is_config_key(key)) {
-            return note("configuration keys belong inside `config:`");
+        if known.contains(&"config") && key.contains('.') {
+            return Some(Hint::Note("configuration keys belong inside `config:`".to_owned()));
         }
-        if let Some(meant) = key_table::nearest(key, known.iter().copied()) {
-            return Some(Hint::Meant(meant));
-        }
-        if !is_top && section::names().any(|name| name == key) {
-            return note("this is a section: it starts in the first column");
-        }
-        let in_cluster =
-            ["server_name", "server_address", "member_config", "cluster_address", "enabled", "cluster_token"];
-        if is_top && in_cluster.contains(&key) { note("this belongs inside `cluster:`") } else { None }
-    }
-
-    fn is_config_key(&self, key: &str) -> bool {
-        let section = section::applied().find(|section| self.path.first().is_some_and(|name| name == section.name));
-        let entities = section.map(|section| section::entities_of(section.kind)).into_iter().flatten();
-        entities.flat_map(key_table::keys_of).any(|info| info.key == key)
+        key_table::nearest(key, known.iter().copied()).map(Hint::Meant)
     }
 
     fn missing(&self, property: &str) -> Option<Finding> {

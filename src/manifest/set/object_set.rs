@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::origin::{PathReach, responsible};
 use crate::dialect::Dialect;
+use crate::lint::misplaced;
 use crate::lint::suppress::Suppressions;
 use crate::report::findings::Findings;
 use crate::yaml::dom::{Document, Span, YamlNode};
@@ -102,7 +103,7 @@ impl<'d> ObjectSet<'d> {
                 if dialect == Dialect::Seedbed && problem.code == Code::UnsupportedKind && problem.path == ["driver"] {
                     problem.severity = Severity::Error;
                 }
-                let finding = found.finding(problem);
+                let finding = found.with_right_place(found.finding(problem));
                 found.has_error |= finding.is_error() && !suppressions.covers(&finding);
                 self.findings.push(finding);
             }
@@ -151,6 +152,16 @@ impl SetObject<'_> {
             Code::InvalidName.error(format!("`{name}` cannot name a member: {fault}")).at(place)
         };
         misnamed.map(finding).collect()
+    }
+
+    fn with_right_place(&self, finding: Finding) -> Finding {
+        let Some(place) = finding.place.as_ref().filter(|_| finding.code == Code::UnknownKey) else { return finding };
+        let in_file = self.origins.iter().map(|origin| origin.document).filter(|document| document.file == place.file);
+        let before = in_file.filter(|document| document.root.span.start <= place.start);
+        match before.max_by_key(|document| document.root.span.start) {
+            Some(document) => misplaced::noted(finding, document),
+            None => finding,
+        }
     }
 
     /// Converts a problem into a finding with its place.

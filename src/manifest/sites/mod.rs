@@ -19,6 +19,7 @@ use crate::yaml::parse::parse;
 use crate::yaml::substitute::Variables;
 use seedbed_model::{Code, Finding, Place};
 
+pub use rules::{dialect_of_version, is_remote_name, is_site_name};
 pub use schema::schema;
 
 /// The name of the file that declares the sites of a repository.

@@ -20,7 +20,7 @@ fn is_letter_or_digit(character: char) -> bool {
 }
 
 /// Whether a text can name a source, and be the end of the name of a profile on LXD and Incus.
-pub(super) fn is_site_name(name: &str) -> bool {
+pub fn is_site_name(name: &str) -> bool {
     name.len() <= NAME_LENGTH_MAX
         && name.starts_with(is_letter_or_digit)
         && name.ends_with(is_letter_or_digit)
@@ -28,7 +28,7 @@ pub(super) fn is_site_name(name: &str) -> bool {
 }
 
 /// Whether a text is the name of a remote, and so neither an address nor the path of a socket.
-pub(super) fn is_remote_name(name: &str) -> bool {
+pub fn is_remote_name(name: &str) -> bool {
     name.len() <= REMOTE_LENGTH_MAX && name.starts_with(is_letter_or_digit) && name.chars().all(is_name_character)
 }
 
@@ -66,7 +66,7 @@ pub(super) fn current_dialect(product: SiteProduct) -> Dialect {
 }
 
 /// The dialect of a release; `None` if the key table does not describe it.
-pub(super) fn dialect_of_version(product: SiteProduct, version: &str) -> Option<Dialect> {
+pub fn dialect_of_version(product: SiteProduct, version: &str) -> Option<Dialect> {
     let numbers: Vec<u16> = version.split('.').map(version_number).collect::<Option<_>>()?;
     if numbers.len() > 3 {
         return None;
