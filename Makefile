@@ -32,7 +32,7 @@ TEST_PROGRAM := $(or $(GIVEN_PROGRAM),target/debug/seedbed)
 FUZZ_SECONDS ?= 60
 FUZZ_OPTIONS ?=
 # A target may name its share of FUZZ_SECONDS: the readers of images are small, and get a quarter each.
-FUZZ_TARGETS := parse validate plan archive/4 stream/4
+FUZZ_TARGETS := parse validate plan edit archive/4 stream/4
 
 DENY_VERSION := 0.20.2
 

@@ -34,7 +34,7 @@ const REFUSED: [(&str, &str); 8] = [
 /// Within the grammar, but impossible to carry out: with all our errors.
 const IMPOSSIBLE: [(&str, &[&str]); 11] = [
     // A list of fields, not a file to run: all of them empty.
-    ("005-lxd-doc-preseed-fields.yaml", &["SB120", "SB014"]),
+    ("005-lxd-doc-preseed-fields.yaml", &["SB120"]),
     // Placeholders for certificates, names and addresses.
     ("011-lxd-test-spawn-join-zfs.yaml", &["SB121"]),
     ("019-lxd-5.0-doc-join-required-fields.yaml", &["SB018", "SB019", "SB019", "SB121"]),
@@ -202,4 +202,10 @@ fn no_secret_of_the_collection_is_shown() {
             }
         }
     }
+}
+
+#[test]
+#[ignore = "needs the collection: make corpus"]
+fn each_value_of_the_collection_can_be_changed_alone() {
+    super::editing::edit_every_value_below(&corpus());
 }

@@ -7,6 +7,8 @@ use std::path::Path;
 
 #[path = "../fuzz/archives.rs"]
 mod archives;
+#[path = "../fuzz/edits.rs"]
+pub mod edits;
 #[path = "../fuzz/exercise.rs"]
 mod exercise;
 
@@ -30,6 +32,12 @@ fn every_text_of_the_corpus_can_be_read() {
 #[test]
 fn every_text_of_the_corpus_can_be_validated_and_shown() {
     replay("validate", exercise::validate);
+}
+
+#[test]
+fn every_text_of_the_corpus_can_be_edited() {
+    replay("edit", edits::fuzz);
+    replay("parse", edits::fuzz);
 }
 
 #[test]

@@ -7,6 +7,7 @@
 //! is linked with the whole library, which costs more than the tests take.
 
 mod corpus;
+mod editing;
 mod emit;
 mod fuzz_corpus;
 mod places;

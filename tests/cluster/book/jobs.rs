@@ -95,3 +95,8 @@ fn the_repository_of_the_readme_drives_an_incus() {
         });
     });
 }
+
+#[test]
+fn files_get_manual_changes_and_fixes() {
+    with_daemons(1, "fake", |lab| follow(lab, Page::read("docs/editing-files.md")));
+}

@@ -89,6 +89,7 @@ class Commands(unittest.TestCase):
         cls.commands = offered(subprocess.check_output([program, "completions", "bash"], text=True))
         cls.lines = [line for file in LAWS.glob("drive/*.py") for line in lines_in(file.read_text())] + COMPOSED
         cls.lines += [re.sub(r"(?m)^#.*", "", (LAWS / it).read_text()) for it in ("lab.sh", "../lab/cluster.sh")]
+        cls.lines += lines_in((LAWS / "../preseeds/write_back.py").read_text())
         cls.lines += [commands_in_script(file.read_text()) for file in LAWS.glob("../sites/*.sh")]
 
     def missing(self, commands):
