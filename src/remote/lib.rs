@@ -43,6 +43,7 @@ mod write;
 pub use events::{ServerChange, ServerEvents};
 pub use formation::MemberRemotes;
 pub use formation::pins::ClusterPins;
+pub use mapping::respelled;
 pub use paths::{below_object, of_collection};
 pub use records::controller::{ControllerRecords, ControllerRequests, StoredController};
 pub use records::lease::ServerLock;

@@ -19,7 +19,8 @@ from .machine import Machine, Preseed
 
 PRODUCTS = ["lxd", "incus", "seedbed"]
 SECRET = "never-in-a-file"
-RULE = {"action": "allow", "state": "enabled", "protocol": "tcp", "destination_port": "80"}
+# Servers store it with a `state`, and LXD and Incus without the blank.
+RULE = {"action": "allow", "protocol": "tcp", "destination_port": "80, 443"}
 # What every drawn preseed gets, so that each kind of edit finds its object.
 PROFILE = {
     "name": "app",
@@ -49,6 +50,7 @@ def manual_edits(dice: Random, preseed: Preseed) -> dict[str, list[str]]:
         "user.old": ["profile", "unset", "app", "user.old"],
         "user.new": ["profile", "set", "app", f"user.new={dice.choice(TEXTS)}"],
         "user.password": ["profile", "set", "app", f"user.password={SECRET}"],
+        "user.dsn": ["profile", "set", "app", f"user.dsn=host=db password={SECRET}"],
         "environment": ["profile", "set", "app", f"environment.DB={SECRET}"],
         "zero": ["profile", "device", "remove", "app", "zero"],
         "tun": ["profile", "device", "set", "app", "tun", "mode=0600"],
@@ -155,7 +157,9 @@ class Trial:
             if any(SECRET in decoded(text) for text in after.values()):
                 yield "a secret was written"
             yield from self.unexplained(machine, files, report, marks)
-            self.run(machine, f"seedbed drift {files} --write --undeclared", (0, 2))
+            again = json.loads(self.run(machine, f"seedbed drift {files} --write --undeclared -f json", (0, 2)))
+            if again["left"] != report["left"]:
+                yield f"a second run leaves {again['left']}"
             if self.files() != after:
                 yield "a second run has changed a file"
             exported = self.directory.with_suffix(".export")
@@ -164,7 +168,7 @@ class Trial:
 
     def unexplained(self, machine: Machine, files: str, report: Any, marks: list[str]) -> Iterator[str]:
         """Only the variable and the secrets may be left, and the plan may revert only what is left."""
-        may_be_left = ("config.limits.cpu", "config.user.password", "config.environment.DB")
+        may_be_left = ("config.limits.cpu", "config.user.password", "config.user.dsn", "config.environment.DB")
         yield from (f"left: {it}" for it in report["left"] if it["field"] not in may_be_left)
         fields = " ".join(f"{it['key']['name']}/{it['field']}" for it in report["written"] + report["left"])
         # A drawn key may have been empty.

@@ -1,5 +1,7 @@
 //! Shows edits of files without their secrets. Pure.
 
+use std::collections::BTreeSet;
+
 use similar::{ChangeTag, TextDiff, udiff::UnifiedHunkHeader};
 
 use seedbed_manifest::edit::file::FileEdit;
@@ -15,8 +17,16 @@ pub fn unified(files: &[FileEdit]) -> String {
         let old_path = if before.is_some() { path } else { "/dev/null" };
         shown += &format!("--- {old_path}\n+++ {path}\n");
         let before = before.as_deref().unwrap_or_default();
-        let (old_masked, new_masked) = (masked_lines(before), masked_lines(after));
-        let (old, new) = (lines(before), lines(after));
+        let old = lines(before);
+        let new = lines(after);
+        let mut old_masked = masked_lines(before);
+        let mut new_masked = masked_lines(after);
+        // An edit can make a value secret, by correcting its key or the list of secrets.
+        let hidden_before = hidden_words(&old, &old_masked);
+        let hidden_after = hidden_words(&new, &new_masked);
+        let hidden_on_one_side: BTreeSet<&str> = hidden_before.symmetric_difference(&hidden_after).copied().collect();
+        mask_words(&mut old_masked, &hidden_on_one_side);
+        mask_words(&mut new_masked, &hidden_on_one_side);
         let diff = TextDiff::from_slices(&old, &new);
         for hunk in diff.grouped_ops(CONTEXT_LINES) {
             shown += &format!("{}\n", UnifiedHunkHeader::new(&hunk));
@@ -37,6 +47,31 @@ pub fn unified(files: &[FileEdit]) -> String {
     shown
 }
 
+fn words(line: &str) -> impl Iterator<Item = &str> {
+    let is_separator = |character: char| character.is_whitespace() || "{}[],:\"'".contains(character);
+    line.split(is_separator).filter(|word| word.contains(char::is_alphanumeric))
+}
+
+/// The words that masking has removed.
+fn hidden_words<'a>(lines: &[&'a str], masked: &[String]) -> BTreeSet<&'a str> {
+    let mut hidden = BTreeSet::new();
+    for (line, shown) in lines.iter().zip(masked).filter(|(line, shown)| *line != shown) {
+        hidden.extend(words(line).filter(|word| !words(shown).any(|kept| kept == *word)));
+    }
+    hidden
+}
+
+/// Masks each value that has one of these words.
+fn mask_words(lines: &mut [String], hidden: &BTreeSet<&str>) {
+    for line in lines {
+        let indentation = line.len() - line.trim_start().len();
+        let start = line.find(": ").map_or(indentation, |colon| colon + 2);
+        if words(&line[start..]).any(|word| hidden.contains(word)) {
+            line.replace_range(start.., MASK);
+        }
+    }
+}
+
 /// Whether one of the lines of a text that these bytes touch may have a secret.
 pub fn has_secret(text: &str, bytes: std::ops::Range<usize>) -> bool {
     let line_of = |at: usize| lines(&format!("{}.", &text[..at])).len() - 1;
@@ -55,7 +90,9 @@ fn masked_lines(text: &str) -> Vec<String> {
         let key = line.find("environment.")?;
         Some(format!("{} {MASK}", &line[..=key + line[key..].find(':')?]))
     };
-    let masked = masked_text::masked(&lines(&redact_file(text)));
+    let redacted = redact_file(text);
+    let redacted: Vec<String> = lines(text).into_iter().zip(lines(&redacted)).map(without_length).collect();
+    let masked = masked_text::masked(&Vec::from_iter(redacted.iter().map(String::as_str)));
     let mut below_variable = None;
     let mut shown = Vec::new();
     for line in masked {
@@ -71,9 +108,30 @@ fn masked_lines(text: &str) -> Vec<String> {
     shown
 }
 
+/// A finding covers each byte of a secret, so that its spans stay valid. A diff need not show the length.
+fn without_length((line, redacted): (&str, &str)) -> String {
+    match line.char_indices().zip(redacted.chars()).find(|((_, own), shown)| own != shown) {
+        Some(((start, _), _)) => format!("{}{MASK}", &line[..start]),
+        None => line.to_owned(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_value_that_an_edit_makes_secret_is_masked_on_both_sides() {
+        for (before, wrong, right) in [
+            ("config:\n  core.trust_pw: hidden\n", "pw", "password"),
+            ("config: {core.trust_pw: hidden}\n", "pw", "password"),
+            ("secrts: [user.pin]\nconfig:\n  user.pin: hidden\n", "secrts", "secrets"),
+        ] {
+            let after = before.replace(wrong, right);
+            let shown = unified(&[FileEdit { path: "a.yaml".to_owned(), before: Some(before.to_owned()), after }]);
+            assert!(shown.contains(MASK) && !shown.contains("hidden") && !shown.contains('*'), "{shown}");
+        }
+    }
 
     #[test]
     fn the_context_of_an_edit_shows_no_secret() {

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use super::guesses::may_be_misspelling;
 use crate::lint::misplaced;
 use crate::loaded::InputLimits;
 use crate::source::Source;
@@ -108,6 +109,9 @@ fn correction(finding: &Finding, place: &Place, document: Option<&Document<'_>>)
     let guess =
         |title: String, change| Correction { certainty: FixCertainty::Guess, title, path: path.clone(), change };
     if let Some(to) = misplaced::explain(finding, document).and_then(|found| found.destination) {
+        if !may_be_misspelling(key, to.last()?) {
+            return None;
+        }
         let title = if to.starts_with(above) && to.len() == path.len() {
             format!("rename `{key}` to `{}`", to.last()?)
         } else {
@@ -115,9 +119,12 @@ fn correction(finding: &Finding, place: &Place, document: Option<&Document<'_>>)
         };
         return Some(guess(title, YamlChange::Move { to }));
     }
-    let meant = misspelt(finding).or_else(|| renamed(finding, value?)).filter(|meant| !key_table::is_pattern(meant))?;
     // An entry of `member_config` has the key as a value.
-    if above.get(1).is_some_and(|field| field == "member_config") && finding.code == Code::UnknownKey {
+    let is_in_value = above.get(1).is_some_and(|field| field == "member_config") && finding.code == Code::UnknownKey;
+    let written = if is_in_value { value? } else { key };
+    let misspelt = misspelt(finding).filter(|meant| may_be_misspelling(written, meant));
+    let meant = misspelt.or_else(|| renamed(finding, value?)).filter(|meant| !key_table::is_pattern(meant))?;
+    if is_in_value {
         return Some(guess(format!("name the key `{meant}`"), YamlChange::Set(meant.into())));
     }
     let to = [above, &[meant.to_owned()]].concat();

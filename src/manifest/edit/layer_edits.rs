@@ -95,7 +95,8 @@ impl<'a> LayeredDocuments<'a> {
         let mut in_new_entry = Vec::new();
         for position in positions {
             let change = &changes[*position];
-            if is_declared && declarations.is_empty() {
+            // The keys of `cluster.members` declare the server's configuration without its section.
+            if is_declared && declarations.is_empty() && *key != Key::server() {
                 outcomes[*position] = Err(NotWritten::Count);
                 continue;
             }

@@ -6,6 +6,7 @@
 
 pub mod file;
 pub mod fixes;
+mod guesses;
 mod layer_edits;
 pub mod wanted;
 pub mod write_back;

@@ -129,7 +129,17 @@ fn is_secret(before_colon: &str, listed: &BTreeSet<&str>) -> bool {
     let key = &key[key.trim_end_matches(is_in_key).len()..];
     // These are likely misspellings in a bucket key.
     let is_credential = ["access-key", "secret-key", "secret_key"].contains(&key);
-    key_table::is_secret_key(key) || listed.contains(key) || is_credential
+    key_table::is_secret_key(key) || listed.contains(key) || is_credential || is_misspelt_secret(key)
+}
+
+/// Whether a key ends with nearly the name of a secret. Its finding would otherwise quote the value.
+fn is_misspelt_secret(key: &str) -> bool {
+    const MISTAKES_MAX: [(&str, usize); 4] = [("password", 2), ("passphrase", 2), ("secret", 1), ("token", 1)];
+    let word = key.rsplit(['.', '_', '-']).next().unwrap_or_default().to_ascii_lowercase();
+    let is_near = |(name, mistakes): &(&str, usize)| {
+        word.len().abs_diff(name.len()) <= *mistakes && strsim::damerau_levenshtein(&word, name) <= *mistakes
+    };
+    key != SECRETS && MISTAKES_MAX.iter().any(is_near)
 }
 
 fn is_in_key(c: char) -> bool {
@@ -157,6 +167,12 @@ mod tests {
             let shown = redact_with("user.c: 1\nuser.b: pin\n{\"user.b\":\"pin\"}", &listed(&file));
             assert_eq!(shown, "user.c: 1\nuser.b: ***\n{\"user.b\":******", "{list}");
         }
+    }
+
+    #[test]
+    fn the_value_of_a_misspelt_secret_key_is_covered() {
+        assert_eq!(redact("core.trust_pasword: pin\ncluster_tokn: pin"), "core.trust_pasword: ***\ncluster_tokn: ***");
+        assert_eq!(redact("secrets: [user.a]\nsource: a"), "secrets: [user.a]\nsource: a");
     }
 
     #[test]

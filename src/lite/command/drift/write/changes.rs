@@ -22,6 +22,8 @@ const DESCRIPTION: &str = "description";
 /// The files and the server.
 pub struct BothSides<'a> {
     pub desired: &'a Desired,
+    /// The same in the server's spelling, with the defaults of the items of lists.
+    pub respelled: &'a Desired,
     pub state: &'a ClusterState,
     pub export: &'a ExportedManifest,
 }
@@ -51,6 +53,8 @@ struct ObjectSides<'a> {
     stored: &'a Object,
     exported: &'a Declared,
     in_files: Value,
+    /// The same in the server's spelling.
+    respelled: Value,
     on_server: Value,
 }
 
@@ -105,6 +109,33 @@ impl BothSides<'_> {
         desired.objects.get_key_value(key).or_else(|| desired.objects.get_key_value(&key.unlocated()))
     }
 
+    fn sides<'o>(
+        &self,
+        key: &'o Key,
+        declared: &'o Declared,
+        stored: &'o Object,
+        exported: &'o Declared,
+    ) -> ObjectSides<'o> {
+        let respelled = tree_of(self.respelled.objects.get(key).unwrap_or(declared));
+        ObjectSides {
+            key,
+            declared,
+            stored,
+            exported,
+            in_files: tree_of(declared),
+            respelled,
+            on_server: tree_of(exported),
+        }
+    }
+
+    /// Whether a key of a member only has the address with which that has joined.
+    fn is_own_address(&self, key: &Key, value: &ValueSides) -> bool {
+        let [field, member, _] = value.path.as_slice() else { return false };
+        let record = self.state.get(&Key::member(&MemberName::from(member.as_str())));
+        let address = record.map(|record| Value::from(record.spec.text("address")));
+        *key == Key::server() && field == MEMBERS && address == value.on_server
+    }
+
     fn has_namesakes(&self, key: &Key) -> bool {
         let is_namesake = |other: &&Key| *other != key && other.unlocated() == key.unlocated();
         key.location.is_some() && self.state.objects.keys().any(|other| is_namesake(&other))
@@ -125,7 +156,11 @@ impl BothSides<'_> {
             return Err(SECRET);
         }
         let exported = Self::find(&self.export.desired, &item.key).filter(|_| key.kind.as_str() != Key::MEMBER);
-        let object = ObjectSides::new(key, declared, stored, exported.ok_or(unsupported)?.1);
+        let object = self.sides(key, declared, stored, exported.ok_or(unsupported)?.1);
+        if object.is_removed_on_both_sides(item) {
+            wanted.present += 1;
+            return Ok(());
+        }
         let value = object.value_of(&item.field).ok_or(unsupported)?;
         let was_applied = object.was_applied(item, &value);
         match (is_same_value(value.in_files.as_ref(), value.on_server.as_ref()), was_applied) {
@@ -147,6 +182,8 @@ impl BothSides<'_> {
             Some(found) => found,
             // Other files declare it, or these have dropped it on purpose.
             None if stored.management.source.is_some() || secrets::declaration(stored).is_some() => return,
+            // These modes record no declaration.
+            None if stored.management.apply != ApplyMode::default() => return,
             // A source says where the files come from, and has paths of its machine.
             None if stored.key.kind.as_str() == SourceKind::KIND => return,
             None if kinds::is_permanent(&stored.key) => (exported_key, &nothing),
@@ -155,9 +192,11 @@ impl BothSides<'_> {
         if matches!(declared.policy.apply, Some(ApplyMode::IfNotPresent | ApplyMode::Ignore)) {
             return;
         }
-        let object = ObjectSides::new(key, declared, stored, exported);
+        let object = self.sides(key, declared, stored, exported);
         for value in object.added_by_hand(self.state) {
-            wanted.take(&object, value);
+            if !self.is_own_address(key, &value) {
+                wanted.take(&object, value);
+            }
         }
         let applied = stored.applied.as_ref();
         for name in self.export.secrets.get(&stored.key).or(self.export.secrets.get(key)).into_iter().flatten() {
@@ -182,9 +221,27 @@ impl BothSides<'_> {
     }
 }
 
-impl<'a> ObjectSides<'a> {
-    fn new(key: &'a Key, declared: &'a Declared, stored: &'a Object, exported: &'a Declared) -> Self {
-        Self { key, declared, stored, exported, in_files: tree_of(declared), on_server: tree_of(exported) }
+impl ObjectSides<'_> {
+    fn is_removed_on_both_sides(&self, item: &DriftItem) -> bool {
+        let is_own_value = item.field == DESCRIPTION || item.field.split('.').next() == Some(DEVICES);
+        let is_absent = |tree: &Value| steps(tree, &item.field).is_none();
+        is_own_value && is_absent(&self.in_files) && is_absent(&self.on_server)
+    }
+
+    /// Gives the items of a server's list the spelling that they have in the files, such as a rule without its `state`.
+    fn as_written(&self, path: &[String], on_server: Value) -> Value {
+        let list = |tree| value_at(tree, path).and_then(Value::as_array);
+        let (Some(written), Some(respelled), Some(items)) =
+            (list(&self.in_files), list(&self.respelled), on_server.as_array())
+        else {
+            return on_server;
+        };
+        let as_written = |item: &Value| {
+            let mut pairs = written.iter().zip(respelled);
+            let same = pairs.find(|(_, respelled)| is_same_value(Some(respelled), Some(item)));
+            same.map_or(item, |(written, _)| written).clone()
+        };
+        if written.len() == respelled.len() { items.iter().map(as_written).collect() } else { on_server }
     }
 
     fn at(&self, path: Vec<String>) -> ValueSides {
@@ -196,7 +253,8 @@ impl<'a> ObjectSides<'a> {
         let in_files = value(&self.in_files);
         // Without the field, the stored list would not be compared at all.
         let emptied = in_files.as_ref().filter(|value| value.is_array()).map(|_| Value::Array(Vec::new()));
-        ValueSides { on_server: value(&self.on_server).or(emptied), in_files, path }
+        let on_server = value(&self.on_server).map(|on_server| self.as_written(&path, on_server));
+        ValueSides { on_server: on_server.or(emptied), in_files, path }
     }
 
     /// The value that a field of the drift report stands for.
@@ -240,9 +298,12 @@ impl<'a> ObjectSides<'a> {
     /// with the files themselves.
     fn was_applied(&self, item: &DriftItem, value: &ValueSides) -> bool {
         let is_reported = item.declared.as_deref().is_some_and(|text| value.in_files == Some(text.into()));
+        let applied = self.applied(&value.path);
+        let respelled = value_at(&self.respelled, &value.path);
         self.stored.applied.is_none()
             || is_reported
-            || is_same_value(self.applied(&value.path).as_ref(), value.in_files.as_ref())
+            || is_same_value(applied.as_ref(), value.in_files.as_ref())
+            || respelled.is_some() && is_same_value(applied.as_ref(), respelled)
     }
 
     /// The last applied value at a path of the files.

@@ -16,7 +16,7 @@ use seedbed_api::{DriftItem, DriftReport};
 use seedbed_manifest::edit::wanted::WritableSet;
 use seedbed_manifest::edit::write_back::write_back;
 use seedbed_manifest::{Options, Source};
-use seedbed_model::ClusterState;
+use seedbed_model::{ClusterState, Desired};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -47,13 +47,16 @@ pub async fn run(
     let objects = reply.objects.iter().map(|object| (object.key.clone(), object.clone())).collect();
     let mut state = ClusterState { revision: reply.revision, objects };
     let mut export = export::exported(reply);
+    let desired = &set.input.loaded.desired;
+    let mut respelled = with_default_items(desired);
     if let Some(lxd) = session.lxd() {
+        respelled = seedbed_remote::respelled(desired.clone());
         lxd.finish_export(&mut export.desired).map_err(failure)?;
-        let mut applied = lxd.last_declarations(&set.input.loaded.desired).map_err(failure)?;
+        let mut applied = lxd.last_declarations(&respelled).map_err(failure)?;
         state.objects.values_mut().for_each(|object| object.applied = applied.remove(&object.key));
     }
     let items: Vec<&DriftItem> = drift.unexpected().collect();
-    let sides = BothSides { desired: &set.input.loaded.desired, state: &state, export: &export };
+    let sides = BothSides { desired, respelled: &respelled, state: &state, export: &export };
     let wanted = sides.changes(&items, args.undeclared);
     let variables = set.input.reading.variables.as_ref();
     let load = |layers: Vec<Vec<Source>>| {
@@ -80,7 +83,7 @@ pub async fn run(
     if !session.screen.format.is_for_programs() {
         super::say_unsettled(drift, session.screen);
         session.screen.say(&report.summary(&set.arguments));
-        super::repairs::warn(&report.keys(), &set.input.loaded.desired, &state, session).await;
+        super::repairs::warn(&report.keys(), desired, &state, session).await;
     }
     Ok(if report.has_differences() {
         Exit::Changes
@@ -89,4 +92,19 @@ pub async fn run(
     } else {
         Exit::NotConverged
     })
+}
+
+/// The declarations with their lists as a Seedbed cluster stores them.
+fn with_default_items(desired: &Desired) -> Desired {
+    let mut completed = desired.clone();
+    for (key, declared) in &mut completed.objects {
+        let Some(Ok(stored)) = seedbed_kinds::of(key).map(|kind| kind.normalise(&declared.spec, None)) else {
+            continue;
+        };
+        let lists =
+            stored.0.into_iter().filter(|(field, value)| value.is_array() && declared.spec.0.contains_key(field));
+        let lists: Vec<_> = lists.collect();
+        declared.spec.0.extend(lists);
+    }
+    completed
 }
