@@ -13,7 +13,7 @@ use crate::impact::liveness::offline;
 use crate::kept::returning::Returning;
 use crate::overlay::Overlay;
 use crate::succession::namesakes::namesakes;
-use seedbed_kinds::certificate::{Certificate, is_declared_only_for_lxd};
+use seedbed_kinds::certificate::{Certificate, is_declared_only_for_lxd, is_for_plans};
 use seedbed_kinds::data::guards::{DELETE_PROTECTION, is_protected};
 use seedbed_kinds::data::{KeptRecord, KeptRestore, KeptStage};
 use seedbed_kinds::follow_up::FollowUp;
@@ -112,10 +112,11 @@ pub fn prune(
     Ok(Pruned { changes: all, notes })
 }
 
-/// A warning for each certificate that has left the manifests of a Seedbed cluster.
+/// A warning for each certificate that has left the manifests of a Seedbed cluster, which prunes only those for plans.
 fn valid_certificates(source: &str, input: &PlanInput<'_>) -> Vec<Finding> {
     let owned = input.state.of_kind(Certificate::KIND).filter(|it| it.management.source.as_deref() == Some(source));
     let left = owned.filter(|it| input.hosts == HostedBy::Seedbed && !input.wanted.contains_key(&it.key));
+    let left = left.filter(|certificate| !is_for_plans(&certificate.key, &certificate.spec));
     left.map(|it| {
         Code::NotPruned.warning(format!(
             "{} is no longer declared, but stays valid; to revoke it: seedbed config trust remove {:.12}",
@@ -169,9 +170,10 @@ fn undeclared<'a>(source: &str, input: &PlanInput<'a>) -> BTreeMap<Key, &'a Obje
     let may_go = |object: &&Object| {
         let key = &object.key;
         let is_of_lxd = input.hosts == HostedBy::Lxd && is_declared_only_for_lxd(key.kind.as_str());
+        let is_revocable = is_of_lxd || is_for_plans(key, &object.spec);
         !input.wanted.contains_key(key)
             && kinds::of(key)
-                .is_some_and(|kind| (is_of_lxd || kind.handling().prune != Prune::Never) && !kind.is_permanent(key))
+                .is_some_and(|kind| (is_revocable || kind.handling().prune != Prune::Never) && !kind.is_permanent(key))
             && *key != SourceKind::key(source)
             && object.management.apply != ApplyMode::Ignore
     };

@@ -164,7 +164,21 @@ fn a_manifest_declares_a_plan_certificate_and_a_source_needs_the_grant() {
         as_planner(lab, 0, "pr plan site --source site", &["nothing to change"]);
         lab.sh(1, "seedbed validate site --dialect incus", &["the type `plan` is Seedbed's own"]);
         lab.write("site/a.yaml", "profiles: [{name: web}]");
-        lab.sh(2, "seedbed plan site --source site --prune", &["stays valid; to revoke it"]);
+        lab.sh(0, "seedbed source set site --prune; seedbed source sync site", &[]);
+        assert!(!lab.sh(0, "seedbed config trust list -f csv", &[]).contains("plan,pr,"));
+        as_planner(lab, 0, "get /1.0", &["\"untrusted\""]);
+    });
+}
+
+#[test]
+fn a_rollback_revokes_the_plan_certificate_of_its_apply() {
+    with_key(|lab, pem| {
+        lab.write("a.yaml", "profiles: [{name: web}]");
+        lab.write("b.yaml", &format!("certificates: [{{name: pr, type: plan, certificate: {pem:?}}}]"));
+        lab.sh(0, "seedbed apply a.yaml; seedbed apply a.yaml b.yaml", &[]);
+        as_planner(lab, 0, "pr plan a.yaml", &["nothing to change"]);
+        lab.sh(0, "seedbed rollback", &["- certificate/"]);
+        as_planner(lab, 0, "get /1.0", &["\"untrusted\""]);
     });
 }
 
