@@ -146,28 +146,29 @@ impl MigrationReport {
         running.chain(stopped).fold(failure, Failure::detail)
     }
 
-    /// Says that a real run would fail, which the exit code of a dry run does not.
-    pub fn warn_of_refusals(&self, screen: Screen) {
-        if !self.refused.is_empty() {
-            let count = plural(self.refused.len(), "object");
-            screen.say(&format!("warning: the migration would refuse {count}; correct the listed causes first"));
+    /// Ends a run that has copied nothing. It fails if a real run would refuse an object.
+    pub fn finish_dry_run(&self, screen: Screen) -> Result<Exit, Failure> {
+        self.write_for_programs(screen)?;
+        if self.refused.is_empty() {
+            return Ok(Exit::Done);
         }
+        let text = format!("the migration would refuse {}", plural(self.refused.len(), "object"));
+        Err(Failure::new(Exit::Failed, text).hint("correct the listed causes, and run the same command again"))
     }
 
-    /// Ends a run that has copied nothing.
-    pub fn finish_dry_run(&self, screen: Screen) -> Result<Exit, Failure> {
+    fn write_for_programs(&self, screen: Screen) -> Result<(), Failure> {
         if screen.format.is_for_programs() {
             let mut value = json!(self);
             value["planned"] = self.planned.iter().map(|(key, _)| key.as_str()).collect();
             value["format_version"] = json!(1);
             screen.write_value(&value)?;
         }
-        Ok(Exit::Done)
+        Ok(())
     }
 
     /// Ends a run. It fails unless all that the manifests have is here.
     pub fn finish(&self, screen: Screen) -> Result<Exit, Failure> {
-        self.finish_dry_run(screen)?;
+        self.write_for_programs(screen)?;
         let (copied, present, left) = (self.copied.len(), self.present.len(), self.remarks.left_behind.len());
         screen.say(&format!("{} copied, {present} here already, {left} left behind.", plural(copied, "object")));
         let open = self.failed.iter().chain(&self.waiting);

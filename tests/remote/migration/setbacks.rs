@@ -53,11 +53,11 @@ fn the_dry_run_finds_what_would_be_refused_and_nothing_is_stopped_for_it() {
         server.sh("lxc query -X POST -d \"$(cat rename.json)\" /internal/sql");
         let (before, new) = (runs(server), Destination::start(server));
 
-        let ahead = new.migrate(0, "--dry-run --stop");
+        let ahead = new.migrate(1, "--dry-run --stop");
         let (left, rest) = ahead.split_once("Refused until this is corrected:").expect(&ahead);
         let (refused, copied) = rest.split_once("To be copied:").expect(&ahead);
         assert_has(left, &["instance/app: it is an OCI container"]);
-        assert_has(&ahead, &["warning: the migration would refuse"]);
+        assert_has(&ahead, &["error: the migration would refuse"]);
         assert_has(
             refused,
             &["instance/team:web: its project forbids backups", "project set team restricted.backups=allow"],
