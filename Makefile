@@ -1,6 +1,4 @@
-# `make fuzz` looks for inputs that break reading images and manifests, and planning.
-# `make deny` looks at what the program is built from.
-# `make demo` shows the main job on this machine, `make test` runs the main tests, `make test-all` all of them, `make bench` measures beside LXD and etcd.
+# `make help` lists the main targets.
 
 # Debian packages that the daemon, its build and the tests of `make test` use.
 QUICK_PACKAGES := gcc libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-certificates libxml2-utils procps \
@@ -46,6 +44,31 @@ demo: packages cargo
 	cargo build --profile demo --package seedbed
 	./target/demo/seedbed sandbox examples/three-members.yaml \
 	    $$(examples/busybox-image.sh target/busybox.tar.gz && echo --image target/busybox.tar.gz $(if $(FAILOVER),--failover))
+
+define HELP
+Try and install:
+  make demo            Starts a cluster of three members on this machine, and removes it again
+  make deb             Builds the Debian package
+  make dist            Builds all files of a release
+Check a change:
+  make test            Runs the lints and the main tests
+  make test-rest       Runs the other Rust tests; .ci/run runs both, and the quick scripts
+  make suite-NAME      Runs one slow suite of tests/suites.txt, such as laws or remotes
+  make test-all        Runs all suites, for hours
+  make test-upgrade    Upgrades from the real programs of all releases
+  make fuzz            Looks for inputs that break the readers, the planner and the editor
+  make deny            Checks the licences, origins and advisories of the dependencies
+Measure:
+  make bench           Measures beside LXD and etcd, for about an hour
+  make bench-validate  Measures validation beside check-jsonschema
+
+SEED=N repeats a random run. tests/README.md describes all targets.
+endef
+
+.PHONY: help
+help:
+	$(info $(HELP))
+	@:
 
 .PHONY: test-quick test-rest test-all test-docs test-program test-programs ci-tools lint-format
 test test-quick lint-scripts: PACKAGES := $(QUICK_PACKAGES)
