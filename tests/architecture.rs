@@ -50,7 +50,7 @@ const CIRCLES: &[(&[&str], &str)] = &[(
 const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/lite/apply/invocation.rs", 1, "an option"),
     ("src/lite/command/adopt.rs", 1, "an option"),
-    ("src/terminal/usage.rs", 1, "a command"),
+    ("src/terminal/usage.rs", 2, "a command"),
     ("src/lite/command/against/lxd.rs", 1, "a word for people"),
     ("src/lite/command/against/mod.rs", 1, "a word for people"),
     ("src/remote/product.rs", 2, "fields of preseed files"),
@@ -62,7 +62,8 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/lite/command/remotes.rs", 1, "an option"),
     ("src/lite/command/drift.rs", 2, "an option"),
     ("src/manifest/edit/fixes.rs", 1, "a field"),
-    ("src/manifest/lint/misplaced.rs", 1, "a field"),
+    ("src/manifest/report/redact.rs", 1, "the ending of a key"),
+    ("src/lite/help/texts.rs", 3, "options and commands"),
     ("src/cli/command/launch.rs", 1, "an option"),
     ("src/cli/sandbox/mod.rs", 1, "an option"),
     ("src/cli/command/noun/mod.rs", 2, "an option"),

@@ -155,6 +155,12 @@ pub fn apply(rollback_ms: Option<u64>) -> String {
     rollback_ms.map_or_else(|| APPLY.to_owned(), |ms| format!("{APPLY}?rollback_ms={ms}"))
 }
 
+/// The path of a drift report for which no member inspects its host.
+#[doc(hidden)]
+pub fn drift_without_hosts() -> String {
+    format!("{DRIFT}?hosts=0")
+}
+
 /// The path that applies the saved plan of this name, with the time to confirm it and the reason for the history.
 pub fn apply_saved(name: &str, confirm_ms: Option<u64>, reason: &str) -> String {
     let confirm = confirm_ms.map(|ms| format!("&confirm_ms={ms}")).unwrap_or_default();

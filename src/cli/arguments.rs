@@ -127,7 +127,7 @@ pub enum Verb {
     Waitready(waitready::WaitreadyArgs),
     /// Stop the daemon, which hands over its roles first
     Shutdown(super::command::shutdown::ShutdownArgs),
-    /// Explain a finding's code or a configuration key
+    /// Explain a finding's code, a configuration key or a field of manifests
     Explain(explain::ExplainArgs),
     /// Print the JSON Schema of manifests
     Schema(schema::SchemaArgs),
@@ -166,6 +166,7 @@ fn reachable(arguments: &[OsString]) -> Command {
 }
 
 fn completed(program: Command) -> Command {
+    let program = seedbed_lite::help::explained(program);
     with_list_options(help::with_examples(program).mut_subcommands(|noun| {
         match noun.get_name() == StoragePool::WORDS.noun {
             true => noun.subcommand(volume::grammar()),
@@ -291,6 +292,10 @@ mod tests {
             parsed("seedbed source set s --prune off".into()),
             parsed("seedbed source set s --prune=off".into())
         );
+        for option in ["--prune", "--canary", "--strict", "--allow-raw"] {
+            let before_name = parsed(format!("seedbed source add {option} s --path p"));
+            assert_eq!(before_name, parsed(format!("seedbed source add s --path p {option}")));
+        }
         assert_eq!(parsed("seedbed diff a".into()), parsed("seedbed plan a".into()));
         assert!(!parsed("seedbed exec web -- deploy --canary 2".into()).contains("=2"));
     }
@@ -307,6 +312,11 @@ mod tests {
             ("seedbed apply a --source s --prune off", "write --prune=off"),
             ("seedbed watch a --prune off", "write --prune=off"),
             ("seedbed restore Cargo.toml", "backup import"),
+            ("seedbed version", "--version"),
+            ("seedbed check a.yaml", "seedbed validate"),
+            ("seedbed sync site", "seedbed source sync"),
+            ("seedbed source add site", "--path <DIR>|--git <URL>"),
+            ("seedbed source add --site a --git b --allow-raw false", "invalid value 'false'"),
         ] {
             assert!(matches(&words(line)).expect_err(line).to_string().contains(hint), "{line}");
         }

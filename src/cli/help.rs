@@ -25,21 +25,8 @@ const MAIN_GROUPS: [(&str, &str); 3] = [
     ("What runs", "status list exec doctor"),
 ];
 
-/// Command lines without the name of the program, by their first word.
+/// Command lines without the name of the program, by their first word. The main commands have theirs in `seedbed_lite::help`.
 const EXAMPLES: &[&str] = &[
-    "validate site/",
-    "validate --dialect lxd preseed.yaml",
-    "plan site/",
-    "plan site/ --remote lxd",
-    "apply site/",
-    "apply site/ --confirm 60s",
-    "apply site/ --from-backups --timeout 1h",
-    "export --remote lxd",
-    "watch site/ --remote lxd --source site --prune",
-    "source add site --git https://git.example.org/ops/site.git --ref main",
-    "drift site/",
-    "init --auto",
-    "init --preseed cluster.yaml",
     "launch busybox web --target node2",
     "exec web -- ps",
     "file push notes.txt web/root/",
@@ -49,17 +36,13 @@ const EXAMPLES: &[&str] = &[
     "failover db",
     "kept list",
     "kept restore db-3f9a1c07b2e4",
-    "rollback",
-    "rollback 14 --reason 'the new limits starve the database'",
     "kept export db-42 --volume data/pgdata --file pgdata.tar",
     "backup status",
     "backup create db",
     "backup restore db --as db-copy",
     "backup pull db --path /etc/hosts",
-    "status",
     "logs node2 --since 10m --level warn",
     "audit list --object network/lxdbr0",
-    "history show 42",
     "confirm --status",
     "migrate --from lxd --dry-run",
     "adopt profile/web --source site",
@@ -85,8 +68,6 @@ const EXAMPLES: &[&str] = &[
     "profile set web limits.memory=2GiB",
     "cluster add node4",
     "cluster evacuate node2",
-    "explain SB014",
-    "explain storage-zfs.source",
 ];
 
 /// Adds its examples to each command that has some, before the text that ends its help.
@@ -145,8 +126,8 @@ mod tests {
         commands.sort_unstable();
         listed.sort_unstable();
         assert_eq!(listed, commands);
-        for line in EXAMPLES {
-            let (plain, quoted) = line.split_once(" '").map_or((*line, None), |(plain, last)| (plain, Some(last)));
+        for line in EXAMPLES.iter().copied().chain(seedbed_lite::help::example_lines()) {
+            let (plain, quoted) = line.split_once(" '").map_or((line, None), |(plain, last)| (plain, Some(last)));
             let words =
                 ["seedbed"].into_iter().chain(plain.split(' ')).chain(quoted.map(|it| it.trim_end_matches('\'')));
             assert_eq!(crate::parses(words.map(str::to_owned)), Ok(()), "{line}");

@@ -8,7 +8,7 @@ use seedbed_terminal::usage;
 use seedbed_lite::command::ManifestVerb;
 use seedbed_lite::global::Global;
 use seedbed_lite::session::Session;
-use seedbed_lite::{explain, schema};
+use seedbed_lite::{explain, help, schema};
 use seedbed_model::program;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -31,7 +31,7 @@ struct LiteCommandLine {
 enum LiteVerb {
     #[command(flatten)]
     Manifests(Box<ManifestVerb>),
-    /// Explain a code of a finding, or a configuration key
+    /// Explain a finding's code, a configuration key or a field of manifests
     Explain(explain::ExplainArgs),
     /// Print the JSON Schema of manifests
     Schema(schema::SchemaArgs),
@@ -44,7 +44,7 @@ fn main() -> ExitCode {
     program::declare_name(PROGRAM);
     let matches = usage::matches(
         &Vec::from_iter(std::env::args_os()),
-        &|| with_list_options(LiteCommandLine::command()),
+        &|| with_list_options(help::explained(LiteCommandLine::command())),
         |all| all,
     );
     match matches.and_then(|matches| Ok((Global::of(&matches)?, LiteVerb::from_arg_matches(&matches)?))) {
@@ -62,8 +62,9 @@ async fn run(verb: &LiteVerb, session: &Session) -> Result<Exit, Failure> {
         LiteVerb::Schema(args) => schema::run(args, session.screen),
         LiteVerb::Other(words) => {
             let word = words.first().map_or("", String::as_str);
-            Err(Failure::usage(format!("{PROGRAM} has no command `{word}`: see {PROGRAM} --help"))
-                .hint("the daemon and the commands for single objects are in the full program: seedbed --help"))
+            let hint = usage::command_hint(word)
+                .unwrap_or("the daemon and the commands for single objects are in the full program: seedbed --help");
+            Err(Failure::usage(format!("{PROGRAM} has no command `{word}`: see {PROGRAM} --help")).hint(hint))
         }
     }
 }

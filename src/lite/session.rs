@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::remote::{RemoteArgs, is_url};
 use super::status_view::{DisplayTime, Skew, spoken};
+use crate::refusals::finding_lines;
 use crate::remote::REMOTES;
 use seedbed_api::{ClusterTime, paths};
 use seedbed_client::{BufferedResponse, Client, ClientError};
@@ -312,13 +313,8 @@ pub fn cause_of(failure: &Failure) -> Option<&TargetError> {
 
 fn described(error: TargetError) -> Failure {
     let kind = error.kind;
-    let failure = error.findings.iter().fold(Failure::new(exit_of(kind), &error.message), |failure, finding| {
-        // A single finding is often the whole message.
-        let is_repeated = finding.message == failure.message && finding.place.is_none();
-        let failure = if is_repeated { failure } else { failure.detail(finding.to_string()) };
-        let more = finding.note.iter().chain(&finding.help);
-        more.map(|line| format!("  {line}")).fold(failure, Failure::detail)
-    });
+    let details = finding_lines(&error.findings, &error.message);
+    let failure = Failure { details, ..Failure::new(exit_of(kind), &error.message) };
     let failure = Failure { cause: Some(Box::new(error)), ..failure };
     match kind {
         Stale => failure.hint("it was changed in the meantime: check it and try again"),

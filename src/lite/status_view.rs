@@ -6,7 +6,9 @@ mod render;
 
 pub use drift::drift_lines;
 pub use render::{COLUMNS_MAX, RenderStatus, share};
-pub use seedbed_status::{DisplayTime, Row, Skew, State, StatusNotice, StatusView, rfc3339, spoken};
+pub use seedbed_status::{
+    DisplayTime, Row, RowState, RowStates, Skew, State, StatusNotice, StatusView, rfc3339, spoken,
+};
 
 #[cfg(test)]
 mod tests;

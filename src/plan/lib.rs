@@ -65,6 +65,7 @@ mod scheduler;
 mod secrets;
 mod select;
 mod succession;
+mod symbols;
 mod text_diff;
 
 pub use baseline::BaseComparison;
@@ -85,7 +86,7 @@ pub use impact::left_behind::{left_by_move, left_by_volume_move, of_left_by_move
 pub use impact::moves::DataMove;
 pub use kept::losses::AcceptedLosses;
 pub use overlay::Overlay;
-pub use render::{RenderOptions, Style};
+pub use render::RenderOptions;
 pub use report::{OfflineMember, Plan, Summary};
 pub use resume_pending::{PendingCreates, resume_pending};
 pub use rollback::applied_changes::changes as changes_of_apply;
@@ -115,3 +116,4 @@ pub use select::{Selected, glob, of_selection, select};
 pub use succession::detaching;
 pub use succession::failover;
 pub use succession::namesakes::namesakes;
+pub use symbols::Style;

@@ -8,6 +8,7 @@ use super::impact::effect::{restart_needed, used_by};
 use super::impact::lockout::SAFE_APPLY_HINT;
 use super::report::{OfflineMember, Plan};
 use super::rollout::planned_waves::PlannedWaves;
+use super::symbols::{NOTE, REFUSED, Style, WARNING, change_symbol, note_symbol};
 use super::text_diff::{self, value};
 use seedbed_kinds::instance::IMAGE_KEYS;
 use seedbed_kinds::project::Project;
@@ -22,25 +23,6 @@ pub struct RenderOptions<'a> {
     pub width: usize,
     /// Applies the colour of a style to a text, or returns it unchanged.
     pub paint: &'a dyn Fn(Style, &str) -> String,
-}
-
-/// The semantic style of a piece of text. The screen decides on its colour.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Style {
-    /// An object or value is added.
-    Added,
-    /// An object or value changes.
-    Changed,
-    /// An object or value is removed.
-    Removed,
-    /// A change waits for a member.
-    Blocked,
-    /// The state is unknown because a member is offline.
-    Unknown,
-    /// The important part of a line.
-    Strong,
-    /// The unimportant part of a line.
-    Dim,
 }
 
 impl RenderOptions<'_> {
@@ -60,12 +42,18 @@ impl Plan {
         let mut text = format!("{}  {}: {}\n", options.paint(Style::Strong, "Plan"), options.title, self.headline());
         text.push_str(&self.waves.as_ref().map(|waves| self.order(waves, options)).unwrap_or_default());
         let columns = Columns::of(&self.changes);
+        let mut earlier_errors = String::new();
         for change in &self.changes {
             text.push_str(&line(change, &columns, options));
-            text.push_str(&errors(change, options));
+            // One cause, such as another owner, can refuse every object.
+            let errors = errors(change, options);
+            if errors != earlier_errors {
+                text.push_str(&errors);
+            }
+            earlier_errors = errors;
             text.push_str(&diffs(change, options));
             for consequence in self.consequences.iter().filter(|it| it.key == change.key) {
-                let _ = writeln!(text, "      {} {}", options.paint(Style::Removed, "!"), consequence.message);
+                let _ = writeln!(text, "      {} {}", options.paint(Style::Removed, WARNING), consequence.message);
             }
             text.push_str(&needed_by(change, options));
             text.push_str(&usage(change, options));
@@ -74,13 +62,7 @@ impl Plan {
         }
         // Warnings about lockouts are shown with their change.
         for note in self.notes.iter().filter(|note| note.code != Code::Lockout) {
-            let (mark, style) = if Code::is_any(&note.code, &[Code::NotPruned, Code::Held]) {
-                ("!", Style::Blocked)
-            } else if note.code == Code::ReferenceRead {
-                ("<", Style::Dim)
-            } else {
-                ("?", Style::Unknown)
-            };
+            let (mark, style) = note_symbol(note);
             let _ = writeln!(text, "  {} {}", options.paint(style, mark), note.message);
         }
         if self.unchanged > 0 && !self.is_empty() {
@@ -146,7 +128,7 @@ impl Columns {
 }
 
 fn line(change: &PlannedChange, columns: &Columns, options: &RenderOptions<'_>) -> String {
-    let (symbol, style) = symbol(change);
+    let (symbol, style) = change_symbol(change);
     let key = format!("{:width$}", change.key.to_string(), width = columns.key);
     let variant = format!("{:width$}", change.variant, width = columns.variant);
     let indent = 4 + columns.key + 2 + if columns.variant > 0 { columns.variant + 2 } else { 0 };
@@ -167,19 +149,6 @@ fn line(change: &PlannedChange, columns: &Columns, options: &RenderOptions<'_>) 
         return text;
     }
     format!("{head}  {joined}").trim_end().to_owned() + "\n"
-}
-
-fn symbol(change: &PlannedChange) -> (&'static str, Style) {
-    match change.action {
-        _ if change.is_blocked() => ("!", Style::Blocked),
-        Action::Create | Action::Resume => ("+", Style::Added),
-        Action::Update | Action::Retry => ("~", Style::Changed),
-        Action::Adopt => ("=", Style::Dim),
-        Action::Delete => ("-", Style::Removed),
-        // Deleting and creating again, which Seedbed never does by itself.
-        Action::Recreate => ("±", Style::Removed),
-        Action::Refused => ("!", Style::Blocked),
-    }
 }
 
 struct Detail {
@@ -269,7 +238,7 @@ fn members(mut rows: Vec<&MemberRow>, is_new: bool) -> Vec<Detail> {
             _ => (*alike[0] == row.member).then(|| format!("{}:", some_members(alike)))?,
         };
         let fields: Vec<String> = row.fields.iter().map(each).collect();
-        let (symbol, style) = if row.offline { ("?", Style::Unknown) } else { (" ", Style::Dim) };
+        let (symbol, style) = if row.offline { (NOTE, Style::Unknown) } else { (" ", Style::Dim) };
         Some(Detail { symbol, style, text: format!("{who} {}", fields.join(" ")) })
     };
     rows.iter().filter_map(line).collect()
@@ -336,7 +305,7 @@ fn needed_by(change: &PlannedChange, options: &RenderOptions<'_>) -> String {
 
 /// The members that the change may cut off, and how to make it safely.
 fn cut_off(change: &PlannedChange, options: &RenderOptions<'_>) -> String {
-    let mark = options.paint(Style::Blocked, "!");
+    let mark = options.paint(Style::Blocked, WARNING);
     let mut text = change.cuts_off.iter().fold(String::new(), |mut text, why| {
         let _ = writeln!(text, "      {mark} {why}");
         text
@@ -351,7 +320,7 @@ fn cut_off(change: &PlannedChange, options: &RenderOptions<'_>) -> String {
 fn errors(change: &PlannedChange, options: &RenderOptions<'_>) -> String {
     let anew = "it would have to be created again, with everything in it".to_owned();
     let anew = (change.action == Action::Recreate).then_some(anew);
-    let mark = options.paint(Style::Blocked, "!");
+    let mark = options.paint(Style::Blocked, REFUSED);
     change.barred.iter().cloned().chain(anew).fold(String::new(), |mut text, why| {
         let _ = writeln!(text, "      {mark} {why}");
         text
@@ -370,7 +339,7 @@ fn waits(change: &PlannedChange, offline: &[OfflineMember], options: &RenderOpti
             Action::Delete => "it is deleted there when it is back",
             _ => "it changes there when it is back",
         };
-        let mark = options.paint(Style::Unknown, "?");
+        let mark = options.paint(Style::Unknown, NOTE);
         let _ = writeln!(text, "      {mark} {} {since}: {then}", silent.member);
     }
     text

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::replicas::CAN_FAIL_OVER;
-use super::{Cell, DisplayTime, Row, State, StatusView};
+use super::{Cell, DisplayTime, Row, RowStates, State, StatusView};
 use seedbed_model::{
     FirewallBlock, MemberName, OrderBy as _, Phase, ReasonCode, Revision, natural_order, plural, some_members,
 };
@@ -12,26 +12,20 @@ use seedbed_model::{
 const ALIKE_MAX: usize = 5;
 
 impl StatusView {
-    /// `5 objects: 4 converged, 1 waits · 3 members, 1 offline · revision 12`.
+    /// `5 objects: 4 converged, 1 pending · 3 members, 1 offline · revision 12`.
     pub fn summary(&self) -> String {
-        self.summary_of(self.rows.len())
+        self.summary_of(self.rows.len(), &RowStates::of_view(self))
     }
 
     /// The same for a view that lacks converged objects: `total` counts these, too.
     #[doc(hidden)]
-    pub fn summary_of(&self, total: usize) -> String {
+    pub fn summary_of(&self, total: usize, states: &RowStates) -> String {
         if let Some(outdated) = &self.outdated {
             let objects = plural(total, "object");
             let them = if total == 1 { "it" } else { "them" };
             return format!("{objects}, as {} last knew {them} · revision {}", outdated.member, self.revision);
         }
-        let open = self.rows.len() - self.converged();
-        let mut objects = format!("{}: {} converged", plural(total, "object"), total.saturating_sub(open));
-        match open {
-            0 => {}
-            1 => objects.push_str(", 1 waits"),
-            _ => objects.push_str(&format!(", {open} wait")),
-        }
+        let objects = format!("{}: {}", plural(total, "object"), states.counts(&self.rows, total));
         let mut members = plural(self.members.len(), "member");
         let offline = self.silent.keys().filter(|member| self.offline.contains(*member)).count();
         if offline > 0 {
@@ -134,7 +128,7 @@ impl StatusView {
             let kept = if kept.is_empty() { String::new() } else { format!("; {} {keep}", some_members(kept)) };
             lines.push(format!("{} stopped after {failures} on {failed}{kept}.", keys.join(", ")));
             lines.push(format!("  It continues once {failed} can do it: apply a fixed manifest, or fix the host."));
-            lines.push("  To continue anyway: seedbed apply --resume PATH · to roll back: seedbed history".to_owned());
+            lines.push("  To continue anyway: seedbed apply --resume PATH · to roll back: seedbed rollback".to_owned());
         }
         lines
     }

@@ -4,6 +4,7 @@ pub mod backups;
 mod cell;
 mod notice;
 pub mod problems;
+mod row_state;
 pub mod source_health;
 pub mod upgrade;
 mod verdict;
@@ -23,6 +24,7 @@ use seedbed_plan::turns;
 
 pub use cell::{Cell, HELD_BACK, State};
 pub use notice::StatusNotice;
+pub use row_state::{RowState, RowStates};
 pub use time::{DisplayTime, Skew, rfc3339, spoken};
 pub use verdict::ObjectVerdict;
 

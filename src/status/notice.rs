@@ -60,17 +60,9 @@ impl StatusNotice {
 
     /// The notices for these objects. Some may be over: only a reader has a clock.
     pub fn of(objects: &[Object], heard: &BTreeMap<MemberName, LastSeen>) -> Vec<Self> {
-        let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.key.kind.as_str() == kind);
-        let members = of_kind(Key::MEMBER).filter(|member| member.phase == Phase::Created);
-        // A reply with some of the objects lacks the members.
-        let members: Vec<MemberName> =
-            members.map(|member| MemberName(member.key.name.clone())).chain(heard.keys().cloned()).collect();
-        let stuck = of_kind(SourceKind::KIND).filter_map(|object| {
-            let record = objects.iter().find(|it| it.key == SourceStatus::key(&object.key.name));
-            let status: SourceStatus = record.map(|record| record.spec.read()).transpose().ok()?.unwrap_or_default();
-            let status = status.seen(&object.spec.read().ok()?, &members, heard);
+        let stuck = source_statuses(objects, heard).into_iter().filter_map(|(name, status)| {
             let is_stuck = matches!(status.state, SourceState::Stalled | SourceState::Suspended);
-            is_stuck.then(|| Self::Source { name: object.key.name.clone(), status: Box::new(status) })
+            is_stuck.then(|| Self::Source { name, status: Box::new(status) })
         });
         let held = hold::held(objects, Timestamp(0)).into_iter().map(|(key, hold)| Self::Hold { key, hold });
         let find = |key: &Key| objects.iter().find(|object| object.key == *key);
@@ -158,6 +150,24 @@ impl StatusNotice {
             }
         }
     }
+}
+
+/// The status of each source among the objects, by its name.
+pub(crate) fn source_statuses(
+    objects: &[Object],
+    heard: &BTreeMap<MemberName, LastSeen>,
+) -> Vec<(String, SourceStatus)> {
+    let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.key.kind.as_str() == kind);
+    let members = of_kind(Key::MEMBER).filter(|member| member.phase == Phase::Created);
+    // A reply with some of the objects lacks the members.
+    let members: Vec<MemberName> =
+        members.map(|member| MemberName(member.key.name.clone())).chain(heard.keys().cloned()).collect();
+    let status_of = |source: &Object| {
+        let record = objects.iter().find(|object| object.key == SourceStatus::key(&source.key.name));
+        let status: SourceStatus = record.map(|record| record.spec.read()).transpose().ok()?.unwrap_or_default();
+        Some((source.key.name.clone(), status.seen(&source.spec.read().ok()?, &members, heard)))
+    };
+    of_kind(SourceKind::KIND).filter_map(status_of).collect()
 }
 
 fn failing_webhook(object: &Object) -> Option<StatusNotice> {

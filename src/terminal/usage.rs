@@ -9,7 +9,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 
 /// The options that `-h` shows of the commands with many, and of their subcommands.
 const COMMON_OPTIONS: [(&str, &str); 5] = [
-    ("validate", "dialect fail-on overlay var report"),
+    ("validate", "dialect strict fix diff overlay var report"),
     ("plan", "source prune only overlay var base out"),
     ("apply", "source prune only overlay var rollback confirm canary timeout yes"),
     ("watch", "source prune git ref overlay var rollback canary once dry-run"),
@@ -51,6 +51,9 @@ fn parsed(
         joined => joined.and_then(Result::err),
     };
     program().try_get_matches_from(arguments).or_else(|error| {
+        if let Some(matches) = with_bare_switches(arguments, program) {
+            return Ok(matches);
+        }
         let mut error = joined_error.unwrap_or(error);
         if arguments.len() == 1 || error.kind() == ErrorKind::DisplayHelp && arguments.iter().any(|it| it == "-h") {
             return with_common_options(brief(program()), None).try_get_matches_from(arguments);
@@ -58,15 +61,54 @@ fn parsed(
         if let Some(hint) = hint(&error, arguments) {
             error.remove(ContextKind::SuggestedValue);
             error.remove(ContextKind::SuggestedArg);
+            error.remove(ContextKind::SuggestedSubcommand);
             error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![hint.into()]));
         }
         Err(error)
     })
 }
 
+/// Reads `source add --prune NAME`. These options of `source` also take their value as the next word, so this is only
+/// tried when that has failed.
+fn with_bare_switches(arguments: &[OsString], program: &dyn Fn() -> Command) -> Option<ArgMatches> {
+    const SWITCHES: [&str; 5] = ["--prune=on", "--strict=on", "--allow-raw=on", "--allow-exec=on", "--canary=1"];
+    // Somebody who writes `--allow-raw false` must not get the grant.
+    const VALUE_LIKE: [&str; 8] = ["on", "off", "yes", "no", "true", "false", "0", "1"];
+    for (position, pair) in arguments.windows(2).enumerate() {
+        let is_meant = |switch: &&&str| switch.split('=').next().is_some_and(|name| pair[0] == name);
+        let Some(switch) = SWITCHES.iter().find(is_meant) else { continue };
+        if VALUE_LIKE.iter().any(|word| pair[1].eq_ignore_ascii_case(word)) {
+            continue;
+        }
+        let mut rewritten = arguments.to_vec();
+        rewritten[position] = switch.into();
+        let matches = program().try_get_matches_from(rewritten).ok();
+        if matches.as_ref().is_some_and(|matches| matches.subcommand_name() == Some("source")) {
+            return matches;
+        }
+    }
+    None
+}
+
+/// What to run instead of a command that other programs have.
+pub fn command_hint(command: &str) -> Option<&'static str> {
+    match command {
+        "version" => Some("the version is an option: --version"),
+        "check" | "lint" => Some("to check manifests: seedbed validate PATH"),
+        "sync" | "reconcile" => Some("to apply a source now: seedbed source sync NAME; for files: seedbed apply PATH"),
+        "undo" | "revert" => Some("to undo the last apply: seedbed rollback"),
+        "import" => Some("to write manifests for what a server has: seedbed export"),
+        _ => None,
+    }
+}
+
 /// What to write instead of a form that other programs have.
 fn hint(error: &clap::Error, arguments: &[OsString]) -> Option<&'static str> {
     let has = |words: &[&str]| words.iter().any(|word| arguments.iter().any(|it| it == word));
+    if let Some(command) = error.get(ContextKind::InvalidSubcommand) {
+        let is_top_level = arguments.get(1).is_some_and(|first| *first == *command.to_string());
+        return command_hint(&command.to_string()).filter(|_| is_top_level);
+    }
     let refused = error.get(ContextKind::InvalidArg)?.to_string();
     let is_short_format = refused.starts_with("--format") && has(&["-f"]);
     match refused.as_str() {

@@ -55,7 +55,7 @@ fn both_readings(file: &str, line: usize, name: &str, literal: &str) -> Finding 
         _ => "the white space around it",
     };
     Code::AmbiguousInput
-        .warning(format!("{file}, line {line}: the value of {name} is read without {dropped}; release a5b9871b took all text after `=`"))
+        .warning(format!("{file}, line {line}: the value of {name} is read without {dropped}"))
         .helping(format!("to keep all of the text, enclose it in quotes: {name}='…'"))
         .helping("to read the file as dotenv without this warning, pass it with --env-file")
 }

@@ -62,7 +62,15 @@ fn the_reference_of_states_is_current() {
     let sections = [
         (
             "Objects",
-            "The column STATUS of `seedbed status`. It shows `Degraded` for a created object that now fails on a member.",
+            "The column STATUS of `seedbed status` has one state for each object. An object that exists on its members has a \
+            *verdict*, or is `Drifted` if it has converged and somebody has changed it since its last apply. \
+            A source has [its own state](#sources).",
+            variants("status/verdict.rs", "ObjectVerdict", false).replace("HeldBack", "Held back"),
+        ),
+        (
+            "Phases",
+            "Until an object is created, and while it is deleted, the column has its phase. JSON, CSV, the options of lists \
+            and the web page always show the phase, or `Degraded` for a created object that fails.",
             variants("model/object.rs", "Phase", false),
         ),
         (
@@ -70,7 +78,7 @@ fn the_reference_of_states_is_current() {
             "The columns of the members in `seedbed status`. A state other than `ready` comes with a reason, such as \
             `MissingTool` or `InterfaceUnfit`, and with a message that says what to do. These reasons are not a closed list: \
             [Troubleshooting](../errors.md) has the common causes.",
-            variants("status/cell.rs", "State", true),
+            variants("status/cell.rs", "State", true).replace("`stopped`", "`held back`, in JSON `stopped`"),
         ),
         (
             "Conditions of members",
@@ -91,8 +99,17 @@ fn the_reference_of_states_is_current() {
 /// The help of a command and of all below it. The options of every command are shown once, at the top.
 fn commands(words: &[&str], body: &mut String) {
     let help = program(&[words, &["--help"]].concat());
-    let is_shared = |part: &&str| part.starts_with("Options of every command") || part.starts_with("Exit codes");
-    let parts: Vec<&str> = help.trim_end().split("\n\n").filter(|part| words.is_empty() || !is_shared(part)).collect();
+    let mut is_shared = false;
+    let mut parts: Vec<&str> = Vec::new();
+    for part in help.trim_end().split("\n\n") {
+        // An indented part continues the section before it.
+        if !part.starts_with(' ') {
+            is_shared = part.starts_with("Options of every command") || part.starts_with("Exit codes");
+        }
+        if words.is_empty() || !is_shared {
+            parts.push(part);
+        }
+    }
     let (level, name) = ("#".repeat(words.len().clamp(1, 2) + 1), [&["seedbed"], words].concat().join(" "));
     writeln!(body, "{level} {name}\n\n```text\n{}\n```\n", parts.join("\n\n")).expect("a string takes any text");
     let is_list =

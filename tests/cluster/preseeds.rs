@@ -66,7 +66,7 @@ fn certificates_are_trusted_only_with_the_flag() {
         lab.sh(1, trusting, &["only when it joins"]);
         write("client", &client.cert.pem());
         let twice = lab.sh(0, &"seedbed init --preseed p.yaml\n".repeat(2), &["SB112", "add --trust-certificates"]);
-        assert!(!twice.contains("everything matches"), "{twice}");
+        assert!(!twice.contains("Nothing to do"), "{twice}");
         lab.sh(0, ask, &["\"untrusted\""]);
         assert!(!lab.sh(0, trusting, &["(laptop) is trusted", "Applied"]).contains("SB112"));
         lab.sh(0, ask, &["\"trusted\""]);

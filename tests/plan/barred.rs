@@ -43,8 +43,8 @@ fn what_could_only_be_made_anew_stands_among_what_else_would_be_done() {
       ± storage-pool/data     btrfs
           + description: (none) -> fast
           ~ driver: dir -> btrfs
-          ! the driver of a storage pool cannot be changed from dir to btrfs
-          ! it would have to be created again, with everything in it
+          x the driver of a storage pool cannot be changed from dir to btrfs
+          x it would have to be created again, with everything in it
       ~ network/br0           bridge  config.bridge.mtu: (none) -> 1400
             restarts its DHCP and DNS server
       + profile/shop:default
@@ -77,8 +77,8 @@ fn what_belongs_to_somebody_else_is_a_row_without_values() {
     insta::assert_snapshot!(plan.render(&RenderOptions::plain("site.yaml")), @r"
     Plan  site.yaml: 1 to create, 1 refused, nothing to delete
       + profile/other
-      ! profile/web
-          ! belongs to the source `site`
+      x profile/web
+          x belongs to the source `site`
     ");
 }
 

@@ -3,6 +3,7 @@
 
 mod auto;
 mod certificates;
+mod changes;
 mod draft;
 pub mod join_questions;
 pub mod machine;
@@ -94,6 +95,9 @@ pub async fn run(args: &InitArgs, session: &Session) -> Result<Exit, Failure> {
     let request = InitRequest { desired, cluster, timeout_ms, new_cluster: args.new_cluster };
     let reply = session.client.init(&request).await.map_err(|error| failure_in(error, &sources))?;
     trusted.iter().for_each(|line| session.screen.say(line));
+    if args.preseed {
+        changes::report(&reply, &request.desired, session).await;
+    }
     if !is_partial || reply.outcome != InitOutcome::Unchanged {
         session.screen.say(&outcome_line(&reply));
     }
@@ -141,7 +145,10 @@ pub fn outcome_line(reply: &InitReply) -> String {
         InitOutcome::Bootstrapped => format!("{server_name} has formed a cluster{at}. Next: seedbed cluster add NAME"),
         InitOutcome::Joined => format!("{server_name} has joined the cluster{at}. Next: seedbed cluster list"),
         InitOutcome::Applied => format!("Applied{at}. Next: seedbed status"),
-        InitOutcome::Unchanged => "Nothing to do: everything matches the file.".to_owned(),
+        InitOutcome::Unchanged => {
+            "Nothing to do: the server has all that the file declares. A preseed removes no keys; seedbed apply does."
+                .to_owned()
+        }
     }
 }
 

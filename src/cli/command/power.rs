@@ -126,9 +126,10 @@ pub async fn delete(args: &DeleteArgs, session: &Session) -> Result<Exit, Failur
     each(instances, session, async |name: &str| {
         let (path, option) = (instances.place.one(name, "", &[]), instances.place.option());
         let (shown, _) = session.fetch(&path).await.map_err(|failure| match name.split_once('/') {
-            Some((instance, snapshot)) => {
-                failure.hint(format!("to delete a snapshot: seedbed snapshot {instance} {snapshot} --delete{option}"))
-            }
+            Some((first, second)) => failure.hint(match seedbed_kinds::find(first) {
+                Some(kind) => format!("to delete that object: seedbed {} delete {second}{option}", kind.words().noun),
+                None => format!("to delete a snapshot: seedbed snapshot {first} {second} --delete{option}"),
+            }),
             None => failure,
         })?;
         let is_up = shown["status"] == "Running" || shown["status"] == "Frozen";

@@ -7,7 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand};
 use hyper::Method;
-use seedbed_kinds::webhook::{SECRET, SECRET_PREFIX, WebhookSpec, WebhookStatus, read_event};
+use seedbed_kinds::webhook::{EventKind, SECRET, SECRET_PREFIX, WebhookSpec, WebhookStatus, read_event};
 use serde_json::{Map, Value, json};
 
 use crate::session::Session;
@@ -159,8 +159,12 @@ impl Shown {
         Ok(Self { object, spec, status })
     }
 
-    fn events(&self) -> String {
-        if self.spec.events.is_empty() { "all".to_owned() } else { self.spec.events.join(",") }
+    /// The events that it gets. CSV has `all` for the default ones, as it was released.
+    fn events(&self, format: Format) -> String {
+        if !self.spec.events.is_empty() {
+            return self.spec.events.join(",");
+        }
+        if format == Format::Csv { "all".to_owned() } else { EventKind::ALL.map(EventKind::word).join(",") }
     }
 
     fn state(&self, session: &Session) -> String {
@@ -198,7 +202,14 @@ pub async fn list(session: &Session) -> Result<(), Failure> {
             Some(since) => format!("for {}: {}", display_time.since(since), shown.status.error),
             None => String::new(),
         };
-        table.push([name, &shown.spec.shown(), &shown.events(), &shown.state(session), &last, &message]);
+        table.push([
+            name,
+            &shown.spec.shown(),
+            &shown.events(session.screen.format),
+            &shown.state(session),
+            &last,
+            &message,
+        ]);
         values.push(shown.json());
     }
     session.screen.write_table(&table, &Value::Array(values))
@@ -218,7 +229,7 @@ pub async fn show(name: &str, session: &Session) -> Result<(), Failure> {
     let Shown { spec, status, .. } = &shown;
     let mut lines = vec![format!("{name}  {}", spec.url)];
     lines.extend(Some(format!("  {}", spec.description)).filter(|_| !spec.description.is_empty()));
-    lines.push(format!("  events: {}", shown.events()));
+    lines.push(format!("  events: {}", shown.events(session.screen.format)));
     if !spec.ca.is_empty() {
         lines.push("  verified by certificate authorities of its own".to_owned());
     }

@@ -139,6 +139,7 @@ fn observations() -> Vec<Endpoint> {
     let objects = at("/seedbed/objects");
     let wait =
         [("after", "integer", "Wait for a later revision."), ("timeout_ms", "integer", "For at most this long.")];
+    let hosts = [("hosts", "integer", "With 0, only compare the state that this member has, and inspect no host.")];
     let records = [
         ("of", "string", "Only this member; may be repeated."),
         ("after", "string", "MEMBER:CURSOR of an earlier response, once for each member."),
@@ -160,7 +161,11 @@ fn observations() -> Vec<Endpoint> {
             .returns::<api::ObjectsReply>(),
         objects.post("Show many named objects").query(&wait).takes::<Vec<Key>>().returns::<api::ObjectsReply>(),
         at("/seedbed/problems").get("Show the objects that need attention").returns::<api::ProblemsReply>(),
-        at("/seedbed/drift").post("Look for drift").takes::<api::DriftRequest>().returns::<api::DriftReport>(),
+        at("/seedbed/drift")
+            .post("Look for drift")
+            .query(&hosts)
+            .takes::<api::DriftRequest>()
+            .returns::<api::DriftReport>(),
         at("/seedbed/logs").get("Show the logs of all members").query(&records).returns::<Vec<api::MemberLog>>(),
         at("/seedbed/steps").get("List the long steps under way").returns::<Vec<api::RunningStep>>(),
         at("/seedbed/clock").get("Show the clock of the cluster").returns::<api::ClusterTime>(),

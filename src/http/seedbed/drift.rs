@@ -34,9 +34,12 @@ async fn host_drift((State(server), Extension(caller), query): CollectionRequest
 }
 
 /// `POST /1.0/seedbed/drift`.
-async fn drift(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+async fn drift((State(server), Extension(caller), query): CollectionRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let request: DriftRequest = parse(&body)?;
+    if query.value("hosts").is_some_and(|hosts| hosts == "0") {
+        return ApiResponse::of(&drift_report::without_hosts(&server, &request)?);
+    }
     ApiResponse::of(&drift_report::report(&server, &request).await?)
 }
 

@@ -103,11 +103,11 @@ fn both_readings(name: &str, text: &str) -> Finding {
     let as_text = format!("for the text `{text}`, write: {TEXT}{text}");
     let Some(reference) = SecretReference::parse(text) else {
         // This is the spelling that the warning asks for.
-        let message = format!("`{name}` is the text `{}`; release a5b9871b kept the prefix", unescaped(text));
+        let message = format!("`{name}` is the text `{}`, without its prefix", unescaped(text));
         return Finding { severity: Severity::Note, ..Code::AmbiguousInput.warning(message).helping(as_text) };
     };
     Code::AmbiguousInput
-        .warning(format!("`{name}` gets its value from {}; release a5b9871b stored it as text", reference.origin()))
+        .warning(format!("`{name}` gets its value from {}, but is not listed under `secrets`", reference.origin()))
         .helping(format!("for the reference, add: secrets: [{name}]"))
         .helping(as_text)
 }

@@ -107,8 +107,8 @@ pub struct SourceSpec {
     /// Leaves keys unchanged that an earlier revision declared and this one does not.
     #[serde(default, deserialize_with = "lenient")]
     pub merge: bool,
-    /// Deletes objects that the source has applied and no longer declares. Objects that are in use, protected or may
-    /// contain data stay.
+    /// Deletes objects that the source has applied and no longer declares. Objects stay while they are in use or protected,
+    /// and those that may contain data unless they have `delete: allow`.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "std::ops::Not::not")]
     pub prune: bool,
     /// Refuses a revision that would delete more objects than this; 10 when it is left out.

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::interruption::interruptible;
 use super::invocation::Invocation;
-use super::plan::{plan, text};
+use super::plan::{plan, show};
 use super::refusal::refused;
 use super::{not_in_force, trial};
 use crate::duration;
@@ -40,9 +40,7 @@ pub struct Done {
 /// See [`commit`].
 pub async fn execute(invocation: &Invocation, limit: Duration, session: &Session) -> Result<Exit, Failure> {
     let plan = plan(invocation, session).await?;
-    if !session.screen.format.is_for_programs() {
-        session.screen.write(&text(&plan, &invocation.title, session.screen))?;
-    }
+    show(&plan, &invocation.title, session.screen)?;
     report(&commit(plan, invocation, limit, session).await?, session)
 }
 
@@ -138,15 +136,11 @@ pub fn report(done: &Done, session: &Session) -> Result<Exit, Failure> {
     match (exit, revision, remark) {
         (Exit::Done, None, None) => {}
         (Exit::Done, None, Some(remark)) => screen.say(&format!("No object was changed, and {remark}.")),
-        (Exit::Done, Some(_), Some(remark)) => {
-            screen.say(&format!(
-                "Applied in {} at revision {}, but {remark}.",
-                duration::show(*elapsed),
-                view.revision
-            ));
+        (Exit::Done, Some(revision), Some(remark)) => {
+            screen.say(&format!("Applied in {} at revision {revision}, but {remark}.", duration::show(*elapsed)));
         }
-        (Exit::Done, Some(_), None) => {
-            screen.say(&format!("Converged in {} at revision {}.", duration::show(*elapsed), view.revision));
+        (Exit::Done, Some(revision), None) => {
+            screen.say(&format!("Converged in {} at revision {revision}.", duration::show(*elapsed)));
         }
         _ => screen.say(&unfinished(view, *ended, exit)),
     }

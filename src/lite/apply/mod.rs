@@ -19,6 +19,6 @@ pub(crate) mod unmigrated;
 
 pub use commit::{Done, commit, execute, report, wait_for};
 pub use invocation::{ApplySelection, How, Invocation};
-pub use plan::{barred, plan, rest_after, text, whole};
+pub use plan::{barred, plan, rest_after, show, text, whole};
 pub use secrets::{resolved, resolver};
 pub use trial::{RollbackArgs, rollback_warnings};

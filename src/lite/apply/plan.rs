@@ -25,9 +25,7 @@ const MEMBER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 pub async fn plan(invocation: &Invocation, session: &Session) -> Result<Plan, Failure> {
     let plan = whole(invocation, session).await?;
     let Some(failure) = barred(&plan, invocation) else { return Ok(plan) };
-    if !session.screen.format.is_for_programs() {
-        session.screen.write(&text(&plan, &invocation.title, session.screen))?;
-    }
+    show(&plan, &invocation.title, session.screen)?;
     Err(failure)
 }
 
@@ -97,6 +95,21 @@ pub fn barred(plan: &Plan, invocation: &Invocation) -> Option<Failure> {
         error.message = format!("cannot roll back to revision {revision}: nothing was changed");
     }
     Some(refused(invocation.located(error), &invocation.sources))
+}
+
+/// Prints a plan with its legend, unless the output is for programs.
+///
+/// # Errors
+/// When standard output cannot be written.
+pub fn show(plan: &Plan, title: &str, screen: Screen) -> Result<(), Failure> {
+    if screen.format.is_for_programs() {
+        return Ok(());
+    }
+    screen.write(&text(plan, title, screen))?;
+    if let Some(legend) = plan.legend() {
+        screen.say(&screen.talk.dim(&legend));
+    }
+    Ok(())
 }
 
 /// Renders a plan for people.

@@ -15,7 +15,7 @@ use crate::duration;
 use crate::session::Session;
 use crate::site::{self, LocalSites, server};
 use seedbed_kinds::records::history::checked_reason;
-use seedbed_model::Revision;
+use seedbed_model::{Code, Revision};
 use seedbed_plan::Summary;
 use seedbed_sync::open_git_operation;
 use seedbed_terminal::exit::Exit;
@@ -106,14 +106,14 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
         Some(file) => Subject::Saved(file),
         None => Subject::New(Box::new(args.invocation(for_lxd.as_ref(), session).await?)),
     };
-    let (plan, title) = match &subject {
+    let (mut plan, title) = match &subject {
         Subject::Saved(file) => (file.check(session).await?, file.title()),
         Subject::New(invocation) => (apply::plan(invocation, session).await?, invocation.title.as_str()),
     };
     for_lxd.iter().try_for_each(|saved| saved.check(&plan))?;
-    if !screen.format.is_for_programs() {
-        screen.write(&apply::text(&plan, title, screen))?;
-    }
+    // These warn that the objects must be handed over to the source, which this apply does.
+    plan.notes.retain(|note| note.code != Code::NotAdopted);
+    apply::show(&plan, title, screen)?;
     apply::unmigrated::warnings(&plan).iter().for_each(|line| screen.say(line));
     let site = match &subject {
         Subject::New(invocation) if args.from_backups => Some(SiteRestore::of(invocation, &plan, &args.restore)),
@@ -147,9 +147,7 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
 /// Applies what an apply has left out for a silent member, if that answers in time. The result has the changes of both.
 async fn with_rest(first: Done, invocation: &Invocation, args: &ApplyArgs, session: &Session) -> Result<Done, Failure> {
     let Some(rest) = apply::rest_after(&first.plan, invocation, session).await? else { return Ok(first) };
-    if !session.screen.format.is_for_programs() {
-        session.screen.write(&apply::text(&rest, &invocation.title, session.screen))?;
-    }
+    apply::show(&rest, &invocation.title, session.screen)?;
     if !rest.is_empty() && !args.commit.yes && !is_wanted() {
         return Ok(first);
     }

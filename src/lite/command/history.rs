@@ -6,11 +6,11 @@ use serde_json::Value;
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
 use seedbed_api::paths;
-use seedbed_model::{Timestamp, decode};
+use seedbed_model::{Revision, Timestamp, decode};
 use seedbed_plan::AppliedChange;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
-use seedbed_terminal::screen::{Format, Screen, Table};
+use seedbed_terminal::screen::{Format, Palette, Table};
 
 /// The arguments of `seedbed history`.
 #[derive(Args, Debug)]
@@ -70,9 +70,9 @@ async fn list(session: &Session) -> Result<(), Failure> {
     }
     session.screen.write_table(&table, &value)?;
     if session.screen.format == Format::Table {
-        session.screen.say(
-            "To see its changes: seedbed history show REVISION. To roll back to it: seedbed apply --revision REVISION",
-        );
+        session
+            .screen
+            .say("To see its changes: seedbed history show REVISION. To roll back to it: seedbed rollback REVISION");
     }
     Ok(())
 }
@@ -93,12 +93,29 @@ async fn show(revision: u64, shows_secrets: bool, session: &Session) -> Result<(
     if !reason(&value).is_empty() {
         text.push_str(&format!("Reason: {}\n", reason(&value)));
     }
-    for change in value["changes"].as_array().into_iter().flatten() {
-        let change: AppliedChange = decode::value(change)
-            .map_err(|cause| Failure::because(format!("read the changes of revision {revision}"), &cause))?;
-        text.push_str(&lines(&change, screen));
-    }
+    text.push_str(&change_lines(&value, screen.data)?);
     screen.write(&text)
+}
+
+/// Lists the changes of the apply with this revision as messages, without secrets.
+///
+/// # Errors
+/// When the history cannot be read, or lacks the revision.
+pub async fn report_changes(revision: Revision, session: &Session) -> Result<(), Failure> {
+    let apply = one(revision.0, false, session).await?;
+    let text = change_lines(&apply, session.screen.talk)?;
+    text.lines().for_each(|line| session.screen.say(line));
+    Ok(())
+}
+
+fn change_lines(apply: &Value, palette: Palette) -> Result<String, Failure> {
+    let mut text = String::new();
+    for change in apply["changes"].as_array().into_iter().flatten() {
+        let change: AppliedChange = decode::value(change)
+            .map_err(|cause| Failure::because(format!("read the changes of revision {}", apply["revision"]), &cause))?;
+        text.push_str(&lines(&change, palette));
+    }
+    Ok(text)
 }
 
 async fn one(revision: u64, shows_secrets: bool, session: &Session) -> Result<Value, Failure> {
@@ -113,14 +130,14 @@ async fn one(revision: u64, shows_secrets: bool, session: &Session) -> Result<Va
     found.ok_or_else(missing)
 }
 
-fn lines(change: &AppliedChange, screen: Screen) -> String {
+fn lines(change: &AppliedChange, palette: Palette) -> String {
     let symbol = match change.action.as_str() {
-        "create" | "resume" => screen.data.good("+"),
-        "delete" | "rename" => screen.data.error("-"),
-        "adopt" => screen.data.dim("="),
-        _ => screen.data.warning("~"),
+        "create" | "resume" => palette.good("+"),
+        "delete" | "rename" => palette.error("-"),
+        "adopt" => palette.dim("="),
+        _ => palette.warning("~"),
     };
-    let mut text = format!("  {symbol} {}\n", screen.data.strong(&change.key.to_string()));
+    let mut text = format!("  {symbol} {}\n", palette.strong(&change.key.to_string()));
     let own = change.members.iter().flat_map(|row| row.fields.iter().map(|field| (row.member.as_str(), field)));
     for (member, field) in change.fields.iter().map(|field| ("", field)).chain(own) {
         let space = if member.is_empty() { "" } else { " " };

@@ -6,7 +6,7 @@ pub(crate) mod apply;
 mod confirm;
 mod drift;
 pub mod export;
-mod history;
+pub mod history;
 pub mod hold;
 mod plan;
 mod protect;

@@ -253,9 +253,7 @@ fn print(
                 plan.notes.iter().for_each(|note| session.screen.say(&note.message));
             }
         }
-        Format::Table | Format::Compact => {
-            session.screen.write(&apply::text(plan, &invocation.title, session.screen))?
-        }
+        Format::Table | Format::Compact => apply::show(plan, &invocation.title, session.screen)?,
     }
     *summary = args.summary.is_some().then(|| markdown::summary(plan, &invocation.title));
     apply::barred(plan, invocation).map_or(Ok(()), Err)

@@ -101,6 +101,7 @@ enum SourceVerb {
 
 /// The arguments of `seedbed source add`.
 #[derive(Args, Debug)]
+#[command(group(clap::ArgGroup::new("origin").args(["path", "git"]).required(true)))]
 struct AddArgs {
     /// The name of the source
     #[arg(required_unless_present = "site")]
@@ -109,7 +110,7 @@ struct AddArgs {
     #[arg(long, value_name = "NAME", conflicts_with_all = ["layers", "variables", "merge", "prune", "max_deletes"])]
     site: Option<String>,
     /// A directory (every .yaml and .yml below) or a file
-    #[arg(long, value_name = "DIR", required_unless_present = "git", conflicts_with = "git")]
+    #[arg(long, value_name = "DIR")]
     path: Option<PathBuf>,
     /// A git repository: https, ssh or file
     #[arg(long, value_name = "URL")]

@@ -1,6 +1,5 @@
 //! `seedbed status`: shows the status of every object on every member.
 
-use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::time::Duration;
 
@@ -11,9 +10,9 @@ use serde_json::{Value, json};
 
 use crate::session::{Session, failure};
 use crate::status_view::copies::DataCopies;
-use crate::status_view::{DisplayTime, RenderStatus as _, Row, StatusView, drift_lines};
+use crate::status_view::{DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, drift_lines};
 use seedbed_api::maintenance::UnconfirmedAccess;
-use seedbed_api::{DriftItem, DriftRequest, ObjectsReply, ProblemsReply, paths};
+use seedbed_api::{DriftItem, DriftReport, DriftRequest, ObjectsReply, ProblemsReply, paths};
 use seedbed_model::Key;
 use seedbed_status::problems;
 use seedbed_terminal::exit::Exit;
@@ -29,7 +28,7 @@ pub struct StatusArgs {
     /// Keep showing changes until Ctrl-C
     #[arg(short, long)]
     watch: bool,
-    /// Show only the summary and the objects that need attention; fast with any number of objects
+    /// Show only the objects that need attention; fast with any number, so it looks for no manual changes on a Seedbed cluster
     #[arg(long, conflicts_with_all = ["keys", "watch"])]
     problems: bool,
 }
@@ -38,6 +37,20 @@ pub struct StatusArgs {
 const POLL_LIMIT: Duration = Duration::from_secs(20);
 /// The same while a member may be at work: the progress of its steps is no change.
 const PROGRESS_LIMIT: Duration = Duration::from_secs(1);
+
+/// The time that a Seedbed cluster gets to find manual changes. The status is shown without them after that.
+const DRIFT_LIMIT: Duration = Duration::from_secs(5);
+
+/// All that one status shows.
+struct Snapshot {
+    view: StatusView,
+    states: RowStates,
+    /// The number of objects, with the converged ones that the view may lack.
+    total: usize,
+    drift: Vec<DriftItem>,
+    unconfirmed: Vec<UnconfirmedAccess>,
+    copies: DataCopies,
+}
 
 /// Shows the status.
 ///
@@ -65,9 +78,7 @@ pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> 
 /// # Errors
 /// An error of the daemon, or an object that does not exist.
 pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
-    let of_sources =
-        keys.iter().filter(|key| **key == SourceKind::key(&key.name)).map(|key| SourceStatus::key(&key.name));
-    let read: Vec<Key> = keys.iter().cloned().chain(of_sources).collect();
+    let read = with_source_records(keys);
     let reply = with_controllers(session.target().read(&read).await.map_err(failure)?, keys, session).await?;
     let view = with_steps(&reply, keys, session).await;
     let unread = session.lxd().and_then(|lxd| lxd.with_last_read(|server| server.unread.clone())).unwrap_or_default();
@@ -81,7 +92,15 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     }
     let unconfirmed = if keys.is_empty() { unconfirmed_access(&view, session).await } else { Vec::new() };
     let copies = DataCopies::of(if keys.is_empty() { &reply.objects } else { &[] }, session).await;
-    report(&view, view.rows.len(), (&unconfirmed, &drift(keys, session).await?, &copies), session).await
+    let drift = drift(&view, keys, session).await?;
+    let total = view.rows.len();
+    report(&Snapshot { states: states(&reply, &drift), view, total, drift, unconfirmed, copies }, session).await
+}
+
+/// The keys, and those of the records in which the sources among them have their status.
+fn with_source_records(keys: &[Key]) -> Vec<Key> {
+    let sources = keys.iter().filter(|key| **key == SourceKind::key(&key.name));
+    keys.iter().cloned().chain(sources.map(|key| SourceStatus::key(&key.name))).collect()
 }
 
 /// The objects of an LXD or Incus with the sources of its controllers, as a Seedbed cluster has them.
@@ -104,26 +123,26 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     };
     let mut view = with_steps(&reply, &[], session).await;
     let total = total.max(view.rows.len());
-    view.rows.retain(Row::has_problem);
-    let (unconfirmed, drift) = (unconfirmed_access(&view, session).await, drift(&[], session).await?);
+    // Finding the drift of a Seedbed cluster takes a comparison of all its objects.
+    let drift = if session.lxd().is_some() { drift(&view, &[], session).await? } else { Vec::new() };
+    let states = states(&reply, &drift);
+    view.rows.retain(|row| row.has_problem() || states.state(row) == RowState::Drifted);
+    let unconfirmed = unconfirmed_access(&view, session).await;
     let copies = DataCopies::of(&reply.objects, session).await;
-    if view.rows.is_empty() && session.screen.list.is_none() && session.screen.format == Format::Table {
+    let snapshot = Snapshot { view, states, total, drift, unconfirmed, copies };
+    if snapshot.view.rows.is_empty() && session.screen.list.is_none() && session.screen.format == Format::Table {
         let display_time = session.skew().await.display_time();
-        let lines = [view.problems(&display_time), copies.problem_lines(&display_time)].concat();
+        let lines = [snapshot.view.problems(&display_time), snapshot.copies.problem_lines(&display_time)].concat();
         session.screen.write_advice(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())?;
-        show_drift(&drift, session.screen)?;
-        print_unconfirmed(&unconfirmed, session.screen);
-        return Ok(conclude(&view, total, &drift, session));
+        show_drift(&snapshot.drift, session.screen)?;
+        print_unconfirmed(&snapshot.unconfirmed, session.screen);
+        return Ok(conclude(&snapshot, session));
     }
-    report(&view, total, (&unconfirmed, &drift, &copies), session).await
+    report(&snapshot, session).await
 }
 
-async fn report(
-    view: &StatusView,
-    total: usize,
-    (unconfirmed, drift, copies): (&[UnconfirmedAccess], &[DriftItem], &DataCopies),
-    session: &Session,
-) -> Result<Exit, Failure> {
+async fn report(snapshot: &Snapshot, session: &Session) -> Result<Exit, Failure> {
+    let Snapshot { view, states, drift, unconfirmed, copies, .. } = snapshot;
     let (screen, display_time) = (session.screen, session.skew().await.display_time());
     if matches!(screen.format, Format::Json | Format::Yaml) && screen.list.is_none() {
         let mut value = as_value(view, drift, &display_time, session);
@@ -134,32 +153,50 @@ async fn report(
         copies.add_to(&mut value, &display_time);
         screen.write_value(&value)?;
     } else {
-        show(view, &display_time, session)?;
+        show(view, states, &display_time, session)?;
         show_drift(drift, screen)?;
         show_lines(&copies.summaries(&display_time), screen)?;
         show_lines(&copies.problem_lines(&display_time), screen)?;
         print_unconfirmed(unconfirmed, screen);
     }
-    Ok(conclude(view, total, drift, session))
+    Ok(conclude(snapshot, session))
 }
 
-/// The drift of these objects, or of all, on an LXD or Incus.
-async fn drift(keys: &[Key], session: &Session) -> Result<Vec<DriftItem>, Failure> {
-    if session.lxd().is_none() {
-        return Ok(Vec::new());
-    }
-    let report = session.target().drift(&DriftRequest::default()).await.map_err(failure)?;
-    for unknown in report.unknown.iter().filter(|unknown| unknown.is_of_object()) {
-        session.screen.say(&format!("note: {}", unknown.why));
-    }
-    let mut items = report.drift;
+fn states(reply: &ObjectsReply, drift: &[DriftItem]) -> RowStates {
+    RowStates::of(reply, drift.iter().map(|item| item.key.clone()).collect())
+}
+
+/// The drift of these objects, or of all.
+async fn drift(view: &StatusView, keys: &[Key], session: &Session) -> Result<Vec<DriftItem>, Failure> {
+    let mut items = match session.lxd() {
+        Some(_) => drift_of_lxd(session).await?,
+        None if view.outdated.is_some() => Vec::new(),
+        None => manual_changes(session).await,
+    };
     items.retain(|item| keys.is_empty() || keys.contains(&item.key) || keys.contains(&item.key.unlocated()));
     Ok(items)
 }
 
+async fn drift_of_lxd(session: &Session) -> Result<Vec<DriftItem>, Failure> {
+    let report = session.target().drift(&DriftRequest::default()).await.map_err(failure)?;
+    for unknown in report.unknown.iter().filter(|unknown| unknown.is_of_object()) {
+        session.screen.say(&format!("note: {}", unknown.why));
+    }
+    Ok(report.drift)
+}
+
+/// The changes to the stored objects of a Seedbed cluster. Its members report the drift of their hosts by themselves.
+/// A certificate for plans may not ask for this, and gets the rest of the status.
+async fn manual_changes(session: &Session) -> Vec<DriftItem> {
+    let request = DriftRequest::default();
+    let path = paths::drift_without_hosts();
+    let report = tokio::time::timeout(DRIFT_LIMIT, session.client.post::<DriftReport>(&path, &request)).await;
+    report.ok().and_then(Result::ok).map(|report| report.drift).unwrap_or_default()
+}
+
 fn as_value(view: &StatusView, drift: &[DriftItem], display_time: &DisplayTime, session: &Session) -> Value {
     let mut value = view.json(display_time);
-    if session.lxd().is_some() {
+    if session.lxd().is_some() || !drift.is_empty() {
         value["drift"] = json!(drift);
     }
     value
@@ -178,13 +215,6 @@ fn show_lines(lines: &[String], screen: Screen) -> Result<(), Failure> {
     screen.write_advice(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())
 }
 
-fn summary(view: &StatusView, total: usize, drift: &[DriftItem]) -> String {
-    match drift.iter().map(|item| &item.key).collect::<BTreeSet<_>>().len() {
-        0 => view.summary_of(total),
-        drifted => format!("{} · {drifted} drifted since the last apply", view.summary_of(total)),
-    }
-}
-
 /// When this cannot be read, the rest of the status is still true.
 async fn unconfirmed_access(view: &StatusView, session: &Session) -> Vec<UnconfirmedAccess> {
     if session.lxd().is_some() || view.outdated.is_some() {
@@ -197,10 +227,11 @@ fn print_unconfirmed(unconfirmed: &[UnconfirmedAccess], screen: Screen) {
     unconfirmed.iter().for_each(|it| screen.say(&format!("{}\n  {}", it.message, it.remedies.join("\n  "))));
 }
 
-/// Prints the summary of `total` objects, and returns the exit code.
-fn conclude(view: &StatusView, total: usize, drift: &[DriftItem], session: &Session) -> Exit {
+/// Prints the summary, and returns the exit code.
+fn conclude(snapshot: &Snapshot, session: &Session) -> Exit {
+    let view = &snapshot.view;
     if !session.screen.format.is_for_programs() {
-        session.screen.say(&summary(view, total, drift));
+        session.screen.say(&view.summary_of(snapshot.total, &snapshot.states));
     }
     let unknown = view.offline.iter().filter(|_| session.lxd().is_some());
     unknown.clone().for_each(|member| {
@@ -214,7 +245,12 @@ fn conclude(view: &StatusView, total: usize, drift: &[DriftItem], session: &Sess
 ///
 /// # Errors
 /// When standard output cannot be written.
-pub fn show(view: &StatusView, display_time: &DisplayTime, session: &Session) -> Result<(), Failure> {
+pub fn show(
+    view: &StatusView,
+    states: &RowStates,
+    display_time: &DisplayTime,
+    session: &Session,
+) -> Result<(), Failure> {
     let screen = session.screen;
     match screen.format {
         _ if screen.list.is_some() => {
@@ -223,10 +259,9 @@ pub fn show(view: &StatusView, display_time: &DisplayTime, session: &Session) ->
             view.problems(display_time).iter().for_each(|line| screen.say(line));
             Ok(())
         }
-        Format::Table | Format::Compact => screen.write(&match screen.columns {
-            Some(width) => view.render_in(screen.data, display_time, width),
-            None => view.render(screen.data, display_time),
-        }),
+        Format::Table | Format::Compact => {
+            screen.write(&view.render_in(screen.data, display_time, states, screen.columns))
+        }
         Format::Csv => screen.write(&view.table(seedbed_terminal::screen::Palette::plain()).csv()),
         Format::Json | Format::Yaml => screen.write_value(&view.json(display_time)),
     }
@@ -252,28 +287,31 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     let is_for_programs = session.screen.format.is_for_programs();
     let is_terminal = std::io::stdout().is_terminal() && !is_for_programs;
     let skew = session.skew().await;
-    let mut reply = with_controllers(session.target().read(keys).await.map_err(failure)?, keys, session).await?;
+    let read = with_source_records(keys);
+    let mut reply = with_controllers(session.target().read(&read).await.map_err(failure)?, keys, session).await?;
     let mut view = with_steps(&reply, keys, session).await;
     loop {
-        let (screen, drift) = (session.screen, drift(keys, session).await?);
+        let screen = session.screen;
+        let drift = drift(&view, keys, session).await?;
+        let states = states(&reply, &drift);
         if is_terminal {
             screen.clear()?;
         }
         if matches!(screen.format, Format::Json | Format::Yaml) && screen.list.is_none() {
             screen.write_value(&as_value(&view, &drift, &skew.display_time(), session))?;
         } else {
-            show(&view, &skew.display_time(), session)?;
+            show(&view, &states, &skew.display_time(), session)?;
             show_drift(&drift, screen)?;
         }
         if !is_for_programs {
             screen.say(&format!(
                 "{} · Ctrl-C stops watching; the cluster continues",
-                summary(&view, view.rows.len(), &drift)
+                view.summary_of(view.rows.len(), &states)
             ));
         }
         loop {
             let limit = if view.is_in_progress() { PROGRESS_LIMIT } else { POLL_LIMIT };
-            let update = session.target().wait(keys, reply.revision, limit).await.map_err(failure)?;
+            let update = session.target().wait(&read, reply.revision, limit).await.map_err(failure)?;
             let update = with_controllers(update, keys, session).await?;
             // On LXD and Incus only applies count as revisions.
             let has_changed =

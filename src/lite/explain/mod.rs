@@ -1,5 +1,6 @@
-//! `seedbed explain`: explains a finding's code, a configuration key, or all keys of a driver.
+//! `seedbed explain`: explains a finding's code, a configuration key, all keys of a driver, or a field of manifests.
 
+mod fields;
 mod keys;
 
 use clap::Args;
@@ -15,10 +16,9 @@ use seedbed_terminal::screen::{Screen, Table};
 /// The arguments of `seedbed explain`.
 #[derive(Args, Debug)]
 pub struct ExplainArgs {
-    /// A code, as in SB014, a key, as in storage-zfs.source or core.https_address, or an owner of keys, as in
-    /// storage-zfs;
-    /// without it, all codes
-    #[arg(value_name = "CODE|KEY|DRIVER")]
+    /// A code, as in SB014; a key, as in storage-zfs.source or core.https_address; an owner of keys, as in storage-zfs;
+    /// or a field, as in prune or instances.health. Without it, all codes
+    #[arg(value_name = "CODE|KEY|FIELD")]
     word: Option<String>,
 }
 
@@ -35,10 +35,15 @@ pub fn run(args: &ExplainArgs, screen: Screen) -> Result<Exit, Failure> {
     if let Some(entity) = keys::entity(word).filter(|entity| entity == word || found.is_empty()) {
         return keys::list(entity, screen).map(|()| Exit::Done);
     }
-    if found.is_empty() {
-        return Err(unknown(word));
+    if !found.is_empty() {
+        return keys::explain(&found, screen).map(|()| Exit::Done);
     }
-    keys::explain(&found, screen).map(|()| Exit::Done)
+    let all_fields = fields::all();
+    let named = fields::named(&all_fields, word);
+    if named.is_empty() {
+        return Err(unknown(word, &all_fields));
+    }
+    fields::explain(&named, &all_fields, screen).map(|()| Exit::Done)
 }
 
 fn all(screen: Screen) -> Result<(), Failure> {
@@ -65,8 +70,8 @@ fn rule_json(rule: &Rule) -> serde_json::Value {
     json!({ "code": rule.code, "title": rule.title, "explanation": rule.explanation, "allowable": !rule.is_mandatory })
 }
 
-fn unknown(word: &str) -> Failure {
-    let failure = Failure::new(Exit::Failed, format!("`{word}` is neither a finding code nor a configuration key"));
+fn unknown(word: &str, all_fields: &[fields::SchemaField]) -> Failure {
+    let failure = Failure::new(Exit::Failed, format!("`{word}` is no finding code, configuration key or field"));
     let entities: Vec<&str> = key_table::entities().collect();
     // The word names an entity, so only its keys can be meant.
     if let Some((entity, key)) = word.split_once('.').filter(|(entity, _)| entities.contains(entity)) {
@@ -82,10 +87,12 @@ fn unknown(word: &str) -> Failure {
         true => key_table::nearest(&word.to_uppercase(), codes),
         false => key_table::nearest(word, entities.iter().copied()).or_else(|| key_table::suggest(&entities, word)),
     };
+    let near = key_table::nearest(word, fields::nearest(all_fields, word).into_iter().chain(near)).or(near);
     match near {
         Some(near) => failure.hint(format!("did you mean `{near}`? {} explain {near}", program::name())),
         None => failure
             .hint(format!("list the codes: {} explain", program::name()))
-            .hint(format!("entities with keys: {}", entities.join(", "))),
+            .hint(format!("the keys of one kind or driver: {0} explain instance, {0} explain zfs", program::name()))
+            .hint(format!("the fields of one section: {} explain profiles", program::name())),
     }
 }

@@ -124,9 +124,7 @@ pub async fn run(args: &MigrateArgs, session: &Session) -> Result<Exit, Failure>
     queue.announce(&mut report);
     report.show_ahead(session.screen)?;
     let plan = apply::plan(&site, session).await?;
-    if !session.screen.format.is_for_programs() {
-        session.screen.write(&apply::text(&plan, &site.title, session.screen))?;
-    }
+    apply::show(&plan, &site.title, session.screen)?;
     if !queue.errors.is_empty() {
         let failed = Failure::new(Exit::Failed, "this cluster would refuse the volumes and containers");
         let failed = queue.errors.iter().fold(failed, |failed, error| failed.detail(error.message.clone()));
@@ -134,7 +132,6 @@ pub async fn run(args: &MigrateArgs, session: &Session) -> Result<Exit, Failure>
     }
     if args.dry_run {
         session.screen.say(&format!("The manifests are in {}. Nothing was applied or copied.", paths[0]));
-        report.warn_of_refusals(session.screen);
         return report.finish_dry_run(session.screen);
     }
     if !args.yes && !is_wanted() {

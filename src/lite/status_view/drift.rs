@@ -1,4 +1,4 @@
-//! Drift in the status of an LXD or Incus. No member reports it there, so the command compares by itself.
+//! Drift in the status: the objects that differ from their last apply.
 
 use std::collections::BTreeMap;
 

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use seedbed_api::RunningStep;
+use seedbed_kinds::source::SourceState;
 use seedbed_model::{MemberName, Phase, some_members};
-use seedbed_status::{Cell, DEGRADED, DisplayTime, Row, State, StatusView};
+use seedbed_status::{Cell, DisplayTime, ObjectVerdict, Row, RowState, RowStates, State, StatusView};
 use seedbed_terminal::remote_hints::with_remote;
 use seedbed_terminal::screen::{Palette, Table};
 
@@ -16,26 +17,42 @@ pub trait RenderStatus {
     /// The table, with long steps, problems and notices below it.
     fn render(&self, palette: Palette, display_time: &DisplayTime) -> String;
 
-    /// The same for a terminal of this width.
-    fn render_in(&self, palette: Palette, display_time: &DisplayTime, width: usize) -> String;
+    /// The same with these states, for a terminal of this width if there is one.
+    fn render_in(
+        &self,
+        palette: Palette,
+        display_time: &DisplayTime,
+        states: &RowStates,
+        width: Option<usize>,
+    ) -> String;
 
     /// Problems and notices. Indented lines say what to do about the line above.
     fn problems(&self, display_time: &DisplayTime) -> Vec<String>;
 
     /// The table for a terminal of this width: members share one column if theirs do not fit.
-    fn table_in(&self, palette: Palette, width: usize) -> Table;
+    fn table_in(&self, palette: Palette, states: &RowStates, width: usize) -> Table;
 
-    /// One row for each object, one column for each member.
+    /// The table for CSV and for the options of lists. Its column STATUS has the phase, as the JSON does.
     fn table(&self, palette: Palette) -> Table;
 }
 
 impl RenderStatus for StatusView {
     fn render(&self, palette: Palette, display_time: &DisplayTime) -> String {
-        above(self.table(palette).aligned(palette), &notes(self, display_time))
+        self.render_in(palette, display_time, &RowStates::of_view(self), None)
     }
 
-    fn render_in(&self, palette: Palette, display_time: &DisplayTime, width: usize) -> String {
-        above(self.table_in(palette, width).aligned_in(palette, width), &notes(self, display_time))
+    fn render_in(
+        &self,
+        palette: Palette,
+        display_time: &DisplayTime,
+        states: &RowStates,
+        width: Option<usize>,
+    ) -> String {
+        let table = match width {
+            Some(width) => self.table_in(palette, states, width).aligned_in(palette, width),
+            None => self.table_in(palette, states, usize::MAX).aligned(palette),
+        };
+        above(table, &notes(self, display_time))
     }
 
     fn problems(&self, display_time: &DisplayTime) -> Vec<String> {
@@ -44,13 +61,14 @@ impl RenderStatus for StatusView {
         lines
     }
 
-    fn table_in(&self, palette: Palette, width: usize) -> Table {
-        let table = self.table(palette);
-        if table.fits(width) || self.members.len() == 1 { table } else { layout(self, palette, false) }
+    fn table_in(&self, palette: Palette, states: &RowStates, width: usize) -> Table {
+        let status = |row: &Row| paint_row_state(states.state(row), palette);
+        let table = layout(self, palette, &status, self.members.len() <= COLUMNS_MAX);
+        if table.fits(width) || self.members.len() == 1 { table } else { layout(self, palette, &status, false) }
     }
 
     fn table(&self, palette: Palette) -> Table {
-        layout(self, palette, self.members.len() <= COLUMNS_MAX)
+        layout(self, palette, &|row| row.status().to_owned(), self.members.len() <= COLUMNS_MAX)
     }
 }
 
@@ -58,13 +76,13 @@ fn notes(view: &StatusView, display_time: &DisplayTime) -> Vec<String> {
     view.steps.iter().map(progress).chain(view.problems(display_time)).collect()
 }
 
-fn layout(view: &StatusView, palette: Palette, is_wide: bool) -> Table {
+fn layout(view: &StatusView, palette: Palette, status: &dyn Fn(&Row) -> String, is_wide: bool) -> Table {
     let names = view.members.iter().map(|member| member.as_str().to_uppercase());
     let headers = ["OBJECT".to_owned(), "STATUS".to_owned()].into_iter();
     let mut table =
         if is_wide { Table::new(headers.chain(names)) } else { Table::new(headers.chain(["MEMBERS".to_owned()])) };
     for row in &view.rows {
-        let mut cells = vec![row.key.to_string(), paint_phase(row, palette)];
+        let mut cells = vec![row.key.to_string(), status(row)];
         if is_wide {
             cells.extend(view.members.iter().map(|member| word(row, member, palette)));
         } else {
@@ -125,13 +143,15 @@ fn progress(step: &RunningStep) -> String {
     }
 }
 
-fn paint_phase(row: &Row, palette: Palette) -> String {
-    let word = row.status();
-    match row.phase {
-        _ if !row.is_known => palette.dim(word),
-        _ if word == DEGRADED => palette.warning(word),
-        Phase::Created => palette.good(word),
-        Phase::Pending | Phase::Creating | Phase::Deleting => palette.busy(word),
-        Phase::Errored => palette.error(word),
+fn paint_row_state(state: RowState, palette: Palette) -> String {
+    let word = state.word();
+    match state {
+        _ if state.is_well() => palette.good(word),
+        RowState::Verdict(ObjectVerdict::Unknown) => palette.dim(word),
+        RowState::Phase(Phase::Errored) | RowState::Source(SourceState::Stalled) => palette.error(word),
+        RowState::Phase(_)
+        | RowState::Verdict(ObjectVerdict::Progressing)
+        | RowState::Source(SourceState::Reconciling) => palette.busy(word),
+        RowState::Verdict(_) | RowState::Drifted | RowState::Source(_) => palette.warning(word),
     }
 }

@@ -72,9 +72,9 @@ fn converged_objects_are_a_table() {
     let pool = object(Key::new("storage-pool", "data"), Phase::Created, vec![("node1", ready()), ("node2", ready())]);
     let profile = object(Key::new("profile", "default"), Phase::Created, Vec::new());
     insta::assert_snapshot!(screen(vec![pool, profile], &[]), @r"
-    OBJECT             STATUS   NODE1  NODE2  NODE3
-    storage-pool/data  Created  ready  ready  -
-    profile/default    Created
+    OBJECT             STATUS     NODE1  NODE2  NODE3
+    storage-pool/data  Converged  ready  ready  -
+    profile/default    Converged
     2 objects: 2 converged · 3 members · revision 12
     ");
 }
@@ -105,7 +105,7 @@ fn a_silent_member_is_named_with_its_last_time_and_what_to_do() {
 
     node3 has been silent for 38 s (since 22:12:42). 1 object waits for it and continues when it is back.
       To continue without it: seedbed cluster remove node3 --force, which loses all that only it has
-    1 object: 0 converged, 1 waits · 3 members, 1 offline · revision 12
+    1 object: 0 converged, 1 pending · 3 members, 1 offline · revision 12
     ");
 }
 
@@ -120,7 +120,7 @@ fn messages_of_members_are_below_the_table() {
     storage-pool/data  Errored  ready  stalled  -
 
     storage-pool/data on node2: the program `zpool` is not installed; install it: apt install zfsutils-linux (MissingTool)
-    1 object: 0 converged, 1 waits · 3 members · revision 12
+    1 object: 0 converged, 1 errored · 3 members · revision 12
     ");
 }
 
@@ -133,7 +133,7 @@ fn an_object_that_is_only_defined_says_where_it_is_missing() {
     storage-pool/data  Pending  defined  -      -
 
     storage-pool/data is not defined on node2, node3: define it there, then create it
-    1 object: 0 converged, 1 waits · 3 members · revision 12
+    1 object: 0 converged, 1 pending · 3 members · revision 12
     ");
 }
 
@@ -157,15 +157,15 @@ fn a_stopped_rollout_says_who_failed_and_how_to_continue() {
     let objects = vec![in_waves("br7", broken, &["node2", "node3"]), in_waves("br8", fine, &["node2", "node3"])];
     assert!(StatusView::of(&reply(objects.clone(), &[]), &[]).is_blocked());
     insta::assert_snapshot!(screen(objects, &[]), @r"
-    OBJECT       STATUS    NODE1        NODE2      NODE3
-    network/br7  Degraded  reconciling  held back  held back
-    network/br8  Created   ready        held back  held back
+    OBJECT       STATUS     NODE1        NODE2      NODE3
+    network/br7  Degraded   reconciling  held back  held back
+    network/br8  Held back  ready        held back  held back
 
     network/br7 on node1: there is no interface `ext9` (NoInterface)
     network/br7, network/br8 stopped after 1 failure on node1; node2, node3 keep what they have.
       It continues once node1 can do it: apply a fixed manifest, or fix the host.
-      To continue anyway: seedbed apply --resume PATH · to roll back: seedbed history
-    2 objects: 0 converged, 2 wait · 3 members · revision 12
+      To continue anyway: seedbed apply --resume PATH · to roll back: seedbed rollback
+    2 objects: 0 converged, 1 degraded, 1 held back · 3 members · revision 12
     ");
 }
 
@@ -178,9 +178,9 @@ fn a_member_of_a_later_wave_waits() {
     assert_eq!(json["objects"][0]["waves"]["wave"], 1);
     assert_eq!(json["objects"][0]["waves"]["stopped"], false);
     insta::assert_snapshot!(screen(vec![network], &[]), @r"
-    OBJECT       STATUS   NODE1  NODE2    NODE3
-    network/br7  Created  ready  waiting  waiting
-    1 object: 0 converged, 1 waits · 3 members · revision 12
+    OBJECT       STATUS       NODE1  NODE2    NODE3
+    network/br7  Progressing  ready  waiting  waiting
+    1 object: 0 converged, 1 progressing · 3 members · revision 12
     ");
 }
 
@@ -225,11 +225,11 @@ fn stalled_sources_and_held_objects_are_notices_and_records_are_no_rows() {
         hold("profile/db", NOW.0 - 1),
     ];
     insta::assert_snapshot!(screen(objects.clone(), &[]), @"
-    OBJECT       STATUS    NODE1  NODE2  NODE3
-    profile/web  Created
-    source/site  Degraded
-    source/base  Created
-    source/lost  Degraded
+    OBJECT       STATUS     NODE1  NODE2  NODE3
+    profile/web  Converged
+    source/site  Stalled
+    source/base  Converged
+    source/lost  Stalled
 
     source site: Stalled for 38 s (since 22:12:42): set 99b4918badd7 has 1 error
       For details: seedbed source show site
@@ -237,7 +237,7 @@ fn stalled_sources_and_held_objects_are_notices_and_records_are_no_rows() {
       For details: seedbed source show lost
     profile/web is held until 22:14:20: a disk is swapped
       To end it: seedbed hold release profile/web
-    4 objects: 2 converged, 2 wait · 3 members · revision 12
+    4 objects: 2 converged, 2 stalled · 3 members · revision 12
     ");
     // The notices for programs are the same: the hold on profile/db has ended.
     let json = StatusView::of(&reply(objects, &[]), &[]).json(&DisplayTime::utc(NOW));
@@ -273,7 +273,7 @@ fn pending_confirmations_and_incomplete_rollbacks_are_notices() {
     network/br0 could not be rolled back: somebody has changed it since
     storage-pool/data could not be rolled back: is being removed; node1 says: it holds data
       To hide this: seedbed confirm --dismiss
-    1 object: 0 converged, 1 waits · 3 members · revision 12
+    1 object: 0 converged, 1 deleting · 3 members · revision 12
     ");
     let json = StatusView::of(&reply(objects, &[]), &[]).json(&DisplayTime::utc(NOW));
     assert_eq!(about(&json), ["confirmation/pending", "network/br0", "storage-pool/data"]);

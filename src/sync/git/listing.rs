@@ -46,7 +46,7 @@ pub fn ambiguity(reference: &str, listed: &str) -> Option<Finding> {
     let has_tag = listed.lines().filter_map(|line| line.split_once('\t')).any(|(_, name)| name == tag);
     (has_tag && resolve(reference, listed).0 == branch).then(|| {
         Code::AmbiguousInput.warning(format!(
-            "`{reference}` is both a branch and a tag: it means the branch, and meant the tag in release a5b9871b; \
+            "`{reference}` is both a branch and a tag, and means the branch; \
              write --ref {branch} for the branch, or --ref {tag} for the tag"
         ))
     })

@@ -113,7 +113,7 @@ impl Table {
 
     /// Whether the aligned table fits in `width` as it is.
     pub fn fits(&self, width: usize) -> bool {
-        self.widths().iter().map(|width| width + GAP).sum::<usize>() <= width + GAP
+        self.widths().iter().map(|width| width + GAP).sum::<usize>() <= width.saturating_add(GAP)
     }
 
     /// A block for each row, with a line for each cell that has content.

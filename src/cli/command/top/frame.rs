@@ -68,7 +68,8 @@ impl Frame {
         let (body, position) = match (navigation.tab, &facts.instances) {
             _ if navigation.mode == TabMode::Help => rest.text(HELP, navigation),
             (Tab::Objects, _) => {
-                rest.list(&facts.view.table_in(self.palette, self.width.saturating_sub(2)), facts, navigation)
+                let states = seedbed_status::RowStates::of_view(&facts.view);
+                rest.list(&facts.view.table_in(self.palette, &states, self.width.saturating_sub(2)), facts, navigation)
             }
             (Tab::Members, _) => rest.list(&page::members(facts, self.palette), facts, navigation),
             (Tab::Instances, Some(all)) => rest.list(&page::instances(all), facts, navigation),

@@ -129,7 +129,7 @@ impl SiteComparison<'_> {
             let failure = match self.plan(site, &mut summary).await {
                 Ok((plan, invocation)) => {
                     if matches!(screen.format, Format::Table | Format::Compact) {
-                        screen.write(&apply::text(&plan, &invocation.title, screen))?;
+                        apply::show(&plan, &invocation.title, screen)?;
                     }
                     for [action, object, member, field, before, after] in rows(&plan) {
                         table.push([site.name.clone(), action, object, member, field, before, after]);

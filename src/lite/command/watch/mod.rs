@@ -53,11 +53,6 @@ const RESTART_PAUSE: Duration = Duration::from_secs(2);
 
 /// The arguments of `seedbed watch`.
 #[derive(Args, Debug)]
-#[command(
-    after_help = "With --site or --all-sites, and always on an LXD or Incus, it also repairs drift, and `seedbed status` and \
-    `seedbed source` show and steer it.\nWith a PATH on a Seedbed cluster it does not repair drift: manual changes stay until \
-    the files change."
-)]
 pub struct WatchArgs {
     /// Directories (every .yaml and .yml below) or files; together they are one desired state
     #[arg(required_unless_present_any = ["site", "all_sites"], value_name = "PATH")]

@@ -314,7 +314,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::AmbiguousInput,
         "an input that releases have read differently",
-        "The warning names the reading that holds, and the spelling for each of the two. It concerns references in keys that are not listed under secrets, secrets that have left a manifest, quotes and comments in --vars files, a name that is both a branch and a tag, and a name that one file of variables sets twice.",
+        "The warning names the reading that holds, and the spelling for each of the two. It concerns references in keys that are not listed under secrets, secrets that have left a manifest, quotes and comments in --vars files, a name that is both a branch and a tag, and a name that one file of variables sets twice. Release a5b9871b stored such a reference as text, took all text after `=` in a --vars file, and preferred the tag.",
     ),
     rule(
         Code::UnreadDirectory,
