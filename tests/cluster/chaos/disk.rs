@@ -57,9 +57,16 @@ impl Disk {
         // This fails, and keeps the blocks that it has got without writing them.
         let _ = Command::new("fallocate").args(["-l", &bytes().to_string()]).arg(self.filler()).output();
         let mut file = File::options().create(true).append(true).open(self.filler()).expect("a file");
-        for size in [1 << 20, 4096, 1] {
+        // A daemon that ends meanwhile frees its files, and single bytes would take hours to fill that room.
+        let mut fill_with = |size: usize, writes_max: usize| {
             let block = vec![7; size];
-            while file.write_all(&block).and_then(|()| file.sync_data()).is_ok() {}
+            (0..writes_max).any(|_| file.write_all(&block).and_then(|()| file.sync_data()).is_err())
+        };
+        loop {
+            fill_with(1 << 20, usize::MAX);
+            if fill_with(4096, 512) && fill_with(1, 4097) {
+                return;
+            }
         }
     }
 
