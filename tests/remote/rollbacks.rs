@@ -77,6 +77,20 @@ fn a_renamed_volume_keeps_its_name_in_a_rollback_while_another_volume_has_the_ea
 }
 
 #[test]
+fn the_first_apply_is_rolled_back_and_a_remaining_manual_change_is_named() {
+    with(|server| {
+        server.sh("lxc profile set default limits.memory=512MiB");
+        server.apply("profiles: [{name: default, config: {limits.memory: 2GiB}}, {name: web}]", "");
+        assert_has(&server.seedbed(0, "rollback"), &["2GiB -> 512MiB"]);
+        assert_eq!(server.get("/1.0/profiles/default")["config"]["limits.memory"], "512MiB");
+        assert!(!server.has("/1.0/profiles/web"));
+        server.apply("profiles: [{name: web, config: {limits.cpu: 2}}]", "");
+        server.sh("lxc profile set web limits.cpu=8");
+        assert_has(&server.seedbed(0, "rollback 3"), &["profile/web has drifted: config.limits.cpu"]);
+    });
+}
+
+#[test]
 fn the_rollback_of_a_rename_deletes_the_user_that_the_same_apply_has_created() {
     with(|server| {
         let site = |names: &str| format!("{BASE}storage_volumes: [{{{names}, pool: data}}]\n");

@@ -6,6 +6,8 @@ use serde_json::Value;
 use super::apply::{self, ApplyArgs, CommitArgs};
 use super::history;
 use crate::session::Session;
+use crate::status_view::drift_lines;
+use seedbed_api::DriftRequest;
 use seedbed_kinds::records::confirmation::{GIVEN_UP, UNCONFIRMED};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -31,10 +33,14 @@ pub async fn run(args: &RollbackCommandArgs, session: &Session) -> Result<Exit, 
         Some(revision) => revision,
         None => before_last(session).await?,
     };
-    apply::run(&ApplyArgs::back_to(revision, args.commit.clone()), session).await
+    let exit = apply::run(&ApplyArgs::back_to(revision, args.commit.clone()), session).await?;
+    if exit == Exit::Done && session.lxd().is_some() {
+        report_drift(session).await;
+    }
+    Ok(exit)
 }
 
-/// The revision of the apply before the last one.
+/// The revision of the apply before the last one, or the one just before the only apply.
 async fn before_last(session: &Session) -> Result<u64, Failure> {
     let applies = history::all(session).await?;
     if applies[0]["is_repair"] == true {
@@ -45,10 +51,18 @@ async fn before_last(session: &Session) -> Result<u64, Failure> {
     if applies[0][if session.lxd().is_some() { "reason" } else { "why" }].as_str().is_some_and(is_rollback) {
         session.screen.say("warning: this undoes a rollback; to go further back: seedbed rollback REVISION");
     }
-    applies[1]["revision"].as_u64().ok_or_else(|| {
-        Failure::new(Exit::Failed, "the history has no earlier apply to return to")
-            .hint("to list the applies: seedbed history")
-    })
+    let before_first = || applies[0]["revision"].as_u64()?.checked_sub(1);
+    let revision = applies[1]["revision"].as_u64().or_else(before_first);
+    revision.ok_or_else(|| Failure::new(Exit::Failed, "the history has no apply to undo"))
+}
+
+/// Names the manual changes that a rollback has left on an LXD or Incus. The plan of a Seedbed cluster has a note for them.
+async fn report_drift(session: &Session) {
+    let Ok(report) = session.target().drift(&DriftRequest::default()).await else { return };
+    if !report.drift.is_empty() {
+        session.screen.say("A rollback undoes only applies. To revert these manual changes, apply the manifests:");
+        drift_lines(&report.drift).iter().for_each(|line| session.screen.say(line));
+    }
 }
 
 /// LXD and Incus have no record of the manual changes that a repair has replaced. `applies` has the newest first.

@@ -265,9 +265,12 @@ fn applied(object: &Object) -> Spec {
     object.applied.clone().unwrap_or_default()
 }
 
-/// The records of the applies after a revision, in order; `None` when that revision is older than the history.
+/// The records of the applies after a revision, in order. The revision is that of an apply, or the one just before the oldest;
+/// `None` for any other.
 pub fn applies_since(records: &[Object], revision: Revision) -> Option<Vec<&Object>> {
-    let is_known = records.iter().any(|record| record.uid == revision);
+    let oldest = records.iter().map(|record| record.uid.0).min();
+    let is_before_oldest = oldest.is_some_and(|oldest| oldest.checked_sub(1) == Some(revision.0));
+    let is_known = is_before_oldest || records.iter().any(|record| record.uid == revision);
     let mut later: Vec<&Object> = records.iter().filter(|record| record.uid > revision).collect();
     later.sort_by_key(|record| record.uid);
     is_known.then_some(later)

@@ -97,7 +97,10 @@ pub fn add(history: &mut Vec<PastApply>, mut apply: PastApply) {
 /// The applies after a revision that have changed a declaration, oldest first; `None` unless the history has them all.
 pub fn since(history: &[PastApply], revision: Revision) -> Option<Vec<&PastApply>> {
     let later: Vec<&PastApply> = history.iter().rev().filter(|it| it.revision > revision && !it.is_repair).collect();
-    (history.iter().any(|it| it.revision == revision) && later.len() < APPLIES_MAX).then_some(later)
+    let oldest = history.iter().map(|apply| apply.revision.0).min();
+    let is_before_oldest = oldest.is_some_and(|oldest| oldest.checked_sub(1) == Some(revision.0));
+    let is_known = is_before_oldest || history.iter().any(|apply| apply.revision == revision);
+    (is_known && later.len() < APPLIES_MAX).then_some(later)
 }
 
 impl PastApply {
