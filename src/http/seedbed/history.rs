@@ -11,12 +11,13 @@ use crate::server::response::{ApiResponse, ApiResult};
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_model::{Key, ReadSet, Revision};
-use seedbed_plan::changes_of_apply;
+use seedbed_plan::{LaterEdits, changes_of_apply};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::records;
 use seedbed_service::plans::history::{before, not_remembered, past, records, to_api};
 use seedbed_service::server::ServerCore;
+use seedbed_store::AuditQuery;
 
 /// `GET /1.0/seedbed/history`: the newest first.
 pub async fn list(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>) -> ApiResult {
@@ -47,7 +48,10 @@ pub async fn show(
     let extent = ReadSet { keys, ..ReadSet::default() };
     let state = server.replica.store().part(&|_| extent.clone()).map_err(store_failed)?;
     let later = past(&server.replica, &records, revision)?;
+    let since_apply = AuditQuery { since_ms: Some(applied.at.0), ..AuditQuery::default() };
+    let audit = server.replica.store().audit(&since_apply).map_err(store_failed)?;
+    let edits = LaterEdits::of(&audit, revision, &records.iter().map(|record| record.uid).collect());
     let mut value = to_api(record, &applied);
-    value["changes"] = json!(changes_of_apply(&before, &later, &state, query.is_set("secrets")));
+    value["changes"] = json!(changes_of_apply(&before, &later, &edits, &state, query.is_set("secrets")));
     ApiResponse::of(&value)
 }

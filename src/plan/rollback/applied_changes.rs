@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::history::{RENAMED, linked_key, renames};
+use super::later_edits::LaterEdits;
 use super::prior_state::PriorState;
 use super::unsaved_files::SAVES_FILES;
 use crate::change::{FieldChange, MemberRow};
@@ -42,13 +43,14 @@ impl AppliedChange {
 /// The changes that an apply made. `later` holds the objects as they were before the applies after it, and `state` is
 /// the current state. Changes without an apply are attributed to the apply before them.
 pub fn applied_changes(before: &PriorObjects, later: &PriorState, state: &ClusterState) -> Vec<AppliedChange> {
-    changes(before, later, state, false)
+    changes(before, later, &LaterEdits::default(), state, false)
 }
 
-/// The same, with the secret values of instances and profiles if `shows_secrets`.
+/// The same without the manual `edits`, and with the secret values of instances and profiles if `shows_secrets`.
 pub fn changes(
     before: &PriorObjects,
     later: &PriorState,
+    edits: &LaterEdits,
     state: &ClusterState,
     shows_secrets: bool,
 ) -> Vec<AppliedChange> {
@@ -61,8 +63,8 @@ pub fn changes(
         let (key, is) = (&done.key, after(&done.key));
         let earlier = renamed.get(key);
         let was = done.object.as_ref().or(earlier.copied());
-        let nothing = Default::default();
-        let (old, spec) = (was.map(|object| &object.spec), is.map_or(&nothing, |object| &object.spec));
+        let old = was.map(|object| &object.spec);
+        let spec = &is.map(|object| edits.undone(was, object)).unwrap_or_default();
         let mut fields = if done.action == RENAMED { Vec::new() } else { fields::between(key, old, spec, &[]) };
         fields::show_environment(&mut fields, old, spec, state);
         // A key that was marked later has been as secret before.

@@ -7,6 +7,7 @@ mod earlier_disks;
 mod follow_data;
 pub mod hand_edits;
 pub mod history;
+pub mod later_edits;
 mod leftovers;
 pub mod open_apply;
 pub mod prior_state;
