@@ -214,7 +214,8 @@ fn refuse_local(matches: &ArgMatches) -> Result<(), clap::Error> {
     }
     let name = words.join(" ");
     if LOCAL_COMMANDS.contains(&name.as_str()) {
-        let text = format!("`{name}` works on this machine only: run it on the member, without --remote\n");
+        let hint = if name == "init" { "hint: for an LXD or Incus: seedbed apply FILE --remote NAME\n" } else { "" };
+        let text = format!("`{name}` works on this machine only: run it on the member, without --remote\n{hint}");
         return Err(clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, text));
     }
     Ok(())

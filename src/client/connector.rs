@@ -142,7 +142,9 @@ pub fn detect_dead_peer(socket: impl AsFd, probe_after: Duration) -> rustix::io:
 fn no_daemon(path: &Path, hint: Option<&'static str>, cause: io::Error) -> ClientError {
     let hint = match cause.kind() {
         io::ErrorKind::NotFound => {
-            hint.unwrap_or("start it with `seedbed daemon`, or name its directory with SEEDBED_DIR")
+            hint.unwrap_or(
+                "start it with `seedbed daemon`, or name its directory with SEEDBED_DIR; for an LXD or Incus, add --remote lxd or --remote incus",
+            )
         }
         io::ErrorKind::PermissionDenied => "run this as root, or as a member of the daemon's group",
         _ => hint.unwrap_or("it is not running: start it with `seedbed daemon`"),

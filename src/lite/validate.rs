@@ -204,6 +204,9 @@ impl ValidateArgs {
 /// When there is nothing to read, or a report cannot be written.
 pub fn run(args: &ValidateArgs, screen: Screen) -> Result<Exit, Failure> {
     let mut validation = Validation::begin(args, screen)?;
+    if args.dialect == DialectName::Auto && site::find_dir().is_some() {
+        screen.say("note: with a PATH, the keys of any product pass. To check the products of the sites, leave it out");
+    }
     let options = Options { dialect: args.dialect.into(), only_findings: true, ..Options::default() };
     let renderer = validation.output.renderer();
     let adapt = |input: Input| if args.dialect == DialectName::Auto { input.for_any_product() } else { input };

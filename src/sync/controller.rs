@@ -75,7 +75,8 @@ pub fn without_controller(status: SourceStatus, heard: Timestamp) -> SourceStatu
         "no controller has answered since {}: start it again",
         seedbed_status::rfc3339(Timestamp(heard.0 - heard.0.rem_euclid(1000)))
     );
-    if !status.message.is_empty() {
+    // The suspension may have ended since.
+    if !status.message.is_empty() && status.reason != Reason::Suspended {
         message.push_str(&format!(" (last, from {}: {})", status.reader, status.message));
     }
     SourceStatus { state: SourceState::Stalled, reason: Reason::ReaderLost, message, since: heard, ..status }

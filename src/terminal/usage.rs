@@ -97,6 +97,7 @@ pub fn command_hint(command: &str) -> Option<&'static str> {
         "check" | "lint" => Some("to check manifests: seedbed validate PATH"),
         "sync" | "reconcile" => Some("to apply a source now: seedbed source sync NAME; for files: seedbed apply PATH"),
         "undo" | "revert" => Some("to undo the last apply: seedbed rollback"),
+        "init" => Some("to apply a preseed to an LXD or Incus: seedbed apply FILE --remote NAME"),
         "import" => Some("to write manifests for what a server has: seedbed export"),
         _ => None,
     }
@@ -119,6 +120,7 @@ fn hint(error: &clap::Error, arguments: &[OsString]) -> Option<&'static str> {
             Some("-f is --format; name the manifests without it")
         }
         "--dry-run" if has(&["apply"]) => Some("to see the changes without applying them: seedbed plan"),
+        "--preseed" if has(&["validate", "plan", "apply"]) => Some("a preseed is a manifest: name the file without it"),
         "--dry-run" if has(&["rollback"]) => Some("at a terminal, it shows its plan and asks first"),
         _ if has(&["restore"])
             && error.kind() != ErrorKind::UnknownArgument

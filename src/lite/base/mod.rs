@@ -241,6 +241,7 @@ fn revision_named(name: &str, anchor: &Path) -> Result<Option<CheckedOutRevision
         (Err(why), false) => {
             Err(Failure::new(Exit::NoInput, format!("the base `{name}` is neither a path nor a git revision"))
                 .detail(why)
+                .hint(format!("for a branch that is not checked out: --base origin/{name}"))
                 .hint("a shallow clone lacks other branches: git fetch origin BRANCH, then use --base FETCH_HEAD"))
         }
     }

@@ -164,6 +164,11 @@ fn say_unsettled(report: &DriftReport, screen: Screen) {
 
 fn summarize(report: &DriftReport, screen: Screen) {
     say_unsettled(report, screen);
+    if report.drift.iter().filter_map(|item| item.declared.as_deref()).any(|value| value.starts_with("sha256:")) {
+        screen.say(
+            "The server has only digests of the declared values. To see them, name the manifests: seedbed drift PATH",
+        );
+    }
     let expected = report.drift.len() - report.unexpected().count();
     let objects = report.objects().len();
     let known = if expected > 0 { format!(", {expected} expected") } else { String::new() };

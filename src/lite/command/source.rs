@@ -52,7 +52,7 @@ enum SourceVerb {
     },
     /// Add a directory of a member, or a git repository
     Add(Box<AddArgs>),
-    /// Remove a source; its objects stay, without an owner
+    /// Remove a source; its objects stay, on a Seedbed cluster without an owner
     #[command(visible_alias = "rm")]
     Remove {
         /// The name of the source
@@ -265,8 +265,10 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
         SourceVerb::Add(args) => add(args, session).await?,
         SourceVerb::Remove { name } => {
             store.remove(name).await?;
-            let objects =
-                if session.lxd().is_some() { "stay, and it still owns them" } else { "stay, without an owner" };
+            let objects = match session.lxd() {
+                Some(_) => "stay, and it still owns them. To take them from it: seedbed apply PATH --take-over",
+                None => "stay, without an owner",
+            };
             session.screen.say(&format!("Source {name} removed; its objects {objects}"));
         }
         SourceVerb::Set { name, reference, interval, variables, limits, grants, access, statuses } => {
@@ -294,7 +296,9 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
         }
         SourceVerb::Resume { name } => {
             store.suspend(name, None).await?;
-            session.screen.say(&format!("Source {name} resumed"));
+            let is_unread = store.one(name).await?.status.reason == Reason::ReaderLost;
+            let remark = if is_unread { ", but nothing follows it now" } else { "" };
+            session.screen.say(&format!("Source {name} resumed{remark}"));
         }
     }
     Ok(Exit::Done)

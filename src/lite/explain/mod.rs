@@ -31,6 +31,9 @@ pub fn run(args: &ExplainArgs, screen: Screen) -> Result<Exit, Failure> {
     if let Some(rule) = codes::find(&word.to_uppercase()) {
         return explain_rule(rule, screen).map(|()| Exit::Done);
     }
+    // Profiles have the keys of instances.
+    let of_instance = word.strip_prefix("profile.").map(|key| format!("instance.{key}"));
+    let word = of_instance.as_ref().unwrap_or(word);
     let found = keys::named(word);
     if let Some(entity) = keys::entity(word).filter(|entity| entity == word || found.is_empty()) {
         return keys::list(entity, screen).map(|()| Exit::Done);

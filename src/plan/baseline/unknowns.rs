@@ -39,7 +39,7 @@ pub fn assumed(plan: &Plan, assumptions: &Assumptions, unchecked: &BTreeSet<Key>
         ));
     }
     notes.push(note(
-        "only a cluster knows whether the base is in force, and its drift, other objects, grants and hosts",
+        "not checked without the server: whether it has the base, its drift, its other objects, and its hosts",
     ));
     notes
 }

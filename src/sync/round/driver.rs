@@ -201,7 +201,9 @@ impl<H: LoopHost> SyncLoop<H> {
     async fn wait_while_suspended(&mut self) -> bool {
         let now = self.host.now();
         let Some(until) = self.settings.spec.suspended_until.filter(|until| *until > now) else { return true };
-        let message = format!("nobody reads it; to resume it: seedbed source resume {}", self.settings.name);
+        let shown_end = seedbed_status::rfc3339(seedbed_model::Timestamp(until.0 - until.0.rem_euclid(1000)));
+        let message =
+            format!("it changes nothing until {shown_end}; to resume it: seedbed source resume {}", self.settings.name);
         let status = SourceStatus { observed: self.settings.generation, ..self.status.clone() };
         self.write(status.state(SourceState::Suspended, Reason::Suspended, &message, now)).await;
         let end = Instant::now() + Duration::from_millis(until.since_ms(now));

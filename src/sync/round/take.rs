@@ -423,7 +423,8 @@ impl<H: LoopHost> Round<'_, H> {
                 Err(error) => return Some(Err(error)),
             },
         };
-        let reason = if is_newest { set.name() } else { format!("repair from {}", set.name()) };
+        let completes_apply = is_newest && self.rounds.is_unfinished();
+        let reason = if completes_apply { set.name() } else { format!("repair from {}", set.name()) };
         let order = self.order(set, reason, desired, &unresolved);
         Some(self.host.repair(order, self.rounds).await.and_then(accepted))
     }

@@ -65,7 +65,7 @@ fn plans_are_saved_rolled_back_confirmed_and_rolled_out() {
         page.prepare(lab);
         page.run(&lab.nodes[0], "seedbed apply");
         let applies = lab.nodes[0].get("/1.0/seedbed/history").expect("the history");
-        for word in ["show", "--revision"] {
+        for word in ["show", "rollback"] {
             page.replace(&format!("{word} 14"), &format!("{word} {}", applies[0]["revision"]));
         }
         page.run_rest(lab);

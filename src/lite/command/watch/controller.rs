@@ -73,7 +73,7 @@ pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) 
     });
     let what = if args.all_sites { format!(" {}", subject.name) } else { String::new() };
     let counts = counts.unwrap_or_default();
-    session.screen.say(&format!("\nYou have stopped watching{what}; the cluster keeps what was applied.{counts}"));
+    session.screen.say(&format!("\nYou have stopped watching{what}; the server keeps what was applied.{counts}"));
     Ok(Exit::Done)
 }
 
@@ -136,7 +136,9 @@ async fn lead(host: &mut WatchHost<'_>, seat: &mut ControllerSeat<'_>) -> Result
                 return Ok(*orders);
             }
             Ok(SeatClaim::HeldBy(holder)) if named.as_ref() != Some(&holder) => {
-                host.log.line(&format!("standing by: {holder} is the controller of the source {source}"));
+                host.log.line(&format!(
+                    "standing by: {holder} is the controller of the source {source}; this one takes over when that ends"
+                ));
                 named = Some(holder);
             }
             Ok(SeatClaim::HeldBy(_)) => {}

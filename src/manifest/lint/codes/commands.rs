@@ -69,6 +69,6 @@ pub(super) const OF_COMMANDS: &[Rule] = &[
     rule(
         Code::MissingCloudConfigHeader,
         "user data without the header of cloud-config",
-        "cloud-init recognises the format of user data and vendor data by the first line. Without #cloud-config there, it ignores the text, and the instance starts without its users, packages and commands.",
+        "cloud-init recognises the format of user data and vendor data by the first line. Without #cloud-config there, it ignores the text, and the instance starts without its users, packages and commands. This is an advisory: --strict lets it pass, and --fail-on advisory does not.",
     ),
 ];
