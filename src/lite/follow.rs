@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::session::{Session, failure};
-use super::status_view::{COLUMNS_MAX, Row, RowState, StatusView, share};
+use super::status_view::{COLUMNS_MAX, Row, StatusView, share};
 use super::time_left::StepTimer;
 use seedbed_model::{Key, Revision};
 use seedbed_terminal::failure::Failure;
@@ -259,13 +259,13 @@ fn bar(width: usize) -> ProgressBar {
     bar
 }
 
+/// The line for an object that has converged. Only the end of the whole apply says "Converged", which scripts look for.
 fn line(row: &Row) -> String {
-    let state = RowState::of(row).word();
     if row.cells.len() > COLUMNS_MAX {
-        return format!("{}  {}  {}", row.key, state, share(row));
+        return format!("{}  done  {}", row.key, share(row));
     }
     let members = row.cells.iter().map(|(member, cell)| format!("{member} {}", cell.state.label()));
-    format!("{}  {}  {}", row.key, state, members.collect::<Vec<_>>().join(" · ")).trim_end().to_owned()
+    format!("{}  done  {}", row.key, members.collect::<Vec<_>>().join(" · ")).trim_end().to_owned()
 }
 
 #[cfg(test)]

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use seedbed_model::{Finding, Key, plural};
 
+/// A finding for up to this many objects is printed for each, with its place.
+const REPEATED_MAX: usize = 3;
 /// How many of the further objects of a finding are named.
 const NAMED_MAX: usize = 10;
 
@@ -31,11 +33,16 @@ pub fn finding_lines(findings: &[Finding], headline: &str) -> Vec<String> {
 }
 
 fn groups(findings: &[Finding]) -> Vec<Group<'_>> {
+    let mut counts: BTreeMap<Vec<String>, usize> = BTreeMap::new();
+    for (_, wording) in findings.iter().filter_map(object_and_wording) {
+        *counts.entry(wording).or_default() += 1;
+    }
     let mut groups: Vec<Group<'_>> = Vec::new();
-    let mut positions: BTreeMap<(&str, &str), usize> = BTreeMap::new();
+    let mut positions: BTreeMap<Vec<String>, usize> = BTreeMap::new();
     for finding in findings {
-        if let Some((object, statement)) = object_and_statement(finding) {
-            let position = *positions.entry((finding.code.as_ref(), statement)).or_insert(groups.len());
+        let repeated = object_and_wording(finding).filter(|(_, wording)| counts[wording] > REPEATED_MAX);
+        if let Some((object, wording)) = repeated {
+            let position = *positions.entry(wording).or_insert(groups.len());
             if let Some(group) = groups.get_mut(position) {
                 group.further.push(object);
                 continue;
@@ -46,12 +53,15 @@ fn groups(findings: &[Finding]) -> Vec<Group<'_>> {
     groups
 }
 
-/// Splits a message that begins with the key of an object.
-fn object_and_statement(finding: &Finding) -> Option<(&str, &str)> {
-    let (first_word, statement) = finding.message.split_once(' ')?;
-    let object = first_word.trim_end_matches(':');
+/// The key with which a message begins, and all texts of the finding without that key.
+fn object_and_wording(finding: &Finding) -> Option<(&str, Vec<String>)> {
+    let object = finding.message.split(' ').next()?.trim_end_matches(':');
     let is_key = object.starts_with(char::is_lowercase) && object.contains('/') && object.parse::<Key>().is_ok();
-    is_key.then_some((object, statement))
+    if !is_key {
+        return None;
+    }
+    let texts = [&finding.code, &finding.message].into_iter().chain(&finding.note).chain(&finding.help);
+    Some((object, texts.map(|text| text.replace(object, "")).collect()))
 }
 
 #[cfg(test)]
@@ -76,8 +86,11 @@ mod tests {
     }
 
     #[test]
-    fn findings_without_an_object_stay_apart() {
-        let findings = ["`a/b` is wrong", "`c/d` is wrong"].map(|text| Code::OtherSource.error(text));
-        assert_eq!(finding_lines(&findings, "refused").len(), 2);
+    fn findings_without_an_object_or_with_their_own_hints_stay_apart() {
+        let names = ["a", "b", "c", "d"];
+        let findings = names.map(|name| Code::OtherSource.error(format!("`x/{name}` is wrong")));
+        assert_eq!(finding_lines(&findings, "refused").len(), 4);
+        let findings = names.map(|name| owned(name, "site").helping(format!("delete the backups of {name}")));
+        assert_eq!(finding_lines(&findings, "refused").len(), 12);
     }
 }

@@ -15,6 +15,9 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, directives};
 use seedbed_model::{Code, Key, PlacementPolicy, natural_order, some_members};
 
+/// With more refused changes than this, a reason that the change before has too is left out.
+const REPEATED_ERRORS_MAX: usize = 3;
+
 /// Options of the rendering.
 pub struct RenderOptions<'a> {
     /// The heading, such as the name of the file.
@@ -47,7 +50,7 @@ impl Plan {
             text.push_str(&line(change, &columns, options));
             // One cause, such as another owner, can refuse every object.
             let errors = errors(change, options);
-            if errors != earlier_errors {
+            if errors != earlier_errors || self.summary.barred <= REPEATED_ERRORS_MAX {
                 text.push_str(&errors);
             }
             earlier_errors = errors;

@@ -25,7 +25,7 @@ impl StatusView {
             let them = if total == 1 { "it" } else { "them" };
             return format!("{objects}, as {} last knew {them} · revision {}", outdated.member, self.revision);
         }
-        let objects = format!("{}: {}", plural(total, "object"), states.counts(&self.rows, total));
+        let objects = states.counts(&self.rows, total);
         let mut members = plural(self.members.len(), "member");
         let offline = self.silent.keys().filter(|member| self.offline.contains(*member)).count();
         if offline > 0 {

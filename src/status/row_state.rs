@@ -7,7 +7,7 @@ use crate::{ObjectVerdict, Row, StatusNotice, StatusView};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::{SourceKind, SourceState};
-use seedbed_model::{Key, Phase};
+use seedbed_model::{Key, Phase, plural};
 
 /// The state of an object or a source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,15 +94,21 @@ impl RowStates {
         if own.is_well() && has_drifted { RowState::Drifted } else { own }
     }
 
-    /// How many of `total` objects have each state, as in `4 converged, 1 stalled`. `rows` may lack converged ones.
+    /// How many of `total` objects have each state, as in `5 objects: 4 converged, 1 stalled`. `rows` may lack converged ones.
     pub(crate) fn counts(&self, rows: &[Row], total: usize) -> String {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for state in rows.iter().map(|row| self.state(row)).filter(|state| !state.is_well()) {
             *counts.entry(state.word().to_lowercase()).or_default() += 1;
         }
         let converged = total.saturating_sub(counts.values().sum());
+        // An object that was deleted by hand has no row.
+        let shown: BTreeSet<Key> = rows.iter().map(|row| row.key.unlocated()).collect();
+        let missing = self.drifted.iter().filter(|key| !shown.contains(&key.unlocated())).count();
+        if missing > 0 {
+            *counts.entry(RowState::Drifted.word().to_lowercase()).or_default() += missing;
+        }
         let mut parts = vec![format!("{converged} converged")];
         parts.extend(counts.iter().map(|(word, count)| format!("{count} {word}")));
-        parts.join(", ")
+        format!("{}: {}", plural(total + missing, "object"), parts.join(", "))
     }
 }

@@ -49,7 +49,7 @@ fn free_address() -> String {
 
 /// An object that became ready: which one does first depends on the machine.
 fn is_progress(line: &str) -> bool {
-    line.split_once("  ").is_some_and(|(key, rest)| key.contains('/') && rest.starts_with("Converged"))
+    line.split_once("  ").is_some_and(|(key, rest)| key.contains('/') && rest.starts_with("done"))
 }
 
 impl Room {

@@ -52,7 +52,7 @@ fn what_a5b9871b_accepted_works_until_the_documented_strict_options_are_set() {
         let drift = "seedbed profile set a environment.TZ=CET; seedbed drift -f json";
         let history = "seedbed history show $(seedbed history -f csv | grep source:site | cut -d, -f1)";
         lab.sh(2, drift, &["\"UTC\"", "\"CET\""]);
-        lab.sh(0, history, &["CET"]);
+        assert!(!lab.sh(0, history, &["environment.TZ: (none) -> UTC"]).contains("CET"));
         lab.sh(0, "seedbed storage create p dir size=10GiB", &["warning", "has no effect"]);
         lab.sh(0, "seedbed config set storage.images_volume=p/a", &["warning", "no effect"]);
         lab.sh(0, "seedbed storage set p size=11GiB", &["warning"]);
