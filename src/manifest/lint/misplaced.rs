@@ -35,7 +35,7 @@ pub fn noted(finding: Finding, document: &Document<'_>) -> Finding {
     if destination.is_none() && finding.note.is_some() {
         return finding;
     }
-    Finding { help: Vec::new(), ..finding }.noting(note)
+    Finding { note: None, help: vec![note], ..finding }
 }
 
 /// The right place of the key that a finding is about.
