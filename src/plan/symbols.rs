@@ -48,7 +48,7 @@ const MEANINGS: [(&str, &str); 9] = [
 
 pub(super) fn change_symbol(change: &PlannedChange) -> (&'static str, Style) {
     match change.action {
-        Action::Create | Action::Resume if change.is_blocked() => (ADDED, Style::Blocked),
+        Action::Create | Action::Resume if change.is_blocked() => (WARNING, Style::Blocked),
         Action::Create | Action::Resume => (ADDED, Style::Added),
         Action::Update | Action::Retry => (CHANGED, Style::Changed),
         Action::Adopt => (ADOPTED, Style::Dim),

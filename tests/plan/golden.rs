@@ -97,7 +97,7 @@ cluster: {enabled: true, members: {node3: {}, node4: {address: '10.93.0.4:8443'}
     insta::assert_snapshot!(shown(&mut world, text), @r#"
     Plan  site.yaml: 2 to create, 1 to change, 1 to adopt, nothing to delete, 2 waiting for node3
       = member/node3           as declared: the manifest owns it from now on
-      + storage-pool/new  dir  node3 source=/srv/new
+      ! storage-pool/new  dir  node3 source=/srv/new
           ? node3 has been silent for 38 s: defined now, created everywhere when it is back
       ~ storage-pool/old  dir  config.rsync.bwlimit: (none) -> 10
           ? node3 has been silent for 38 s: it changes there when it is back
