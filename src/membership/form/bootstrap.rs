@@ -22,6 +22,24 @@ use seedbed_service::objects::records;
 use seedbed_service::{LocalMember, Pair, ServerCore, SystemRng, store_failed};
 use seedbed_store::{MemoryState, Peer};
 
+/// The member's own loops write meanwhile, but they do not get in between more often than this in a row.
+const ATTEMPTS_MAX: usize = 20;
+
+/// What a cluster is formed from.
+struct Founding<'a> {
+    part: &'a MemberFormation,
+    desired: &'a Desired,
+    /// The certificate of the new cluster.
+    shared: &'a Pair,
+    by: &'a str,
+}
+
+/// The entry that forms the cluster, and the declared objects that it changes.
+struct FoundingEntry {
+    write: Write,
+    keys: Vec<Key>,
+}
+
 /// Forms the cluster, or leaves everything as it was.
 pub async fn bootstrap(
     membership: &Arc<Membership>,
@@ -33,24 +51,15 @@ pub async fn bootstrap(
     let server = &membership.server;
     service::hide_secrets(server, &mut desired).await?;
     let node = server.replica.node();
-    let state = node.store.state().map_err(store_failed)?;
     let shared = shared_certificate::new_pair()?;
-    let naming = naming(server, part, &node, (&state, &shared), by)?;
-    let (plan, losses) = dry_run(server, part, &desired, state, &naming)?;
-    if let Command::Write(write) = plan.write(String::new(), naming.at, String::new()) {
-        service::commit::host_check::check_founder(server, &part.name, &write.changes).await?;
-    }
-    let mut write = in_one_entry(naming, &plan);
-    loss_check::admit(&node.store, &mut write, &losses).map_err(store_failed)?.map_err(ApiError::conflict)?;
-    let listen = listen_keys(&desired, part);
-    listen_on(server, &listen).await?;
+    let founding = Founding { part, desired: &desired, shared: &shared, by };
+    let entry = founding_entry(server, &node, &founding).await?;
+    listen_on(server, &listen_keys(&desired, part)).await?;
     membership.dir.set_pair("cluster", Some(&shared)).map_err(failed)?;
-    let outcome = commit(membership, part, &node, write, listen).await;
-    match outcome {
-        Ok(revision) => {
+    match commit(membership, &founding, &node, entry).await {
+        Ok((revision, keys)) => {
             server.credentials.set_cluster(Some(shared));
             super::removal_notice::clear(&membership.dir)?;
-            let keys: Vec<Key> = plan.changes.into_iter().map(|change| change.key).collect();
             service::settle(&server.replica.store(), &keys, limit(timeout_ms)).await?;
             Ok(InitReply {
                 outcome: InitOutcome::Bootstrapped,
@@ -64,6 +73,25 @@ pub async fn bootstrap(
             Err(error)
         }
     }
+}
+
+/// Plans and checks the entry on the present state.
+async fn founding_entry(
+    server: &ServerCore,
+    node: &LocalMember,
+    founding: &Founding<'_>,
+) -> Result<FoundingEntry, ApiError> {
+    let Founding { part, desired, shared, by } = *founding;
+    let state = node.store.state().map_err(store_failed)?;
+    let naming = naming(server, part, node, (&state, shared), by)?;
+    let (plan, losses) = dry_run(server, part, desired, state, &naming)?;
+    if let Command::Write(write) = plan.write(String::new(), naming.at, String::new()) {
+        service::commit::host_check::check_founder(server, &part.name, &write.changes).await?;
+    }
+    let mut write = in_one_entry(naming, &plan);
+    loss_check::admit(&node.store, &mut write, &losses).map_err(store_failed)?.map_err(ApiError::conflict)?;
+    let keys = plan.changes.into_iter().map(|change| change.key).collect();
+    Ok(FoundingEntry { write, keys })
 }
 
 /// The addresses of this member in the file; by default the one at which the others will reach it.
@@ -133,26 +161,31 @@ fn dry_run(
     Ok((plan, losses))
 }
 
+/// Submits the entry, and plans it again whenever another write has got in between. Returns its revision and its objects.
 async fn commit(
     membership: &Arc<Membership>,
-    part: &MemberFormation,
+    founding: &Founding<'_>,
     node: &Arc<LocalMember>,
-    write: Write,
-    listen: Config,
-) -> Result<Revision, ApiError> {
+    mut entry: FoundingEntry,
+) -> Result<(Revision, Vec<Key>), ApiError> {
+    let part = founding.part;
     let peer = Peer { id: node.id, address: part.address.clone() };
     node.store.set_address(peer.clone()).await.map_err(store_failed)?;
+    let listen = listen_keys(founding.desired, part);
     let owner = DatabaseOwner { id: node.id, address: peer.address, name: Some(part.name.clone()), listen };
     membership.dir.set_owner(&membership.dir.database(), &owner).map_err(failed)?;
-    match node.store.submit(Command::Write(write)).await.map_err(store_failed)? {
-        Reply::Applied { revision } => {
-            node.store.sync().await.map_err(store_failed)?;
-            take_name(membership, node, &part.name).await;
-            Ok(revision)
+    for _ in 0..ATTEMPTS_MAX {
+        match node.store.submit(Command::Write(entry.write)).await.map_err(store_failed)? {
+            Reply::Applied { revision } => {
+                node.store.sync().await.map_err(store_failed)?;
+                take_name(membership, node, &part.name).await;
+                return Ok((revision, entry.keys));
+            }
+            Reply::Refused { .. } => entry = founding_entry(&membership.server, node, founding).await?,
+            Reply::Nothing => return Err(ApiError::failed("the log did not accept the command")),
         }
-        Reply::Refused { .. } => Err(ApiError::conflict("changed by another client in the meantime; try again")),
-        Reply::Nothing => Err(ApiError::failed("the log did not accept the command")),
     }
+    Err(ApiError::conflict("every attempt to form the cluster conflicted with another write; run seedbed init again"))
 }
 
 /// Joins the naming and the plan in one entry. Preconditions of the plan on records that the naming changes are left
