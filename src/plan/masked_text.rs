@@ -3,8 +3,8 @@
 use similar::{ChangeTag, TextDiff};
 
 use seedbed_kinds::instance::service::files;
+use seedbed_kinds::tables::inline_secret;
 use seedbed_kinds::tables::key_table::SECRET_WORDS;
-use seedbed_kinds::tables::value::url_password;
 
 /// Larger values are not compared, because the time for that grows with the square of their lines.
 pub const COMPARED_LINES_MAX: usize = 5_000;
@@ -85,9 +85,9 @@ pub fn has_credentials(text: &str) -> bool {
     text.split_once("://").is_some_and(|(_, rest)| rest.contains('@'))
 }
 
-/// Whether a value of one line has a URL with a password. [`pair`] masks longer values line by line.
-pub fn has_url_password(value: &str) -> bool {
-    !value.trim_end().contains('\n') && url_password(value).is_some()
+/// Whether a value of one line has a URL with a password, or a part such as `token=…`. [`pair`] masks longer values line by line.
+pub fn has_inline_secret(value: &str) -> bool {
+    !value.trim_end().contains('\n') && inline_secret::start(value).is_some()
 }
 
 /// Where the secret part of a line begins. A command, which may have it anywhere, is masked whole.

@@ -282,7 +282,7 @@ fn shown(value: &Value) -> String {
 }
 
 fn item(key: &Key, field: String, texts: [Option<String>; 2], secret: bool) -> DriftItem {
-    let secret = secret || texts.iter().flatten().any(|value| masked_text::has_url_password(value));
+    let secret = secret || texts.iter().flatten().any(|value| masked_text::has_inline_secret(value));
     // The report words every secret item as another secret, which one that is missing or added is not.
     let (texts, secret) = match texts {
         [_, None] if secret => ([Some(SECRET.to_owned()), None], false),

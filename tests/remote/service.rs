@@ -317,3 +317,17 @@ instances:
     server.seedbed(0, "rollback");
     assert_eq!(server.sh("lxc exec svc-rebuilt -- sh -c 'test ! -e /srv/new && cat /etc/alias'"), "tiny\n");
 }
+
+#[test]
+fn a_command_with_a_secret_is_not_recorded_in_the_inventory() {
+    with(|server| {
+        server.import_image("tiny");
+        let file = |password: &str| {
+            format!("/own: {{content: x, delete: allow, on_change: [reload, '--password={password}']}}")
+        };
+        server.write("site.yaml", &site("good", &file("hush")));
+        assert_has(&server.seedbed(1, "apply site.yaml"), &["which has `delete: allow` and a secret"]);
+        server.write("site.yaml", &site("good", &file("$PASSWORD")));
+        assert_has(&server.seedbed(2, "plan site.yaml"), &["readers of the inventory will see"]);
+    });
+}

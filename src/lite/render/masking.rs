@@ -140,7 +140,7 @@ fn may_be_secret(path: &str, text: &str) -> bool {
     // In an environment variable, the user of a URL and the path of a webhook often are tokens.
     let has_token =
         variable.is_some() && (masked_text::has_credentials(text) || text.contains("://") && text.contains("hook"));
-    has_secret_name || has_token || masked_text::has_url_password(text)
+    has_secret_name || has_token || masked_text::has_inline_secret(text)
 }
 
 fn masked_lines(text: &str) -> String {

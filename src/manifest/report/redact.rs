@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use seedbed_kinds::directives::SECRETS;
-use seedbed_kinds::tables::{key_table, value};
+use seedbed_kinds::tables::{inline_secret, key_table};
 
 const QUOTES: [char; 2] = ['"', '\''];
 
@@ -114,14 +114,14 @@ fn redact_line(line: &str, listed: &BTreeSet<&str>) -> String {
     shown.chars().map(String::from).chain(covered.chars().map(cover)).collect()
 }
 
-// The start of the first secret in a line: the value of a secret key, or a URL's password. In JSON no space need follow the colon.
+// The start of the first secret in a line: the value of a secret key, or one within a value. In JSON no space need follow the colon.
 fn secret_at(line: &str, listed: &BTreeSet<&str>) -> Option<usize> {
     let of_key = line.match_indices(':').find_map(|(at, _)| {
         let (before, has_space) = (&line[..at], line[at + 1..].starts_with(' '));
         let is_key = has_space || before.ends_with(QUOTES);
         (is_key && is_secret(before, listed)).then(|| at + 1 + usize::from(has_space))
     });
-    of_key.into_iter().chain(value::url_password(line).map(|password| password.start)).min()
+    of_key.into_iter().chain(inline_secret::start(line)).min()
 }
 
 fn is_secret(before_colon: &str, listed: &BTreeSet<&str>) -> bool {

@@ -62,7 +62,10 @@ pub fn show_environment(fields: &mut [FieldChange], before: Option<&Spec>, after
     for field in fields.iter_mut().filter(|it| it.path.starts_with(ENVIRONMENT) && !is_secret_key(&it.path)) {
         let key = field.path.trim_start_matches("config.");
         let (old, new) = (before.and_then(|before| value(before, key)), value(after, key));
-        if old.iter().chain(&new).all(|text| !masked_text::has_credentials(text) && !text.contains('\n')) {
+        let may_be_secret = |text: &String| {
+            masked_text::has_credentials(text) || masked_text::has_inline_secret(text) || text.contains('\n')
+        };
+        if !old.iter().chain(&new).any(may_be_secret) {
             (field.before, field.after, field.secret) = (old, new, false);
         }
     }
@@ -122,8 +125,8 @@ fn changes(
             (before, after) => (before.cloned(), after.cloned()),
         };
         let mut field = FieldChange { computed: computed.contains(path), ..FieldChange::new(path, before, after) };
-        let has_password = field.before.iter().chain(&field.after).any(|value| masked_text::has_url_password(value));
-        if has_password || kinds::is_secret(key.kind.as_str(), path) || is_own && path.starts_with(ENVIRONMENT) {
+        let has_secret = field.before.iter().chain(&field.after).any(|value| masked_text::has_inline_secret(value));
+        if has_secret || kinds::is_secret(key.kind.as_str(), path) || is_own && path.starts_with(ENVIRONMENT) {
             field.mask();
         }
         field

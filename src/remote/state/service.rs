@@ -13,6 +13,7 @@ use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::instance::service::files::{self, CONTENT, DeclaredFile};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::instance::{PowerState, power};
+use seedbed_kinds::tables::inline_secret;
 use seedbed_plan::effective::is_instance;
 
 /// Stands for a text that no apply has written. It could hold a secret of the guest.
@@ -105,7 +106,7 @@ fn add_deletions(instance: &mut Object, record: &ServiceRecord, declared: &Spec,
     }
 }
 
-/// A note for each command that the inventory is about to record as plain text.
+/// A note for each command that the inventory is about to record as plain text, or an error if it has a secret.
 pub fn recorded_commands(desired: &Desired, inventory: &Inventory) -> Vec<Finding> {
     let mut notes = Vec::new();
     for (key, declared) in &desired.objects {
@@ -118,12 +119,24 @@ pub fn recorded_commands(desired: &Desired, inventory: &Inventory) -> Vec<Findin
                     "{key}: readers of the inventory will see the `on_change` of {}, which has `delete: allow`",
                     printable(&path)
                 );
-                notes.push(Finding {
-                    severity: Severity::Note,
-                    ..Code::InvalidFile.warning(text).helping("if it has a secret, let it read that from a file")
-                });
+                let finding = if file.on_change.iter().any(|word| has_literal_secret(word)) {
+                    Code::InvalidFile
+                        .error(format!("{text} and a secret"))
+                        .helping("let it read the secret from a file")
+                } else {
+                    let warning =
+                        Code::InvalidFile.warning(text).helping("if it has a secret, let it read that from a file");
+                    Finding { severity: Severity::Note, ..warning }
+                };
+                notes.push(finding);
             }
         }
     }
     notes
+}
+
+/// A variable, a substitution of a shell and a path only say where a secret is.
+fn has_literal_secret(argument: &str) -> bool {
+    let is_literal = |secret: &str| !secret.trim_start_matches(['"', '\'']).starts_with(['$', '`', '/']);
+    argument.lines().any(|line| inline_secret::start(line).is_some_and(|start| is_literal(&line[start..])))
 }

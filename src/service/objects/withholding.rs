@@ -14,7 +14,7 @@ use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::secrets::{self, FILES, WITHHELD};
 use seedbed_kinds::source::access;
 use seedbed_model::{ClusterState, Config, Desired, Finding, Key, Object, Spec};
-use seedbed_plan::masked_text::{has_credentials, is_user_data, masked};
+use seedbed_plan::masked_text::{has_credentials, has_inline_secret, is_user_data, masked};
 use seedbed_plan::{not_compared, remove_unusable};
 
 /// In place of what members and sources report, which may quote any value.
@@ -143,6 +143,9 @@ impl WithholdingPass<'_> {
         if is_workload && (is_user_data(path) || text.trim_end().contains('\n')) {
             return Some(masked(&text.split('\n').collect::<Vec<_>>()).join("\n")).filter(|shown| shown != text);
         }
+        if path != "url" && !has_credentials(text) && has_inline_secret(text) {
+            return Some(WITHHELD.into());
+        }
         let (scheme, rest) = text.split_once("://")?;
         let after_credentials = rest.rsplit_once('@').map(|(_, after)| after);
         if path == "url" {
@@ -150,7 +153,8 @@ impl WithholdingPass<'_> {
             let authority = rest.split(['/', '?', '#']).next()?;
             return Some(format!("{scheme}://{}/{WITHHELD}", authority.rsplit('@').next()?));
         }
-        after_credentials.map(|after| format!("{scheme}://{WITHHELD}@{after}"))
+        let after = after_credentials?;
+        Some(if has_inline_secret(after) { WITHHELD.into() } else { format!("{scheme}://{WITHHELD}@{after}") })
     }
 }
 
