@@ -20,7 +20,7 @@ use seedbed_kinds::data::guards::DELETE_PROTECTION;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{Instance, OciImage, PowerState, power};
 use seedbed_kinds::network::Network;
-use seedbed_kinds::network_acl::NetworkAcl;
+use seedbed_kinds::network_acl::{self, NetworkAcl};
 use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
@@ -158,7 +158,7 @@ pub(crate) fn of_changes(
             _ => unsupported(change, state, snapshot)
                 .or_else(|| renames::refusal(change, state, snapshot))
                 .or_else(|| dangling(change, plan, desired, state))
-                .or_else(|| missing_address_set(change, desired, state))
+                .or_else(|| missing_subject(change, desired, state))
                 .or_else(|| unclear_bucket(change, plan, state))
                 .or_else(|| blocked_target(change, state, snapshot))
                 .or_else(|| pull_by_address(change, desired, snapshot)),
@@ -309,13 +309,19 @@ fn stops_ephemeral(change: &PlannedChange, stored: &Object) -> bool {
     is_ephemeral && stops && power::is_up(stored)
 }
 
-/// An address set that a changed ACL names, and that will not exist.
-fn missing_address_set(change: &PlannedChange, desired: &Desired, state: &ClusterState) -> Option<Finding> {
+/// An address set or another ACL that a changed ACL names, and that will not exist.
+fn missing_subject(change: &PlannedChange, desired: &Desired, state: &ClusterState) -> Option<Finding> {
     let declared = desired.objects.get(&change.key).filter(|_| NetworkAcl::is(&change.key))?;
-    let exists =
-        |set: &Key| desired.objects.contains_key(set) || state.get(&kinds::instance::effective(set, state)).is_some();
-    let set = kinds::references(&change.key, &declared.spec).into_iter().find(|set| !exists(set))?;
-    Some(Code::UnknownReference.error(format!("{} names {set}, which neither exists nor is declared", change.key)))
+    let exists = |named: &Key| {
+        let effective = kinds::instance::effective(named, state);
+        desired.objects.contains_key(named)
+            || desired.objects.contains_key(&effective)
+            || state.get(&effective).is_some()
+    };
+    let sets = kinds::references(&change.key, &declared.spec);
+    let acls = network_acl::named_in_rules(&change.key, &declared.spec).into_iter().map(|need| need.key);
+    let missing = sets.into_iter().chain(acls).find(|named| !exists(named))?;
+    Some(Code::UnknownReference.error(format!("{} names {missing}, which neither exists nor is declared", change.key)))
 }
 
 /// The bucket of a changed key, unless exactly one will exist.

@@ -51,9 +51,11 @@ impl Reading {
 
 /// Findings that only make sense without a cluster. A cluster knows whether a name exists, and its manifests are for
 /// Seedbed.
-const FOR_FILES_ALONE: [Code; 2] = [Code::UndeclaredReference, Code::TwoProducts];
+const FOR_FILES_ALONE: [Code; 3] = [Code::UndeclaredReference, Code::UndeclaredAttachment, Code::TwoProducts];
 
-const ADVISORIES: [Code; 7] = [
+const ADVISORIES: [Code; 9] = [
+    Code::UndeclaredAttachment,
+    Code::IgnoredProject,
     Code::MissingCloudConfigHeader,
     Code::UnreachableRule,
     Code::Ciphertext,

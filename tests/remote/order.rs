@@ -132,3 +132,27 @@ fn a_record_moves_to_another_zone_and_is_in_both_where_the_server_allows_that() 
         }
     });
 }
+
+#[test]
+fn a_rule_that_names_a_missing_acl_is_refused_and_acls_may_name_each_other() {
+    with(|server| {
+        let acl =
+            |name: &str, subject: &str| format!("{{name: {name}, ingress: [{{action: allow, source: {subject}}}]}}");
+        server.apply(&format!("network_acls: [{}, {}]", acl("db", "web"), acl("web", "db")), OWNED);
+        let misspelt = format!("network_acls: [{}, {}]", acl("db", "wep"), acl("web", "db"));
+        assert_refused(server, &misspelt, &["network-acl/db names network-acl/wep, which neither exists"]);
+    });
+}
+
+#[test]
+fn a_disk_without_a_volume_and_a_malformed_map_of_ids_are_refused() {
+    with(|server| {
+        server.import_image("tiny");
+        server.apply(POOL, OWNED);
+        let profile = "profiles: [{name: db, devices: {orders: {type: disk, pool: data, path: /srv}}}]";
+        assert_refused(server, &format!("{POOL}\n{profile}"), &["device `orders`: `pool` needs `source`"]);
+        let config = "config: {raw.idmap: both 1000}";
+        let instance = format!("instances: [{{name: db, image: tiny, {config}, devices: {{{ROOT}}}}}]");
+        assert_refused(server, &format!("{POOL}\n{instance}"), &["line 1 of `raw.idmap`"]);
+    });
+}

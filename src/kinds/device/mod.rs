@@ -3,6 +3,8 @@
 pub mod hazards;
 mod lint;
 mod low_level;
+#[doc(hidden)]
+pub mod products;
 mod proxy;
 mod rules;
 pub mod unsupported;

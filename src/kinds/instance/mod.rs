@@ -292,6 +292,7 @@ impl Resource for Instance {
     fn lint(&self, object: &dyn DeclaredObject) -> Vec<Finding> {
         [
             device::lint(object),
+            device::products::lint(object, seedbed_model::Severity::Error),
             crate::secrets::unlisted_references(object),
             service::lint(object),
             crate::user_data::lint(object),

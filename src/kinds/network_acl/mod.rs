@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::registry::{Handling, KindNames, Problem, Rename, Resource, Scope, UnknownFields, lenient};
 use super::tables::value::hostname_fault;
-use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
 
 pub use crate::acl_rule::AclRule;
 use crate::registry::Need;
@@ -97,6 +97,31 @@ impl Resource for NetworkAcl {
     fn patch_is_put(&self) -> bool {
         true
     }
+}
+
+/// Whether the subject of a rule is an ACL, and no address, set or peer.
+#[doc(hidden)]
+pub fn is_acl_name(subject: &str) -> bool {
+    subject.starts_with(|letter: char| letter.is_ascii_alphabetic()) && !subject.contains(':')
+}
+
+/// The other ACLs that the rules of an ACL name as their subjects, which OVN allows.
+#[doc(hidden)]
+pub fn named_in_rules(key: &Key, spec: &Spec) -> Vec<Need> {
+    let mut needs = Vec::new();
+    for direction in ["ingress", "egress"].into_iter().filter(|_| NetworkAcl::is(key)) {
+        let rules = spec.0.get(direction).and_then(Value::as_array).into_iter().flatten();
+        for (position, rule) in rules.enumerate() {
+            for field in ["source", "destination"] {
+                let subjects = rule[field].as_str().unwrap_or_default().split(',').map(str::trim);
+                for name in subjects.filter(|subject| is_acl_name(subject)) {
+                    let acl = Key::in_project(NetworkAcl::KIND, &key.project, name);
+                    needs.push(Need::if_managed(acl, &[direction, &position.to_string(), field]));
+                }
+            }
+        }
+    }
+    needs
 }
 
 fn check_rules(direction: &str, rules: &[AclRule]) -> Vec<Problem> {

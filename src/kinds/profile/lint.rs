@@ -11,6 +11,7 @@ use seedbed_model::{Code, Finding, Key, ProjectName};
 pub fn lint(profile: &dyn DeclaredObject) -> Vec<Finding> {
     let mut findings = secrets::unlisted_references(profile);
     findings.extend(user_data::lint(profile));
+    findings.extend(device::products::lint(profile, seedbed_model::Severity::Warning));
     let devices = profile.spec().0.get("devices").and_then(Value::as_object);
     let Some(devices) = devices.filter(|devices| !devices.is_empty()) else { return findings };
     findings.extend(device::lint(profile));

@@ -1,15 +1,20 @@
 //! Reports references to objects that the set does not declare.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::report::findings::Findings;
 use crate::set::cluster::DeclaredCluster;
 use crate::set::index::SetIndex;
 use crate::set::object_set::ObjectSet;
 use seedbed_kinds::custom_volume::{self, VolumeName};
-use seedbed_kinds::network_acl::NetworkAcl;
+use seedbed_kinds::network_acl::{self, NetworkAcl};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table;
-use seedbed_kinds::{self as kinds, Need, Resource as _, Spot, Strength};
+use seedbed_kinds::{self as kinds, Need, Resource as _, Scope, Spot, Strength};
 use seedbed_model::{Code, Finding, Key, ProjectName};
+
+/// The key that gives a project its own networks.
+const FEATURE: &str = "features.networks";
 
 /// Warns about references to undeclared objects. This is no error, because they may exist in the cluster.
 ///
@@ -20,6 +25,7 @@ pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&Dec
         return;
     }
     let mut findings = Findings::default();
+    let attachable = attachable(index);
     for (key, found) in &set.objects {
         if findings.is_full() {
             break;
@@ -35,9 +41,51 @@ pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&Dec
                 findings.push(missing(key, need, index).at(found.place(&need.path, Spot::Value)));
             }
         }
+        let optional = found.needs.iter().filter(|need| need.strength == Strength::IfManaged).cloned();
+        for need in optional.chain(network_acl::named_in_rules(key, &found.declared.spec)) {
+            if is_undeclared_attachment(&need.key, &attachable) {
+                let finding =
+                    Finding { code: Code::UndeclaredAttachment.as_str().into(), ..missing(key, &need, index) };
+                findings.push(finding.at(found.place(&need.path, Spot::Value)));
+            }
+        }
+        findings.extend(ignored_project(key, index).map(|finding| finding.at(found.place(&project.path, Spot::Value))));
     }
     findings.extend(server_volumes(set, index));
     set.findings.absorb(findings);
+}
+
+/// The names of the declared volumes and ACLs, by kind. Projects may share them, and a volume may be on any member.
+fn attachable<'a>(index: &'a SetIndex<'_>) -> BTreeMap<&'static str, BTreeSet<&'a str>> {
+    let names = |kind: &'static str| (kind, index.of_kind(kind).map(|key| key.name.as_str()).collect());
+    [custom_volume::KIND, NetworkAcl::KIND].into_iter().map(names).collect()
+}
+
+/// Files without any object of the kind name those that were made in another way.
+fn is_undeclared_attachment(key: &Key, attachable: &BTreeMap<&str, BTreeSet<&str>>) -> bool {
+    let Some(names) = attachable.get(key.kind.as_str()) else { return false };
+    // A disk may name a directory within its volume.
+    let mut enclosing = key.name.match_indices('/').map(|(end, _)| &key.name[..end]);
+    !names.is_empty() && !names.contains(key.name.as_str()) && !enclosing.any(|name| names.contains(name))
+}
+
+/// Whether a network, or what belongs to networks, is written in a declared project that shares those of `default`.
+fn is_shared_unasked(key: &Key, index: &SetIndex<'_>) -> bool {
+    let project = key.project.as_str();
+    !key.project.is_default()
+        && kinds::of(key).is_some_and(|kind| matches!(kind.scope(), Scope::Project { feature: FEATURE }))
+        && !index.projects_with_networks.contains(project)
+        && index.objects.contains_key(&Project::key(project))
+}
+
+fn ignored_project(key: &Key, index: &SetIndex<'_>) -> Option<Finding> {
+    if !is_shared_unasked(key, index) {
+        return None;
+    }
+    let project = key.project.as_str();
+    let message = format!("{key} is created in the project `default`, because project/{project} lacks `{FEATURE}`");
+    let help = format!("remove `project`, or give that project `{FEATURE}: \"true\"`, which needs OVN");
+    Some(Code::IgnoredProject.warning(message).helping(help))
 }
 
 // LXD applies the server configuration before it creates any volume, and fails.
@@ -64,7 +112,10 @@ fn server_volumes(set: &ObjectSet<'_>, index: &SetIndex<'_>) -> Vec<Finding> {
 
 fn exists(key: &Key, index: &SetIndex<'_>) -> bool {
     let shared = Key { project: ProjectName::default(), ..key.clone() };
-    kinds::is_permanent(key) || index.objects.contains_key(key) || index.objects.contains_key(&shared)
+    if kinds::is_permanent(key) || index.objects.contains_key(key) || index.objects.contains_key(&shared) {
+        return true;
+    }
+    index.of_kind(key.kind.as_str()).any(|declared| declared.name == key.name && is_shared_unasked(declared, index))
 }
 
 fn missing(key: &Key, need: &Need, index: &SetIndex<'_>) -> Finding {

@@ -171,10 +171,16 @@ text_enum! {
         InvalidSite = "SB250",
         SkippedFile = "SB251",
         MissingCloudConfigHeader = "SB260",
+        UndeclaredAttachment = "SB261",
+        IgnoredProject = "SB262",
     }
 }
 
 impl Code {
+    /// The findings about names that the files do not declare. A server knows whether those exist.
+    #[doc(hidden)]
+    pub const UNDECLARED: [Self; 2] = [Self::UndeclaredReference, Self::UndeclaredAttachment];
+
     /// An error with this code, without a place.
     pub fn error(self, message: impl Into<String>) -> Finding {
         Finding::error(self.as_str(), message)

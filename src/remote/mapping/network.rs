@@ -51,10 +51,10 @@ fn respell_item(item: &mut Map<String, Value>) {
 
 /// ACLs may name each other, so one with such rules gets its rules when all ACLs exist.
 pub fn without_rules_on_acls(acl: &mut Spec, stored: Option<&Spec>) {
-    let is_acl = |subject: &str| subject.starts_with(|it: char| it.is_ascii_alphabetic()) && !subject.contains(':');
     let rules = acl.0.values().filter_map(Value::as_array).flatten();
     let subjects = rules.flat_map(|rule| [&rule["source"], &rule["destination"]]).filter_map(Value::as_str);
-    let names_acls = subjects.flat_map(|list| list.split(',')).any(is_acl);
+    let names_acls =
+        subjects.flat_map(|list| list.split(',')).map(str::trim).any(seedbed_kinds::network_acl::is_acl_name);
     if names_acls {
         acl.0.retain(|_, value| !value.is_array());
         acl.0.extend(stored.into_iter().flat_map(|stored| stored.0.clone()).filter(|(_, value)| value.is_array()));

@@ -6,13 +6,15 @@ use super::listed::ListedKeys;
 use crate::info::Info;
 use crate::mapping::{SOURCE, image};
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::device::products::{self, ID_MAP};
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::dialect::{Product, gap_of_key};
 use seedbed_kinds::tables::restricted::{DISK_PATHS, allowed_names};
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, Spec};
+use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, Severity, Spec};
+use seedbed_plan::effective::is_instance;
 use seedbed_plan::{Action, Plan, PlannedChange};
 
 /// The errors of a plan for this server.
@@ -29,13 +31,24 @@ pub fn refused(plan: &Plan, desired: &Desired, state: &ClusterState, info: &Info
             let (key, error) = server
                 .of_network(&change.key, device)
                 .or_else(|| server.of_interface(&change.key, device))
-                .or_else(|| server.of_disk(&change.key, device))?;
+                .or_else(|| server.of_disk(&change.key, device))
+                .or_else(|| server.of_volume(change, name, device))?;
             let message = format!("{}: device `{name}`: {}", change.key, error.message);
             Some(Finding { message, ..error }.at(declared.place(&["devices", name, key])))
         };
-        devices.filter(is_changed).filter_map(of_device).chain(server.of_image(change, declared)).collect()
+        let of_object = server.of_image(change, declared).into_iter().chain(of_id_map(change, declared));
+        devices.filter(is_changed).filter_map(of_device).chain(of_object).collect()
     };
     plan.changes.iter().filter(|it| matches!(it.action, Action::Create | Action::Update)).flat_map(of_change).collect()
+}
+
+/// A server stores a malformed map in a profile, so that is only a warning.
+fn of_id_map(change: &PlannedChange, declared: &Declared) -> Option<Finding> {
+    change.fields.iter().find(|field| field.path.strip_prefix("config.") == Some(ID_MAP))?;
+    let error = products::malformed_id_map(&declared.spec)?;
+    let severity = if is_instance(&change.key) { Severity::Error } else { Severity::Warning };
+    let message = format!("{}: {}", change.key, error.message);
+    Some(Finding { message, severity, ..error }.at(declared.place(&["config", ID_MAP])))
 }
 
 struct PlannedServer<'a> {
@@ -101,6 +114,15 @@ impl PlannedServer<'_> {
         let (name, _) = device.as_object()?.iter().find(|(name, value)| *value != "" && is_lacking(name))?;
         let text = format!("{} does not know the key `{name}` of {variant} interfaces", self.info.display_name());
         (!self.info.is_newer()).then(|| (name.as_str(), Code::ProductLacksKey.error(text)))
+    }
+
+    /// A declaration may leave the volume of a disk to the stored device.
+    fn of_volume(&self, change: &PlannedChange, name: &str, device: &Value) -> Option<(&'static str, Finding)> {
+        let error = products::unnamed_volume(device)?;
+        let stored = self.stored(&change.stored_key()).and_then(|spec| spec.0.get("devices")?.get(name)?.get("source"));
+        let path = format!("devices.{name}.source");
+        let is_kept = stored.is_some() && change.fields.iter().all(|field| field.path != path);
+        (!is_kept).then_some(("pool", error))
     }
 
     /// LXD 5.0 compares the name of a volume with the paths that a project allows.

@@ -259,7 +259,7 @@ impl<H: LoopHost> Round<'_, H> {
         let name = set.name();
         let in_force = SourceStatus { digest: set.digest.clone(), commit: set.commit.clone(), ..self.status() };
         // The target has found every object that the files name without declaring it.
-        set.findings.retain(|finding| finding.code != Code::UndeclaredReference);
+        set.findings.retain(|finding| !Code::is_any(&finding.code, &Code::UNDECLARED));
         let mut findings = set.findings.clone();
 
         let trial_before = self.host.trial();

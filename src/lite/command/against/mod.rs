@@ -188,7 +188,7 @@ fn merge_findings(input: &mut Input, compared: Vec<Finding>) {
     let loaded = &mut input.loaded;
     // The keys of the server name volumes too, which no plan checks.
     let is_name = |finding: &Finding| {
-        finding.code == Code::UndeclaredReference && subject(finding).is_some_and(|(_, at)| at != "/config")
+        Code::is_any(&finding.code, &Code::UNDECLARED) && subject(finding).is_some_and(|(_, at)| at != "/config")
     };
     let mut compared = without_echoes(compared);
     locate(&mut compared, &input.sources);

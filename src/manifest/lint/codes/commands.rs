@@ -71,4 +71,14 @@ pub(super) const OF_COMMANDS: &[Rule] = &[
         "user data without the header of cloud-config",
         "cloud-init recognises the format of user data and vendor data by the first line. Without #cloud-config there, it ignores the text, and the instance starts without its users, packages and commands. This is an advisory: --strict lets it pass, and --fail-on advisory does not.",
     ),
+    rule(
+        Code::UndeclaredAttachment,
+        "an undeclared volume or ACL",
+        "A disk, an interface or a rule names a volume or an ACL that the set does not declare, although it declares others. This works if that object exists already; otherwise the name is probably misspelt. This is an advisory.",
+    ),
+    rule(
+        Code::IgnoredProject,
+        "a project without networks of its own",
+        "A project has its own networks, ACLs and address sets only with features.networks. Without that key, the object is created in the project `default`, and all such projects share it. This is an advisory.",
+    ),
 ];
