@@ -1,7 +1,11 @@
 //! Owners, protection, holds and the history. All of them are in the inventory, so none writes to the objects of users.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
+use crate::checks::cautions;
+use crate::planned;
 use crate::records::inventory::{Inventory, InventoryEntry};
 use crate::snapshot::ServerSnapshot;
 use crate::target::LxdTarget;
@@ -9,6 +13,7 @@ use crate::write::commit::at_rest;
 use seedbed_api::ManageRequest;
 use seedbed_kinds::directives::prunes_strictly;
 use seedbed_model::{Key, Spec};
+use seedbed_plan::Plan;
 use seedbed_sync::TargetError;
 
 #[expect(clippy::missing_errors_doc, reason = "all fail when the server cannot be read, or refuses the inventory")]
@@ -48,6 +53,11 @@ impl LxdTarget {
             Ok(())
         })
         .await
+    }
+
+    /// The sources whose objects a plan changes.
+    pub async fn owners_in(&self, plan: &Plan) -> Result<BTreeSet<String>, TargetError> {
+        Ok(cautions::owners(&planned::writes(plan), &self.inventory().await?))
     }
 
     /// The past applies with their changes, newest first, in the form of a Seedbed cluster.

@@ -215,7 +215,9 @@ pub fn plan(
             Err(errors) => findings.extend(errors),
         }
     }
-    findings.extend(request.back_to.and_then(|_| cautions::of_rollback(&writes(&plan), &inventory)));
+    if request.back_to.is_some() {
+        findings.extend(cautions::of_rollback(&writes(&plan), &inventory));
+    }
     findings.extend(cautions::of_plan(&plan, request, &inventory, snapshot));
     plan.notes.extend(findings.extract_if(.., |finding| !finding.is_error()));
     let is_new = |it: &Finding| findings.iter().all(|known| known.message != it.message);

@@ -43,7 +43,7 @@ pub fn reply(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[Key]) -> 
     reply
 }
 
-/// The same with the failures of the last applies. An object that could not be created is listed as errored.
+/// The same with the holds, and the failures of the last applies. An object that could not be created is listed as errored.
 pub fn with_failures(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[Key]) -> ObjectsReply {
     let mut reply = reply(snapshot, inventory, keys);
     let failed = inventory.failures.iter().filter_map(|(key, failure)| {
@@ -71,6 +71,10 @@ pub fn with_failures(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[K
         (key, "its health check has not passed since an apply changed it: apply its manifest".to_owned(), snapshot.at)
     });
     let is_requested = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
+    for hold in inventory.hold_records().filter(|hold| is_requested(&hold.key)) {
+        let at = reply.objects.partition_point(|object| object.key < hold.key);
+        reply.objects.insert(at, hold);
+    }
     for (key, message, since) in unchecked.chain(unwritten).chain(failed).filter(|(key, _, _)| is_requested(key)) {
         let at = reply.objects.binary_search_by(|it| it.key.cmp(&key)).unwrap_or_else(|at| {
             reply.objects.insert(at, Object { phase: Phase::Errored, ..state::record(key, Spec::default()) });

@@ -47,6 +47,7 @@ fn data_protected_and_held_objects_are_not_pruned() {
         server.seedbed(0, "adopt profile/found --source site");
         server.seedbed(0, "hold profile/held --for 1h --reason testing");
         assert_has(&server.seedbed(0, "hold list"), &["profile/held", "testing"]);
+        assert_has(&server.seedbed(0, "status"), &["profile/held is held", "testing"]);
         assert_has(&server.seedbed(1, "adopt profile/missing --source site"), &["there is no profile/missing"]);
         let output = server.apply("profiles: [{name: kept}]", PRUNING);
         assert_has(
@@ -129,10 +130,20 @@ fn drift_and_plan_mask_the_passwords_that_were_added_by_hand() {
         server.apply("profiles: [{name: locked, ownership: exclusive}]", "");
         server.sh("lxc profile set locked cloud-init.user-data='password: hush' user.api_token=hush");
         server.sh("lxc profile set locked user.url=postgres://app:hush@db/shop");
+        server.sh("lxc profile set locked 'user.hook=https://example.org/?token=hush' 'user.db=host=db password=hush'");
         for command in ["drift", "plan site.yaml"] {
             let shown = server.seedbed(2, command);
-            assert_has(&shown, &["password: (secret)", "config.user.url"]);
+            assert_has(&shown, &["password: (secret)", "config.user.url", "config.user.hook", "config.user.db"]);
             assert!(!shown.contains("hush"), "{shown}");
         }
+    });
+}
+
+#[test]
+fn taking_an_object_from_its_source_warns_of_the_controller() {
+    with(|server| {
+        server.apply("profiles: [{name: web}]", PRUNING);
+        let said = server.seedbed(0, "apply site.yaml --take-over");
+        assert_has(&said, &["a controller of the source `site` takes back"]);
     });
 }

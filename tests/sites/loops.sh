@@ -144,6 +144,17 @@ expect 0 resumed seedbed source resume shop
 reports Ready Applied "$(head_commit)" 0 0
 same "$(cpus)" 4
 
+section a rollback by hand
+echo CPUS=5 >shop/shop.env
+commit more
+reports Ready Applied "$(head_commit)" 0 0
+expect 0 'seedbed source resume shop' seedbed rollback
+sleep 3
+same "$(cpus)" 4
+expect 0 resumed seedbed source resume shop
+within "$PATIENCE" has_cpus 5
+reports Ready Applied "$(head_commit)" 0 0
+
 if [ "$loop" != source ]; then
     section a controller that is killed
     kill -9 "$controller"

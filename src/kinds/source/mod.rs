@@ -216,8 +216,13 @@ impl SourceKind {
     /// Suspends the source with this spec until a person resumes it.
     #[doc(hidden)]
     pub fn suspend_until_resumed(spec: &mut Spec, now: Timestamp) {
-        let until = now.after(Duration::from_secs(10 * 365 * 24 * 3600));
-        spec.0.insert("suspended_until".to_owned(), until.0.into());
+        spec.0.insert("suspended_until".to_owned(), Self::distant_end(now).0.into());
+    }
+
+    /// The end of a suspension that lasts until a person resumes the source.
+    #[doc(hidden)]
+    pub fn distant_end(now: Timestamp) -> Timestamp {
+        now.after(Duration::from_secs(10 * 365 * 24 * 3600))
     }
 }
 

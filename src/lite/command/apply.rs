@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::Args;
 
 use super::confirm;
+use super::source::rollback::suspend_controllers;
 use crate::apply::Done;
 use crate::apply::from_backups::{SiteRestore, SiteRestoreArgs};
 use crate::apply::remote_plan::{self, RemotePlan};
@@ -128,6 +129,9 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     }
     if let Some(site) = &site {
         site.request(session).await?;
+    }
+    if matches!(&subject, Subject::New(invocation) if invocation.back_to.is_some()) {
+        suspend_controllers(&plan, session).await?;
     }
     let mut done = match &subject {
         Subject::Saved(file) => file.apply(plan, args.confirm, args.reason(), args.limit(), session).await?,

@@ -1,6 +1,7 @@
 //! `seedbed source`: manages the directories and repositories that a cluster or a controller applies.
 
 pub(crate) mod access;
+pub(super) mod rollback;
 mod show;
 pub(crate) mod statuses;
 pub(crate) mod stored;

@@ -1,12 +1,13 @@
 //! Warnings for what a client cannot guarantee on a server. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_api::PlanRequest;
 use seedbed_kinds::instance::service::files;
 use seedbed_model::{Change, Code, Finding, Key, printable};
 use seedbed_plan::{Action, Plan, PlannedChange};
 
+use crate::planned::writes;
 use crate::records::inventory::Inventory;
 use crate::snapshot::ServerSnapshot;
 
@@ -34,6 +35,7 @@ pub fn of_plan(plan: &Plan, request: &PlanRequest, inventory: &Inventory, snapsh
     }
     warnings.extend(plan.changes.iter().filter_map(|it| of_oci_rebuild(it, request, snapshot)));
     warnings.extend(plan.changes.iter().flat_map(of_hidden_files));
+    warnings.extend(of_released(plan, request, inventory));
     warnings
 }
 
@@ -61,13 +63,38 @@ fn of_oci_rebuild(change: &PlannedChange, request: &PlanRequest, snapshot: &Serv
     Some(Code::NotAppliedToLxd.warning(text).helping(help))
 }
 
-/// That of a rollback with these writes.
-pub fn of_rollback(writes: &BTreeMap<Key, Change>, inventory: &Inventory) -> Option<Finding> {
-    let source = writes.iter().find_map(|(key, change)| {
-        let restored = if let Change::Put(put) = change { put.management.as_ref() } else { None };
-        inventory.get(key).and_then(|it| it.management.source.as_ref()).or_else(|| restored?.source.as_ref())
-    })?;
-    let text =
-        format!("a controller of the source `{source}` would undo this rollback: stop it, or revert its manifests");
-    Some(Code::OtherSource.warning(text))
+/// A controller adopts the declared objects that have no owner.
+fn of_released(plan: &Plan, request: &PlanRequest, inventory: &Inventory) -> Vec<Finding> {
+    if !request.sync_policy.take_over || request.sync_policy.source.is_some() {
+        return Vec::new();
+    }
+    let warning = |source: String| {
+        let text = format!("a controller of the source `{source}` takes back the objects that its manifests declare");
+        Code::OtherSource
+            .warning(text)
+            .helping(format!("remove them there, or: seedbed source suspend {source} --for TIME"))
+    };
+    owners(&writes(plan), inventory).into_iter().map(warning).collect()
+}
+
+/// Those of a rollback with these writes.
+pub fn of_rollback(writes: &BTreeMap<Key, Change>, inventory: &Inventory) -> Vec<Finding> {
+    let warning = |source: String| {
+        Code::OtherSource.warning(format!(
+            "a controller of the source `{source}` would undo this rollback, so a running one is suspended: revert its manifests"
+        ))
+    };
+    owners(writes, inventory).into_iter().map(warning).collect()
+}
+
+/// The sources that own the written objects, before or after the writes.
+pub fn owners(writes: &BTreeMap<Key, Change>, inventory: &Inventory) -> BTreeSet<String> {
+    let mut sources = BTreeSet::new();
+    for (key, change) in writes {
+        sources.extend(inventory.get(key).and_then(|entry| entry.management.source.clone()));
+        if let Change::Put(put) = change {
+            sources.extend(put.management.as_ref().and_then(|management| management.source.clone()));
+        }
+    }
+    sources
 }

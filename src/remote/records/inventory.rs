@@ -312,11 +312,16 @@ impl Inventory {
             let message = "an apply has changed keys that need a restart";
             set_condition(instance, ConditionState::Ready, ReasonCode::RestartNeeded, message);
         }
-        for (held, spec) in self.holds.iter().filter_map(|(held, spec)| Some((held.parse().ok()?, spec))) {
-            let key = Hold::key(&hold::name_of(&held));
-            state.objects.insert(key.clone(), state::record(key, spec.clone()));
-        }
+        state.objects.extend(self.hold_records().map(|hold| (hold.key.clone(), hold)));
         state
+    }
+
+    /// The holds, as a Seedbed cluster stores them.
+    pub fn hold_records(&self) -> impl Iterator<Item = Object> + '_ {
+        self.holds.iter().filter_map(|(held, spec)| {
+            let key = Hold::key(&hold::name_of(&held.parse().ok()?));
+            Some(state::record(key, spec.clone()))
+        })
     }
 
     /// Replaces the hidden passwords by the declared ones, if those are the ones that were applied.

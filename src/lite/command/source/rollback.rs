@@ -1,0 +1,24 @@
+//! A rollback on an LXD or Incus suspends the controllers whose objects it changes. They would repair them at once.
+
+use super::stored::SourceStore;
+use super::sync::await_suspension;
+use crate::session::{Session, failure};
+use seedbed_kinds::source::SourceKind;
+use seedbed_plan::Plan;
+use seedbed_terminal::failure::Failure;
+
+/// Suspends them, and waits until they have stopped. A Seedbed cluster does that in the entry of the rollback.
+pub async fn suspend_controllers(plan: &Plan, session: &Session) -> Result<(), Failure> {
+    let Some(lxd) = session.lxd() else { return Ok(()) };
+    let owners = lxd.owners_in(plan).await.map_err(failure)?;
+    let store = SourceStore::of(session).await?;
+    let until = SourceKind::distant_end(session.skew().await.display_time().after(std::time::Duration::ZERO));
+    for name in store.all().await?.into_iter().map(|source| source.name).filter(|name| owners.contains(name)) {
+        store.suspend(&name, Some(until)).await?;
+        session
+            .screen
+            .say(&format!("Source {name} is suspended; revert its manifests, then: seedbed source resume {name}"));
+        await_suspension(&name, &store, session).await?;
+    }
+    Ok(())
+}
