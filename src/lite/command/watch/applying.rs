@@ -36,6 +36,11 @@ impl WatchHost<'_> {
                 return SetApplyOutcome { changes: Vec::new(), result: Err(error) };
             }
         };
+        if !plan.is_empty()
+            && let Err(error) = self.target().check().await
+        {
+            return SetApplyOutcome { changes: Vec::new(), result: Err(error) };
+        }
         plan.notes.extend_from_slice(&invocation.not_in_force);
         plan.notes.extend(apply::rollback_warnings(&plan, &invocation, session));
         self.show_plan(&plan, &invocation.title);

@@ -14,14 +14,16 @@ use super::drift_hints::DriftHints;
 use super::log::WatchLog;
 use super::origin::{self, RepositoryCopy};
 use super::subject::WatchSubject;
+use super::suspension::SuspendableTarget;
 use crate::apply::as_source::{self, NamedSet, stored_source, take_set};
 use crate::apply::{self, How};
 use crate::session::{Session, holder};
 use crate::site::{self, server};
 use crate::status_view::DisplayTime;
 use seedbed_api::ObjectsReply;
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
 use seedbed_manifest::{Source, Variables};
 use seedbed_model::{Code, Config, Desired, Finding, Key, Revision, Timestamp};
 use seedbed_remote::ServerChange;
@@ -207,6 +209,13 @@ impl<'a> WatchHost<'a> {
             max_deletes: rules.deletes_max.unwrap_or_default(),
             ..self.args.how.clone()
         }
+    }
+
+    /// Its target. On an LXD or Incus, whoever suspends a controller waits until it has stopped.
+    pub fn target(&self) -> SuspendableTarget<'a> {
+        let is_controller_of_cluster = self.orders.is_some() && self.session.lxd().is_none();
+        let source = is_controller_of_cluster.then(|| SourceKind::key(&self.subject.name));
+        SuspendableTarget { target: self.session.target(), source }
     }
 
     /// The title of its plans.

@@ -17,6 +17,7 @@ mod repair;
 mod reporting;
 mod seat;
 mod subject;
+mod suspension;
 mod webhook;
 
 use std::net::SocketAddr;

@@ -44,7 +44,7 @@ impl WatchHost<'_> {
             skips_retries: self.session.lxd().is_none(),
         };
         let was_unfinished = rounds.is_unfinished();
-        let mut report = repair(rounds, self.session.target(), request).await;
+        let mut report = repair(rounds, &self.target(), request).await;
         if let Some(set) = rounds.in_force() {
             self.report_repair(&report, set, rounds.due());
             if was_unfinished && !rounds.is_unfinished() {
