@@ -15,6 +15,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::extensions::absent;
 use crate::info::Info;
 use crate::mapping::SOURCE;
+use seedbed_kinds::device::products::ID_MAP;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::{Dialect, Source};
 use seedbed_model::{Code, Finding, Place, Severity};
@@ -137,12 +138,22 @@ pub fn apply_api_rules(input: &mut Input, info: &Info, product: Product) {
 pub fn apply_product_rules(input: &mut Input, product: Product) {
     let mut findings = input.read_as(Dialect::Of(product));
     let older_releases = take_version_dependent(&mut findings, product);
+    let is_new = |finding: &Finding| !input.loaded.findings.contains(finding);
+    let of_values: Vec<Finding> =
+        findings.extract_if(.., |finding| is_left_to_plan(finding) && is_new(finding)).collect();
     replace_rules(input, findings, &[], &unqueried_server(product), product);
     let loaded = &mut input.loaded;
     loaded.findings.extend(older_releases);
+    loaded.findings.extend(of_values);
     loaded.findings.retain(|finding| !is_about_preseed_files(finding));
     loaded.counts.valid = valid(loaded.counts.objects, &loaded.findings);
     sort_by_place(&mut loaded.findings, &input.sources);
+}
+
+/// Whether a finding is about a disk or a map of IDs. With a server, the plan reports those, because it knows the stored keys.
+fn is_left_to_plan(finding: &Finding) -> bool {
+    let step = last_step(finding);
+    finding.code == Code::InvalidDevice && step == "pool" || finding.code == Code::ProductRefusesValue && step == ID_MAP
 }
 
 /// A server of which only the product is known. Like one that does not trust the client, it hides its extensions.

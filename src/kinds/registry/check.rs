@@ -232,7 +232,7 @@ pub fn wrong_value(info: &KeyInfo, name: &str, value: &str, path: &[&str]) -> Op
     }
     let mut message = format!("`{name}` must be {}", info.wanted());
     let is_line = value.len() <= SHOWN_BYTES_MAX && !value.contains(char::is_control);
-    if is_line && !key_table::is_secret_key(name) {
+    if is_line && !key_table::is_secret_key(name) && crate::tables::inline_secret::start(value).is_none() {
         message.push_str(&format!(", not `{value}`"));
     }
     let problem = Problem::in_value(Code::WrongValueType, path, message);

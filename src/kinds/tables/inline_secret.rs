@@ -3,19 +3,26 @@
 use super::key_table::is_secret_key;
 use super::value::url_password;
 
-/// Where the first secret in a line begins: the password of a URL, or what follows a name such as `token=`.
+/// Where the first secret in a line begins: the password of a URL, or what follows a name such as `token=` or `"token":`.
 pub fn start(line: &str) -> Option<usize> {
-    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "_-.".contains(letter);
-    let assigned = line.match_indices('=').find_map(|(at, _)| {
-        let before = &line[..at];
-        let name = &before[before.trim_end_matches(is_in_name).len()..];
-        let name = name.to_ascii_lowercase().replace('-', "_");
-        let is_named = is_secret_key(&name) || name.ends_with("apikey");
-        let has_value = line[at + 1..].starts_with(|letter: char| !letter.is_whitespace() && !"&;".contains(letter));
-        (is_named && has_value).then_some(at + 1)
-    });
+    let mut separators = line.match_indices(['=', ':']).map(|(at, _)| at);
+    let assigned = separators.find_map(|at| assigned_secret(line, at));
     let password = url_password(line).map(|range| range.start);
     assigned.into_iter().chain(password).min()
+}
+
+/// Where the value after a separator begins, if the name before it is that of a secret.
+fn assigned_secret(line: &str, separator: usize) -> Option<usize> {
+    let before = &line[..separator];
+    let before = if line[separator..].starts_with(':') { before.strip_suffix('"')? } else { before.trim_end() };
+    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "_-.".contains(letter);
+    let name = before[before.trim_end_matches(is_in_name).len()..].to_ascii_lowercase().replace('-', "_");
+    let value = line[separator + 1..].trim_start();
+    // In a shell, `PWD` is a directory.
+    let is_short_password = name == "pwd" && !value.starts_with('/');
+    let is_named = is_secret_key(&name) || name.ends_with("apikey") || is_short_password;
+    let has_value = !value.is_empty() && !value.starts_with(['&', ';']);
+    (is_named && has_value).then_some(line.len() - value.len())
 }
 
 #[cfg(test)]
@@ -30,11 +37,22 @@ mod tests {
             "https://example.org/?apikey=hush",
             "https://ops:hush@example.org",
             "host=db password=hush",
+            "host=db password = hush",
+            "Server=db;Pwd=hush",
+            r#"{"password":hush}"#,
             "lxc.environment=DB_PASSWORD=hush",
         ] {
             assert_eq!(start(line), line.find("hush"), "{line}");
         }
-        for line in ["https://example.org/?page=2", "token=&page=2", "token_expiry=3H", "keymap=de", "password", "="] {
+        for line in [
+            "https://example.org/?page=2",
+            "token=&page=2",
+            "token_expiry=3H",
+            "keymap=de",
+            "PWD=/srv",
+            "password",
+            "=",
+        ] {
             assert_eq!(start(line), None, "{line}");
         }
     }

@@ -122,10 +122,12 @@ fn missing(key: &Key, need: &Need, index: &SetIndex<'_>) -> Finding {
     let Key { kind, name, .. } = &need.key;
     let message = format!("{key} names {kind}/{name}, which these files do not declare");
     let declared = index.of_kind(kind.as_str());
-    // The number of compared names is bounded, because each comparison takes time.
-    let declared = declared.map(|known| known.name.as_str()).take(200);
+    // The pool of a volume would make all names alike.
+    let name = VolumeName::of(&need.key).map_or(name.as_str(), |volume| volume.name);
+    let declared = declared.map(|known| VolumeName::of(known).map_or(known.name.as_str(), |volume| volume.name));
     let finding = Code::UndeclaredReference.warning(message);
-    match key_table::nearest(name, declared) {
+    // The number of compared names is bounded, because each comparison takes time.
+    match key_table::nearest(name, declared.take(200).filter(|known| *known != name || need.key.name == name)) {
         Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
         None => finding.helping("this works only where it exists already"),
     }
