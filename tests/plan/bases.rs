@@ -120,3 +120,18 @@ fn only_lines_that_may_hold_a_secret_are_masked() {
         assert!(is_masked(line), "{line}");
     }
 }
+
+#[test]
+fn an_instance_keeps_an_architecture_that_is_no_longer_declared() {
+    for (old, new) in [("image: box,", "image: box"), ("", "")] {
+        let base = format!("instances: [{{name: a, {old} architecture: x86_64}}]");
+        let plan = against(&base, &format!("instances: [{{name: a, {new}}}]"));
+        assert!(plan.barred.is_empty(), "{new}: {:?}", plan.barred);
+        assert!(plan.changes.iter().flat_map(|change| &change.fields).all(|field| field.path != "architecture"));
+    }
+    let with = |architecture: &str| format!("instances: [{{name: a, image: box, architecture: {architecture}}}]");
+    let rebuilt = against(&with("x86_64"), "instances: [{name: a, image: crate, rebuild: allow}]");
+    assert!(rebuilt.barred.is_empty(), "{rebuilt:?}");
+    let plan = against(&with("x86_64"), &with("aarch64"));
+    assert!(plan.barred[0].message.contains("`architecture` cannot be changed"), "{plan:?}");
+}

@@ -37,10 +37,9 @@ pub fn complete(spec: &mut InstanceSpec, with: &mut Completion<'_>) {
     // The keys come once. A copy brings those of its original along.
     let has_keys = held.is_some() || spec.config.keys().any(|key| key.starts_with(IMAGE_KEYS));
     let is_complete = is_fingerprint(&spec.image) && !spec.architecture.is_empty() && has_keys;
-    if spec.image.is_empty() || is_complete || is_to_be_pulled(with.key, &spec.image, with.around.state()) {
-        return;
-    }
-    if let Ok(image) = image_of(with.key, &spec.image, with.around.state()) {
+    let state = with.around.state();
+    let needs_image = !spec.image.is_empty() && !is_complete && !is_to_be_pulled(with.key, &spec.image, state);
+    if needs_image && let Ok(image) = image_of(with.key, &spec.image, state) {
         if spec.architecture.is_empty() {
             image.spec.text("architecture").clone_into(&mut spec.architecture);
         }
@@ -48,6 +47,10 @@ pub fn complete(spec: &mut InstanceSpec, with: &mut Completion<'_>) {
             spec.config = keys_of_image(image).overlaid(&spec.config);
         }
         spec.image.clone_from(&image.key.name);
+    }
+    // The image is unknown or gone, so only the instance can tell its architecture.
+    if let Some(instance) = with.held.filter(|_| spec.architecture.is_empty()) {
+        instance.text("architecture").clone_into(&mut spec.architecture);
     }
 }
 
