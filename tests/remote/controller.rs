@@ -284,3 +284,30 @@ fn of_two_controllers_one_acts_and_the_other_takes_over() {
         eventually("the takeover after a stop", || cpu(server) == "4");
     });
 }
+
+#[test]
+fn a_controller_that_was_stopped_does_not_undo_a_rollback() {
+    with(|server| {
+        server.sh("mkdir site");
+        server.write("site/a.yaml", &manifest(1));
+        let mut watch = server.spawn("first.log", "watch site --source site");
+        eventually("the first set", || cpu(server) == "1");
+        server.write("site/a.yaml", &manifest(2));
+        eventually("the second set", || server.read("first.log").matches("applied 1 object").count() == 2);
+        kill_process(Pid::from_child(&watch.0), Signal::TERM).expect("a signal");
+        watch.0.wait().expect("its end");
+
+        assert_has(&server.seedbed(0, "rollback"), &["would start suspended", "seedbed source resume site"]);
+        let mut watch = server.spawn("second.log", "watch site --source site");
+        eventually("its report", || server.try_on(1, "seedbed --remote local source list").1.contains("Suspended"));
+        assert_has(&server.seedbed(0, "source show site"), &["it changes nothing; to resume it"]);
+        assert_eq!(cpu(server), "1");
+        kill_process(Pid::from_child(&watch.0), Signal::TERM).expect("a signal");
+        watch.0.wait().expect("its end");
+
+        assert_has(&server.seedbed(0, "source resume site"), &["resumed, but nothing follows it now"]);
+        assert_has(&server.seedbed(1, "source resume site"), &["no controller of this server has reported"]);
+        let _watch = server.spawn("third.log", "watch site --source site");
+        eventually("the second set again", || cpu(server) == "2");
+    });
+}

@@ -296,9 +296,8 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
             session.screen.say(&format!("Source {name} is suspended; to end it: seedbed source resume {name}"));
         }
         SourceVerb::Resume { name } => {
-            store.suspend(name, None).await?;
-            let is_unread = store.one(name).await?.status.reason == Reason::ReaderLost;
-            let remark = if is_unread { ", but nothing follows it now" } else { "" };
+            let is_followed = store.resume(name).await?;
+            let remark = if is_followed { "" } else { ", but nothing follows it now" };
             session.screen.say(&format!("Source {name} resumed{remark}"));
         }
     }

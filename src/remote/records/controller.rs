@@ -132,6 +132,12 @@ impl ControllerRecords {
         self.write(&self.requests_key(name), &json!(requests)).await
     }
 
+    /// Suspends the controller of a source until a time, or with `None` resumes it. This also holds for one that starts later.
+    pub async fn suspend(&self, name: &str, until: Option<Timestamp>) -> Result<(), TargetError> {
+        let requests = ControllerRequests { suspended_until: until, ..self.requests(name).await? };
+        self.set_requests(name, &requests).await
+    }
+
     /// Stores the report of a controller. The values that a server quotes in its errors are left out.
     pub async fn report(&self, name: &str, spec: &SourceSpec, report: &ControllerReport) -> Result<(), TargetError> {
         let mut report = report.clone();

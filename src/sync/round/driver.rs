@@ -17,7 +17,7 @@ use crate::loader::SetRules;
 use crate::tracker::{TrackerCounters, Verdict};
 use crate::tree::Digest;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
 use seedbed_manifest::included::FileStamps;
 use seedbed_model::Heal;
 
@@ -202,8 +202,9 @@ impl<H: LoopHost> SyncLoop<H> {
         let now = self.host.now();
         let Some(until) = self.settings.spec.suspended_until.filter(|until| *until > now) else { return true };
         let shown_end = seedbed_status::rfc3339(seedbed_model::Timestamp(until.0 - until.0.rem_euclid(1000)));
+        let end_clause = if SourceKind::is_distant(until, now) { String::new() } else { format!(" until {shown_end}") };
         let message =
-            format!("it changes nothing until {shown_end}; to resume it: seedbed source resume {}", self.settings.name);
+            format!("it changes nothing{end_clause}; to resume it: seedbed source resume {}", self.settings.name);
         let status = SourceStatus { observed: self.settings.generation, ..self.status.clone() };
         self.write(status.state(SourceState::Suspended, Reason::Suspended, &message, now)).await;
         let end = Instant::now() + Duration::from_millis(until.since_ms(now));

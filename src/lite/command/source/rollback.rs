@@ -8,17 +8,23 @@ use seedbed_plan::Plan;
 use seedbed_terminal::failure::Failure;
 
 /// Suspends them, and waits until they have stopped. A Seedbed cluster does that in the entry of the rollback.
+///
+/// A `watch` of paths leaves no status when it stops, so each owner gets a suspension, also one without a known controller.
 pub async fn suspend_controllers(plan: &Plan, session: &Session) -> Result<(), Failure> {
     let Some(lxd) = session.lxd() else { return Ok(()) };
     let owners = lxd.owners_in(plan).await.map_err(failure)?;
+    let records = lxd.controllers().await.map_err(failure)?;
     let store = SourceStore::of(session).await?;
     let until = SourceKind::distant_end(session.skew().await.display_time().after(std::time::Duration::ZERO));
-    for name in store.all().await?.into_iter().map(|source| source.name).filter(|name| owners.contains(name)) {
-        store.suspend(&name, Some(until)).await?;
-        session
-            .screen
-            .say(&format!("Source {name} is suspended; revert its manifests, then: seedbed source resume {name}"));
-        await_suspension(&name, &store, session).await?;
+    for name in owners {
+        records.suspend(&name, Some(until)).await.map_err(failure)?;
+        let remedy = format!("revert its manifests, then: seedbed source resume {name}");
+        if records.find(&name).await.map_err(failure)?.is_some() {
+            session.screen.say(&format!("Source {name} is suspended; {remedy}"));
+            await_suspension(&name, &store, session).await?;
+        } else {
+            session.screen.say(&format!("A `watch` of source {name} would start suspended; {remedy}"));
+        }
     }
     Ok(())
 }

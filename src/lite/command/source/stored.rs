@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::session::{Session, failure};
 use seedbed_api::paths;
-use seedbed_kinds::source::{SourceSpec, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceSpec, SourceStatus};
 use seedbed_model::{Timestamp, decode};
 use seedbed_remote::{ControllerRecords, StoredController};
 use seedbed_terminal::exit::Exit;
@@ -115,18 +115,30 @@ impl<'a> SourceStore<'a> {
             }
             (Self::Controllers(records), _) => {
                 controller(records, name).await?;
-                let mut requests = records.requests(name).await.map_err(failure)?;
-                requests.suspended_until = until;
-                records.set_requests(name, &requests).await.map_err(failure)
+                records.suspend(name, until).await.map_err(failure)
             }
         }
+    }
+
+    /// Ends a suspension, and returns whether anything follows the source.
+    pub async fn resume(&self, name: &str) -> Result<bool, Failure> {
+        if let Self::Controllers(records) = self
+            && has_only_suspension(records, name).await?
+        {
+            records.suspend(name, None).await.map_err(failure)?;
+            return Ok(false);
+        }
+        self.suspend(name, None).await?;
+        Ok(self.one(name).await?.status.reason != Reason::ReaderLost)
     }
 
     pub async fn remove(&self, name: &str) -> Result<(), Failure> {
         match self {
             Self::Cluster(session) => session.change(Method::DELETE, &path(name), &Value::Null, None).await,
             Self::Controllers(records) => {
-                controller(records, name).await?;
+                if !has_only_suspension(records, name).await? {
+                    controller(records, name).await?;
+                }
                 records.remove(name).await.map_err(failure)
             }
         }
@@ -138,6 +150,12 @@ async fn controller(records: &ControllerRecords, name: &str) -> Result<StoredCon
         Failure::new(Exit::Failed, format!("no controller of this server has reported a source `{name}`"))
             .hint("list the sources: seedbed source list")
     })
+}
+
+/// Whether a source is suspended, and has no controller that has reported.
+async fn has_only_suspension(records: &ControllerRecords, name: &str) -> Result<bool, Failure> {
+    let is_suspended = records.requests(name).await.map_err(failure)?.suspended_until.is_some();
+    Ok(is_suspended && records.find(name).await.map_err(failure)?.is_none())
 }
 
 async fn with_status(object: Value, session: &Session) -> Result<StoredSource, Failure> {
