@@ -201,6 +201,8 @@ mod tests {
             "config": {
                 "user.marked": secret, "user.db_password": secret, "user.plain": "shown",
                 "environment.DB": format!("pg://app:{secret}@db"), "user.mirror": format!("https://{secret}@mirror"),
+                "user.feed": format!("https://feed/list?token={secret}"),
+                "user.start": format!("app --password={secret}"),
                 "cloud-init.user-data": format!("#cloud-config\npassword: {secret}\nlocale: C\n"),
             },
             "files": {"/key": {"secret": secret}},
