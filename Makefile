@@ -248,13 +248,13 @@ test-remote-oci: test-program incus7
 # Profiles on a real LXD, beside the bare API calls, a loop of `lxc` and Ansible. Needs root and some minutes.
 bench-remote: PACKAGES += ansible python3 time
 bench-remote: packages toolchain lxd
-	cargo build --release --locked --package seedbed-lite
-	tests/bench/remote.py target/release/seedbed-lite
+	$(if $(GIVEN_PROGRAM),,cargo build --release --locked --package seedbed-lite)
+	tests/bench/remote.py $(or $(GIVEN_PROGRAM),target/release/seedbed-lite)
 
 # 1,000 profiles on a real Incus, beside the bare API calls. Needs root and a minute.
 bench-incus: packages toolchain incus
-	cargo build --release --locked --package seedbed-lite
-	tests/bench/incus.py target/release/seedbed-lite
+	$(if $(GIVEN_PROGRAM),,cargo build --release --locked --package seedbed-lite)
+	tests/bench/incus.py $(or $(GIVEN_PROGRAM),target/release/seedbed-lite)
 
 lxd incus: packages
 	tests/remote/unpack $@
@@ -299,6 +299,11 @@ clients-quick: test-program client-tools
 client-tools: packages
 	[ -d target/clients ] || python3 -m venv target/clients
 	target/clients/bin/pip install --quiet --no-compile --requirement tests/clients/requirements.txt
+
+# Everything in docs/performance.md but the build times.
+.PHONY: bench-all
+bench-all:
+	tests/bench/all
 
 # Takes about an hour. ROUNDS, ONLY, IDLE and QUICK are the knobs: see tests/bench/run.
 bench: packages toolchain

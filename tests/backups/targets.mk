@@ -12,6 +12,5 @@ backups: test-program service-image
 	PATH="$(CURDIR)/target/sops/bin:$$PATH" tests/cargo test --test cluster drill:: -- --ignored --nocapture
 
 # One backup beside `lxc export` of a real LXD. About six minutes.
-bench-backups: service-image lxd
-	cargo build --release
+bench-backups: service-image lxd release
 	tests/bench/backups

@@ -14,6 +14,5 @@ failover: test-program service-image
 	    $(foreach lab,1 2 3 4,"failover/faults $(FAILOVER_FAULTS) $$(($(SEED) % 10000 + $(lab)))")
 
 # The time of a failover, the stop in a move beside a real LXD, and the cost of idle replicas. About a quarter of an hour.
-bench-failover: lxd
-	cargo build --release
+bench-failover: lxd release
 	tests/bench/failover
