@@ -48,6 +48,12 @@ def configure(world, detour, identity, _member):
             succeed(world, command("config set", stored(), f"user.tier={tier}"))
 
 
+def expect_new_owner(world, detour, identity):
+    """With `prune: strict`, a change of the owner clears `delete: allow`."""
+    if any((site.body(identity) or {}).get("prune") == "strict" for site in (world.site, detour.target)):
+        detour.undeletable.add(detour.key(identity))
+
+
 def change_owner(world, detour, identity, _member):
     """Gives an instance to a source, or takes it from its source."""
 
@@ -60,8 +66,7 @@ def change_owner(world, detour, identity, _member):
     is_owned, full_key = detour.owner != "hand", world.latest.status[detour.key(identity)]["key"]
     source = detour.owner if is_owned else "blue"
     adopt, release = f"seedbed adopt {full_key} --source {source}", f"seedbed adopt {full_key} --release"
-    if any((site.body(identity) or {}).get("prune") == "strict" for site in (world.site, detour.target)):
-        detour.undeletable.add(detour.key(identity))
+    expect_new_owner(world, detour, identity)
     suspend(world, source)
     succeed(world, release if is_owned else adopt)
     yield check
@@ -104,6 +109,7 @@ def rename(world, detour, identity, _member):
     stored, full_key = detour.before.stored[key], world.latest.status[key]["key"]
     renamed = stored | {"name": world.new_name(stored["name"])}
     if detour.owner != "hand":
+        expect_new_owner(world, detour, identity)
         succeed(world, f"seedbed adopt {full_key} --release")
     world.lab.do(command("stop", stored, "--force"))
     world.promise.may_restart.add(key)
