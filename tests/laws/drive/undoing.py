@@ -36,7 +36,10 @@ def revert(world, back):
 
 
 def origins_on_demand(world, owner, site):
-    possible, origins = site.origins(world.site), {}
+    possible = site.origins(world.site)
+    # If a returning object takes the name, the files read like an edit beside a new object, and nothing can refuse them.
+    returning = {site.key(it) for it in site.declared() if not world.site.body(it)}
+    origins = {it: origin for it, origin in possible.items() if world.site.key(it) in returning}
     while True:
         world.lab.write(owner, site.manifests(owner, origins))
         said = " ".join(it["message"] for it in world.plan(owner).refusals)
