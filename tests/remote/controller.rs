@@ -297,14 +297,16 @@ fn a_controller_that_was_stopped_does_not_undo_a_rollback() {
         kill_process(Pid::from_child(&watch.0), Signal::TERM).expect("a signal");
         watch.0.wait().expect("its end");
 
-        assert_has(&server.seedbed(0, "rollback"), &["would start suspended", "seedbed source resume site"]);
+        assert_has(&server.seedbed(0, "rollback"), &["Source site is suspended", "seedbed source resume site"]);
+        assert_has(&server.seedbed(0, "source list"), &["Suspended", "no controller is running"]);
         let mut watch = server.spawn("second.log", "watch site --source site");
-        eventually("its report", || server.try_on(1, "seedbed --remote local source list").1.contains("Suspended"));
-        assert_has(&server.seedbed(0, "source show site"), &["it changes nothing; to resume it"]);
+        eventually("its report", || server.seedbed(0, "source show site").contains("it changes nothing; to resume it"));
         assert_eq!(cpu(server), "1");
         kill_process(Pid::from_child(&watch.0), Signal::TERM).expect("a signal");
         watch.0.wait().expect("its end");
 
+        server.write("first.yaml", &manifest(1));
+        assert_has(&server.seedbed(0, "watch first.yaml --source site --once"), &["which does not stop --once"]);
         assert_has(&server.seedbed(0, "source resume site"), &["resumed, but nothing follows it now"]);
         assert_has(&server.seedbed(1, "source resume site"), &["no controller of this server has reported"]);
         let _watch = server.spawn("third.log", "watch site --source site");

@@ -81,7 +81,7 @@ fn of_released(plan: &Plan, request: &PlanRequest, inventory: &Inventory) -> Vec
 pub fn of_rollback(writes: &BTreeMap<Key, Change>, inventory: &Inventory) -> Vec<Finding> {
     let warning = |source: String| {
         Code::OtherSource.warning(format!(
-            "a controller of the source `{source}` would undo this rollback, so it is suspended: revert its manifests"
+            "a controller of the source `{source}` would undo this rollback, and so would an apply: revert its manifests"
         ))
     };
     owners(writes, inventory).into_iter().map(warning).collect()

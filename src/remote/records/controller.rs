@@ -18,7 +18,7 @@ use seedbed_api::ObjectsReply;
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::trial::TrialVerdict;
-use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Key, ProjectName, Spec, Timestamp, decode};
 use seedbed_sync::controller::{ControllerOrders, ControllerReport, without_controller};
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
@@ -80,7 +80,7 @@ impl ControllerRecords {
     }
 
     fn requests_key(&self, name: &str) -> Key {
-        paths::profile(&self.home, &format!("{LOCK_PREFIX}requests-{name}"))
+        paths::profile(&self.home, &format!("{}{name}", requests_prefix()))
     }
 
     /// All controllers that have reported, ordered by name.
@@ -92,6 +92,32 @@ impl ControllerRecords {
         let mut all = Vec::new();
         for name in names {
             all.extend(self.find_in(&list, name).await?);
+        }
+        Ok(all)
+    }
+
+    /// The sources that are suspended at this time, and have no status because no controller runs.
+    pub async fn suspended_without_status(&self, now: Timestamp) -> Result<Vec<StoredController>, TargetError> {
+        let list = RecordList::read(&self.client, &self.home).await?;
+        let prefix = requests_prefix();
+        let mut all = Vec::new();
+        for name in list.keys.iter().filter_map(|key| key.name.strip_prefix(&prefix)) {
+            let suspended_until = self.requests(name).await?.suspended_until.filter(|until| *until > now);
+            if suspended_until.is_none() || list.keys.contains(&self.status_key(name)) {
+                continue;
+            }
+            let message = format!("no controller is running; to resume it: seedbed source resume {name}");
+            let status = SourceStatus {
+                state: SourceState::Suspended,
+                reason: Reason::Suspended,
+                message,
+                ..SourceStatus::default()
+            };
+            all.push(StoredController {
+                name: name.to_owned(),
+                spec: SourceSpec { suspended_until, ..SourceSpec::default() },
+                report: ControllerReport { status, ..ControllerReport::default() },
+            });
         }
         Ok(all)
     }
@@ -225,6 +251,10 @@ impl ControllerRecords {
 
 fn status_prefix() -> String {
     format!("{LOCK_PREFIX}status-")
+}
+
+fn requests_prefix() -> String {
+    format!("{LOCK_PREFIX}requests-")
 }
 
 fn is_missing(error: &ClientError) -> bool {

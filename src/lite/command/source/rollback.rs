@@ -18,13 +18,10 @@ pub async fn suspend_controllers(plan: &Plan, session: &Session) -> Result<(), F
     let until = SourceKind::distant_end(session.skew().await.display_time().after(std::time::Duration::ZERO));
     for name in owners {
         records.suspend(&name, Some(until)).await.map_err(failure)?;
-        let remedy = format!("revert its manifests, then: seedbed source resume {name}");
-        if records.find(&name).await.map_err(failure)?.is_some() {
-            session.screen.say(&format!("Source {name} is suspended; {remedy}"));
-            await_suspension(&name, &store, session).await?;
-        } else {
-            session.screen.say(&format!("A `watch` of source {name} would start suspended; {remedy}"));
-        }
+        session
+            .screen
+            .say(&format!("Source {name} is suspended; revert its manifests, then: seedbed source resume {name}"));
+        await_suspension(&name, &store, session).await?;
     }
     Ok(())
 }

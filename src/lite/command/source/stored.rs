@@ -1,9 +1,12 @@
 //! Where sources are stored: in a Seedbed cluster, or in the records of the controllers of an LXD or Incus.
 
+use std::time::Duration;
+
 use hyper::Method;
 use serde_json::{Value, json};
 
 use crate::session::{Session, failure};
+use crate::status_view::DisplayTime;
 use seedbed_api::paths;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceStatus};
 use seedbed_model::{Timestamp, decode};
@@ -59,7 +62,10 @@ impl<'a> SourceStore<'a> {
         let session = match self {
             Self::Cluster(session) => session,
             Self::Controllers(records) => {
-                return Ok(records.all().await.map_err(failure)?.into_iter().map(StoredSource::from).collect());
+                let mut all = records.all().await.map_err(failure)?;
+                all.extend(suspended_without_status(records).await?);
+                all.sort_by(|left, right| left.name.cmp(&right.name));
+                return Ok(all.into_iter().map(StoredSource::from).collect());
             }
         };
         let (objects, _) = session.fetch(&format!("{SOURCES}?recursion=1")).await?;
@@ -122,23 +128,19 @@ impl<'a> SourceStore<'a> {
 
     /// Ends a suspension, and returns whether anything follows the source.
     pub async fn resume(&self, name: &str) -> Result<bool, Failure> {
-        if let Self::Controllers(records) = self
-            && has_only_suspension(records, name).await?
-        {
-            records.suspend(name, None).await.map_err(failure)?;
-            return Ok(false);
-        }
         self.suspend(name, None).await?;
-        Ok(self.one(name).await?.status.reason != Reason::ReaderLost)
+        let status = match self {
+            Self::Cluster(_) => Some(self.one(name).await?.status),
+            Self::Controllers(records) => records.find(name).await.map_err(failure)?.map(|found| found.report.status),
+        };
+        Ok(status.is_some_and(|status| status.reason != Reason::ReaderLost))
     }
 
     pub async fn remove(&self, name: &str) -> Result<(), Failure> {
         match self {
             Self::Cluster(session) => session.change(Method::DELETE, &path(name), &Value::Null, None).await,
             Self::Controllers(records) => {
-                if !has_only_suspension(records, name).await? {
-                    controller(records, name).await?;
-                }
+                controller(records, name).await?;
                 records.remove(name).await.map_err(failure)
             }
         }
@@ -146,16 +148,17 @@ impl<'a> SourceStore<'a> {
 }
 
 async fn controller(records: &ControllerRecords, name: &str) -> Result<StoredController, Failure> {
-    records.find(name).await.map_err(failure)?.ok_or_else(|| {
+    if let Some(reported) = records.find(name).await.map_err(failure)? {
+        return Ok(reported);
+    }
+    suspended_without_status(records).await?.into_iter().find(|source| source.name == name).ok_or_else(|| {
         Failure::new(Exit::Failed, format!("no controller of this server has reported a source `{name}`"))
             .hint("list the sources: seedbed source list")
     })
 }
 
-/// Whether a source is suspended, and has no controller that has reported.
-async fn has_only_suspension(records: &ControllerRecords, name: &str) -> Result<bool, Failure> {
-    let is_suspended = records.requests(name).await.map_err(failure)?.suspended_until.is_some();
-    Ok(is_suspended && records.find(name).await.map_err(failure)?.is_none())
+async fn suspended_without_status(records: &ControllerRecords) -> Result<Vec<StoredController>, Failure> {
+    records.suspended_without_status(DisplayTime::here().after(Duration::ZERO)).await.map_err(failure)
 }
 
 async fn with_status(object: Value, session: &Session) -> Result<StoredSource, Failure> {

@@ -15,6 +15,7 @@ use super::seat::{ControllerSeat, SeatClaim};
 use super::subject::WatchSubject;
 use crate::session::{Session, failure};
 use crate::site::server;
+use crate::status_view::DisplayTime;
 use seedbed_kinds::source::forge;
 use seedbed_sync::TargetError;
 use seedbed_sync::controller::ControllerOrders;
@@ -57,6 +58,9 @@ pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) 
 
     let work = async {
         prepare(&mut rounds.host).await?;
+        if args.once {
+            warn_of_suspension(&rounds.host).await?;
+        }
         if is_controller { control(&mut rounds, &mut seat).await } else { follow(&mut rounds).await }
     };
     let ended = tokio::select! {
@@ -86,6 +90,20 @@ async fn prepare(host: &mut WatchHost<'_>) -> Result<(), Failure> {
         host.board.set_failed();
         host.show_once(&failure);
         sleep(PREPARATION_PAUSE).await;
+    }
+    Ok(())
+}
+
+/// `--once` is a manual apply, which no suspension stops. A job that runs it would undo a rollback unnoticed.
+async fn warn_of_suspension(host: &WatchHost<'_>) -> Result<(), Failure> {
+    let Some(lxd) = host.session.lxd() else { return Ok(()) };
+    let name = &host.subject.name;
+    let records = lxd.controllers().await.map_err(failure)?;
+    let until = records.requests(name).await.map_err(failure)?.suspended_until;
+    if until.is_some_and(|until| !DisplayTime::here().is_past(until)) {
+        host.log.line(&format!(
+            "warning: source {name} is suspended, which does not stop --once; to resume it: seedbed source resume {name}"
+        ));
     }
     Ok(())
 }
