@@ -7,10 +7,9 @@ use crate::kept::roots;
 use crate::rules::effective::is_instance;
 use crate::succession::with_new_name;
 use seedbed_kinds::data::DataId;
-use seedbed_kinds::instance::service::AFTER;
+use seedbed_kinds::instance::service::order;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_model::{ClusterState, Key, MemberName, Object, Phase};
-use serde_json::Value;
 
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data;
@@ -180,11 +179,15 @@ fn place(key: &Key) -> (Option<&str>, &Option<MemberName>) {
 
 /// Gives the name of `new` to the earlier objects that refer to `old`.
 pub fn rename_in_users(past: &mut PriorState, old: &Object, new: &Key, state: &ClusterState) {
+    let earlier: BTreeSet<Key> = past.existing().map(|it| it.key.clone()).chain([old.key.clone()]).collect();
+    let existed = |key: &Key| earlier.contains(key) || key != new && state.get(key).is_some();
+    let renames = BTreeMap::from([(&old.key, new)]);
     for user in past.objects.values_mut().flatten() {
         let is_beside = |member| user.placements.is_empty() || user.placements.contains_key(member);
         if is_instance(new) && user.key.project == new.project {
-            let names = user.spec.0.get_mut(AFTER).and_then(Value::as_array_mut).into_iter().flatten();
-            names.filter(|name| **name == old.key.name).for_each(|name| *name = new.name.clone().into());
+            if let Some(spec) = order::renamed((&user.key, &user.spec), &renames, &existed) {
+                user.spec = spec;
+            }
         } else if old.key.location.as_ref().is_none_or(is_beside) {
             *user = with_new_name(user.clone(), (old, new), state);
         }

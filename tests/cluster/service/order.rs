@@ -81,3 +81,19 @@ fn some_instances_of_a_count_are_enough_where_a_number_says_so() {
         }
     });
 }
+
+#[test]
+fn a_rollback_follows_a_rename_by_hand_in_an_entry_with_a_number() {
+    with_image(|lab| {
+        let site = |text: &str| {
+            format!(
+                "instances: [{{name: db, image: box, description: {text}}}, \
+                 {{name: web, image: box, description: {text}, after: ['db:1']}}]"
+            )
+        };
+        apply(lab, &site("one"), &[]);
+        apply(lab, &site("two"), &[]);
+        lab.sh(0, "seedbed rename db sql && seedbed rollback", &[]);
+        lab.sh(0, "seedbed export instance/web", &["description: one", "- sql"]);
+    });
+}

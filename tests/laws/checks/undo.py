@@ -54,8 +54,17 @@ def declarations_return(before, after, exempt, undeletable=()):
             was, now = old.get(part, {}), new.get(part, {})
             if part == "policy" and key in undeletable and "delete" not in now:
                 was = {name: value for name, value in was.items() if name != "delete"}
+            was, now = (with_plain_order(it, exempt) for it in (was, now))
             for name in sorted(it for it in was.keys() | now.keys() if was.get(it) != now.get(it)):
                 yield broken(f"after the way back, {part}.{name} of {key} is not what it was")
+
+
+def with_plain_order(spec, renamed):
+    """A rename by hand writes `db:1` under `after` as `db`, which means the same for a single instance."""
+    if "after" not in spec:
+        return spec
+    plain = {f"{name}:1": name for name in (key.removeprefix("instance/") for key in renamed)}
+    return spec | {"after": [plain.get(it, it) for it in spec["after"]]}
 
 
 def protection_stays(keys, view):
