@@ -15,6 +15,7 @@ use seedbed_service::objects::records;
 
 mod data_places;
 mod guards;
+mod references;
 
 /// The kinds that describe the members.
 const OF_MEMBERS: [&str; 4] = [Key::MEMBER, Evacuation::KIND, Vacancy::KIND, Finalization::KIND];

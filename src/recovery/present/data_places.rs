@@ -1,5 +1,8 @@
 //! Leaves roots and volumes where their data is now, which their ids tell. Pure.
 
+use std::collections::BTreeSet;
+
+use super::references::rename_in_users;
 use crate::rewrite::without_rebuild;
 use seedbed_kinds::backups::BackupStatus;
 use seedbed_kinds::data::{DataId, DataState, KeptData, KeptRecord, KeptStage, LossCause};
@@ -10,7 +13,7 @@ use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{Assignment, ClusterState, Config, Generation, Key, MemberName, Object, Phase};
 use seedbed_plan::kept::restore::{reattached, with_image_of};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::directives::IMAGE;
@@ -48,6 +51,7 @@ pub fn follow(state: &mut ClusterState, present: &ClusterState) {
         .filter(|(old, new, _)| old.name != new.key.name)
         .map(|(old, new, _)| (old.clone(), new.key.clone()));
     let renamed: Vec<(Key, Key)> = names.collect();
+    let earlier_keys: BTreeSet<Key> = state.objects.keys().cloned().collect();
     moved.iter().for_each(|(old, ..)| drop(state.objects.remove(old)));
     for (_, object, pruned) in moved {
         state.objects.insert(object.key.clone(), object);
@@ -55,7 +59,7 @@ pub fn follow(state: &mut ClusterState, present: &ClusterState) {
             pruned.map(|it| Object { spec: it.kept.in_stage(KeptStage::Restoring).spec(), ..it.record.clone() });
         state.objects.extend(restoring.map(|record| (record.key.clone(), record)));
     }
-    state.objects.values_mut().for_each(|user| rename_volumes(user, &renamed));
+    rename_in_users(state, &renamed, &earlier_keys);
     // The old state has their data as kept, and that record is gone.
     for object in returned {
         if state.get(&object.key).is_none_or(|it| it.phase == Phase::Deleting) {
@@ -145,21 +149,4 @@ fn is_rebuilt(old: &Object, now: &Object) -> bool {
 
 fn places(object: &Object) -> Vec<(&MemberName, Assignment)> {
     object.placements.iter().map(|(member, placement)| (member, placement.assignment)).collect()
-}
-
-/// Gives the disks of an instance or a profile the present names of their volumes.
-fn rename_volumes(user: &mut Object, renamed: &[(Key, Key)]) {
-    let Some(Value::Object(devices)) = user.spec.0.get_mut("devices").filter(|_| !renamed.is_empty()) else { return };
-    for device in devices.values_mut() {
-        let Some(attached) = VolumeName::attached(|key| device.get(key)?.as_str()) else { continue };
-        let is_there =
-            |new: &Key| user.placements.is_empty() || new.location.iter().all(|it| user.placements.contains_key(it));
-        let found =
-            renamed.iter().find(|(old, new)| old.unlocated() == attached.key(&user.key.project) && is_there(new));
-        if let Some(VolumeName { pool, name }) = found.and_then(|(_, new)| VolumeName::of(new)) {
-            device["pool"] = pool.into();
-            device["source"] = name.into();
-        }
-    }
-    user.references = seedbed_kinds::references(&user.key, &user.spec);
 }
