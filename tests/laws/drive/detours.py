@@ -55,6 +55,9 @@ def detour(world, opening, ending, edits, sentinel, by_hand):
     acts = list(act_meanwhile(world, it, by_hand))
     routes.ENDINGS[ending](world, it)
     it.in_force = it.target if it.stays else world.site
+    if ending == "restore database" and it.stays:
+        # The restored history lacks this apply, so no rollback can undo its renames and moves.
+        world.oldest_rollback = world.revision() + 1
     world.require(lambda: outcome(world, it, [check for _, check in acts]))
     for act, _ in reversed(acts):
         next(act, None)
