@@ -43,8 +43,8 @@ def of_rollback(then, plan, before):
     return {key: witnesses.intersection(available(key)) for key, witnesses in then.items()}
 
 
-def declarations_return(before, after, exempt, undeletable=()):
-    """The `undeletable` objects may have lost `delete: allow`."""
+def declarations_return(before, after, exempt, undeletable=(), open_fields=()):
+    """The `undeletable` objects may have lost `delete: allow`. The `open_fields` are not compared."""
     for key in sorted((before.stored.keys() | after.stored.keys()) - exempt):
         old, new = (view.exported.get(key, {}) for view in (before, after))
         if bool(old) != bool(new):
@@ -55,7 +55,8 @@ def declarations_return(before, after, exempt, undeletable=()):
             if part == "policy" and key in undeletable and "delete" not in now:
                 was = {name: value for name, value in was.items() if name != "delete"}
             was, now = (with_plain_order(it, exempt) for it in (was, now))
-            for name in sorted(it for it in was.keys() | now.keys() if was.get(it) != now.get(it)):
+            names = (was.keys() | now.keys()).difference(open_fields)
+            for name in sorted(it for it in names if was.get(it) != now.get(it)):
                 yield broken(f"after the way back, {part}.{name} of {key} is not what it was")
 
 

@@ -42,6 +42,12 @@ class Detour:
         displaces = bool(self.plan.renames() or self.plan.marked("moved"))
         return self.ending in ("pass", "confirm", *RESTORES) or (self.ending == "restore database" and displaces)
 
+    @property
+    def open_fields(self):
+        """A restore puts a name that was changed by hand under `after`. In a source, only its next round changes that."""
+        follows_rename = self.ending == "restore database" and self.undeclared and self.owner != "hand"
+        return ["after"] if follows_rename else []
+
     def key(self, identity):
         key = self.in_force.key(identity)
         return self.displaced.get(key, key)
@@ -66,7 +72,8 @@ def detour(world, opening, ending, edits, sentinel, by_hand):
     if acts:
         settle(world)
     if not it.stays and ending != "restore kept":
-        world.eventually(lambda: undo.declarations_return(it.before, world.look(), it.undeclared, it.undeletable))
+        exempt = it.undeclared, it.undeletable, it.open_fields
+        world.eventually(lambda: undo.declarations_return(it.before, world.look(), *exempt))
     if ending in RESTORES and (world.keeps_data or world.has_default_retention):
         world.eventually(lambda: undo.nothing_is_destroyed(it.before, world.look()))
     declare(world, it)
