@@ -300,7 +300,7 @@ client-tools: packages
 	[ -d target/clients ] || python3 -m venv target/clients
 	target/clients/bin/pip install --quiet --no-compile --requirement tests/clients/requirements.txt
 
-# Everything in docs/performance.md but the build times.
+# The benchmarks that tests/bench/all names, with one release build.
 .PHONY: bench-all
 bench-all:
 	tests/bench/all
