@@ -8,6 +8,7 @@ mod start_order;
 mod strict_pruning;
 mod successions;
 mod takeovers;
+mod trials;
 
 use seedbed::kinds::instance::{LAST_POWER, PowerState};
 use seedbed::manifest::{self, EmitOptions};
@@ -151,6 +152,11 @@ fn with_source_on(members: u64) -> (World, SyncPolicy) {
     let mut world = World::with_members(members);
     world.put(&Key::new("source", "site"), PlacementPolicy::Record, json!({"path": "/srv", "config": {}}));
     (world, SyncPolicy { source: Some("site".to_owned()), prune: Some(10), ..SyncPolicy::default() })
+}
+
+fn instance_on(name: &str, member: &str) -> String {
+    let root = "devices: {root: {type: disk, path: /, pool: data}}";
+    format!("{POOL}instances: [{{name: {name}, members: {{{member}: {{}}}}, delete: allow, {root}}}]")
 }
 
 const SITE: &str = "storage_pools: [{name: data, driver: dir}, {name: fast, driver: dir}]

@@ -15,7 +15,7 @@ use super::power::{PowerState, is_up};
 use crate::backups::BackupRestore;
 use crate::data::last_overwrite;
 use seedbed_host::transfer::Transfer;
-use seedbed_model::{Generation, Object, Placement, PlacementPhase};
+use seedbed_model::{Generation, Object, Placement, PlacementPhase, ReasonCode};
 
 /// Makes `spec` that of the instance on its next member.
 ///
@@ -23,7 +23,7 @@ use seedbed_model::{Generation, Object, Placement, PlacementPhase};
 /// Why it has to stay.
 pub fn relocate(stored: &Object, spec: &mut InstanceSpec) -> Result<(), &'static str> {
     if !stored.is_moving() {
-        if !stored.is_converged() && !fails_after_move(stored) {
+        if !stored.is_converged() && !is_stuck_after_move(stored) {
             return Err("its last change is not applied there yet: it can move afterwards");
         }
         if is_up(stored) {
@@ -37,14 +37,15 @@ pub fn relocate(stored: &Object, spec: &mut InstanceSpec) -> Result<(), &'static
     Ok(())
 }
 
-/// Whether the root has moved to a member on which the instance fails. To move it back may be the repair.
-fn fails_after_move(stored: &Object) -> bool {
-    let has_failed = |it: &Placement| {
-        it.phase == PlacementPhase::Errored && it.observed == stored.generation && it.applied_generation > Generation(0)
+/// Whether the root has moved to a member on which the instance fails, or waits for others. To move it back may be the repair.
+fn is_stuck_after_move(stored: &Object) -> bool {
+    let is_stuck = |it: &Placement| {
+        let has_stopped = it.phase == PlacementPhase::Errored || it.condition.reason == ReasonCode::AwaitsOthers;
+        has_stopped && it.observed == stored.generation && it.applied_generation > Generation(0)
     };
     let has_moved = stored.spec.read().is_ok_and(|it: InstanceSpec| it.data.transfer == Some(Transfer::Move));
     // A rebuild or a restore that has failed is finished where it has begun.
     let has_same_files =
         (stored.awaits_takeover() || last_overwrite(&stored.spec).is_none()) && !BackupRestore::is_open(stored);
-    has_moved && has_same_files && stored.assigned().any(|(_, it)| has_failed(it))
+    has_moved && has_same_files && stored.assigned().any(|(_, it)| is_stuck(it))
 }

@@ -162,6 +162,8 @@ fn of_object(object: &Object, trial: &Trial, lacks_inherited: bool) -> TrialProg
             () if is_current && fails(condition) && trial.has_known(key, member, condition) => TrialProgress::Done,
             () if is_current && fails(condition) => TrialProgress::Failed(text),
             () if !placement.has_made(object.generation) || placement.lacks_health() => TrialProgress::Pending(text),
+            // The new member has the root, but starts the instance only after the old one has removed its own.
+            () if placement.inputs == Placement::MOVING => TrialProgress::Pending(text),
             () if FollowUp::is_open(&object.spec) || lacks_inherited => TrialProgress::Pending(text),
             () => TrialProgress::Done,
         }

@@ -83,8 +83,11 @@ fn successors<'a>(
     all
 }
 
+/// An object that was lost with its member has no data left for `prune: strict` to guard, unless it was moving: its
+/// other member may have the data.
 fn is_strict(object: &Object) -> bool {
-    object.management.may_delete && prunes_strictly(object.applied.as_ref())
+    let has_no_data = object.is_lost() && !object.is_moving();
+    object.management.may_delete && prunes_strictly(object.applied.as_ref()) && !has_no_data
 }
 
 /// A warning for each `pruned` object with data while one of its kind is new in its project. That may be a rename with other

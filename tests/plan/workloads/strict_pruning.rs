@@ -1,12 +1,19 @@
 //! `prune: strict`.
 
+use seedbed::model::{Change, Command, Timestamp, Write};
 use seedbed::plan::{Action, Mode};
 
-use super::{SITE, applied, with_source};
-use crate::world::manifest;
+use super::{POOL, SITE, applied, instance_on, keys, with_source, with_source_on};
+use crate::world::{World, manifest};
 
 fn strict(site: &str) -> String {
     site.replace("delete: allow", "delete: allow, prune: strict")
+}
+
+fn remove_member(world: &mut World, member: &str) {
+    let changes = vec![Change::ForgetMember { member: member.into() }];
+    let (request, by) = ("loss".to_owned(), "test".to_owned());
+    world.commit(&Command::Write(Write { request, at: Timestamp(1), by, origin: None, expect: Vec::new(), changes }));
 }
 
 #[test]
@@ -47,4 +54,33 @@ fn a_strict_object_is_renamed_pruned_by_itself_or_replaced_once_it_is_normal() {
         let plan = world.plan_as(&sync_policy, &manifest(&after), Mode::Declarative).expect(&after);
         assert_eq!(plan.changes.iter().filter(|it| it.action == Action::Delete).count(), deleted, "{after}");
     }
+}
+
+#[test]
+fn a_strict_volume_that_was_lost_with_its_member_begins_again_on_another() {
+    let (mut world, sync_policy) = with_source_on(3);
+    let site = |fields: &str| {
+        strict(&format!("{POOL}storage_volumes: [{{name: orders, pool: data, delete: allow, {fields}}}]"))
+    };
+    applied(&mut world, &sync_policy, &site("members: {node2: {}}"));
+    let moved = manifest(&site("members: {node1: {}}, renamed_from: ''"));
+    assert!(world.plan_as(&sync_policy, &moved, Mode::Declarative).is_err());
+
+    remove_member(&mut world, "node2");
+    let plan = world.plan_as(&sync_policy, &moved, Mode::Declarative).expect("a plan");
+    assert_eq!(keys(&plan, Action::Create), ["storage-volume/data/custom/orders@node1"]);
+}
+
+#[test]
+fn a_strict_instance_that_lost_the_destination_of_its_move_is_not_replaced() {
+    let (mut world, sync_policy) = with_source_on(3);
+    applied(&mut world, &sync_policy, &strict(&instance_on("db", "node1")));
+    world.apply_as(&sync_policy, &manifest(&strict(&instance_on("db", "node2"))), Mode::Declarative);
+    remove_member(&mut world, "node2");
+    let instance = world.object("instance/db");
+    assert!(instance.is_lost() && instance.is_moving());
+
+    let replaced = manifest(&instance_on("other, renamed_from: ''", "node3"));
+    let errors = world.plan_as(&sync_policy, &replaced, Mode::Declarative).expect_err("a refusal");
+    assert!(format!("{errors:?}").contains("has `prune: strict`"), "{errors:?}");
 }
