@@ -8,7 +8,7 @@ use super::install::Staged;
 use super::scratch::Scratch;
 use super::{addresses, archive};
 use crate::forgotten;
-use crate::present::with_present;
+use crate::present::{with_present, with_present_names};
 use crate::report::differences;
 use crate::rewrite::{cancel_open_requests, changed, members, name_of};
 use seedbed_api::{ApiError, RecoveryReport, RestoreOptions};
@@ -20,6 +20,7 @@ use seedbed_membership::error::api_error;
 use seedbed_membership::state_dir::StateDir;
 use seedbed_membership::{certificate, initial_records};
 use seedbed_model::{ClusterState, Key, Level, MemberName, Object, Revision, Timestamp};
+use seedbed_plan::{RestoreRecord, RestoreStates};
 use seedbed_service::objects::lost_revisions::LostRevisions;
 use seedbed_service::{CLUSTER_CERTIFICATE, CLUSTER_ID, Pair, store_failed};
 use seedbed_store::{DatabaseCopy, Epoch, Peer, block_in_place};
@@ -60,6 +61,8 @@ struct Draft {
     level: Level,
     /// The latest epoch and entry of every known history.
     known: Vec<(Epoch, u64)>,
+    /// What a restore keeps of the applies that it forgets.
+    record: RestoreRecord,
     losses: Vec<String>,
     effects: Vec<String>,
 }
@@ -131,7 +134,10 @@ impl Preparer<'_> {
         if of_cluster(present, CLUSTER_ID) == of_cluster(&draft.state, CLUSTER_ID) {
             draft.level = draft.level.max(level);
             if present.revision > draft.state.revision {
+                let backup = with_present_names(draft.state.clone(), present, self.now);
                 draft.state = with_present(draft.state, present, self.now);
+                draft.record =
+                    RestoreRecord::of(RestoreStates { backup: &backup, replaced: present, restored: &draft.state });
                 draft.effects.push(
                     "Members, the names and places of instances and volumes, the trust password and revocations stay as they are.".to_owned(),
                 );
@@ -242,7 +248,7 @@ impl Preparer<'_> {
     }
 
     fn finish(&self, draft: Draft) -> Result<PreparedRecovery, ApiError> {
-        let Draft { scratch, mut copy, mut state, level, known, losses, mut effects } = draft;
+        let Draft { scratch, mut copy, mut state, level, known, record, losses, mut effects } = draft;
         let unknown = || ApiError::conflict("the database does not list this machine as a member: use another one");
         let me = self.me(&state).ok_or_else(unknown)?.clone();
         let peer = |member: &Object| Peer { id: id_of(member), address: member.spec.text("address").to_owned() };
@@ -256,6 +262,15 @@ impl Preparer<'_> {
         state.revision = to;
         let noted = LostRevisions::add(&state, from);
         state = changed(state, vec![noted], self.now);
+        if !record.is_empty() {
+            let recorded = record.changes(&state, self.now, self.by);
+            state = changed(state, recorded, self.now);
+            effects.push(
+                "The renames, moves and rebuilds of later applies become one entry of the history; to undo them: \
+                 seedbed rollback"
+                    .to_owned(),
+            );
+        }
         effects.extend(cancel_open_requests(&mut state, self.now));
         let files = if KeptRecord::all(&state).any(|record| record.kept.is_to_be_collected()) {
             "No files are deleted: forgotten instances are shut down, and their roots and forgotten volumes become kept data. \
@@ -293,7 +308,8 @@ impl Preparer<'_> {
 impl Draft {
     fn of(scratch: Scratch, copy: DatabaseCopy) -> Self {
         let (state, known) = (copy.state().clone(), vec![(Epoch::of(copy.term()), copy.last_index())]);
-        Self { level: copy.level(), scratch, copy, state, known, losses: Vec::new(), effects: Vec::new() }
+        let record = RestoreRecord::default();
+        Self { level: copy.level(), scratch, copy, state, known, record, losses: Vec::new(), effects: Vec::new() }
     }
 }
 

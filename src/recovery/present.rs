@@ -65,7 +65,7 @@ fn take_over(object: &mut Object, now: &Object) {
 }
 
 /// Forgets the members that have gone, and renames the others: in two steps, because they may have exchanged names.
-fn with_present_names(mut state: ClusterState, present: &ClusterState, at: Timestamp) -> ClusterState {
+pub fn with_present_names(mut state: ClusterState, present: &ClusterState, at: Timestamp) -> ClusterState {
     let old: Vec<_> = members(&state).into_iter().map(|member| (id_of(member), name_of(member))).collect();
     let mut second_steps = Vec::new();
     for (id, member) in old {

@@ -8,6 +8,7 @@ replicated='replication.members: "node1,node2", replication.interval: 3s'
 write() { inside $db "echo $1 >/witness; echo $1 >/srv/witness"; }
 has() { same "$(inside $db 'busybox cat /witness /srv/witness' | xargs)" "$1 $1"; }
 kept() { seedbed kept list -f json | json "*[row['$1'] for row in it]"; }
+count_backups() { seedbed backup list $db -f json | json 'len(it)'; }
 await_replica() { eventually "instance/$db,$1,$2,.*Ready" seedbed failover list -f csv; }
 
 site node1 node2
@@ -53,9 +54,19 @@ done
 same "$(find disks -maxdepth 4 -name '*kept.*')" ""
 expect 0 '' seedbed config unset storage.keep_deleted
 
-section "a switchover while the target is away does not let a replaced member begin empty"
+section "a switchover makes the next backup due at once"
 service $db node1 "$replicated" >site.yaml
 apply site.yaml
+await_replica node1 node2
+expect 0 '' seedbed backup create $db
+count=$(count_backups)
+expect 0 'is on node2' seedbed failover $db --yes
+eventually "^$((count + 1))\$" count_backups
+await_replica node2 node1
+expect 0 'is on node1' seedbed failover $db --yes
+eventually "^$((count + 2))\$" count_backups
+
+section "a switchover while the target is away does not let a replaced member begin empty"
 await_replica node1 node2
 expect 0 '' seedbed backup create $db
 mv repository away

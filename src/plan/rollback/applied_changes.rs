@@ -61,8 +61,8 @@ pub fn changes(
         renames(before).into_iter().filter_map(|(earlier, new)| Some((new, *objects.get(&earlier)?))).collect_map();
     let recalled = |done: &PriorObject| {
         let (key, is) = (&done.key, after(&done.key));
-        let earlier = renamed.get(key);
-        let was = done.object.as_ref().or(earlier.copied());
+        let earlier = renamed.get(key).filter(|_| done.action != RENAMED);
+        let was = earlier.copied().or(done.object.as_ref());
         let old = was.map(|object| &object.spec);
         let spec = &is.map(|object| edits.undone(was, object)).unwrap_or_default();
         let mut fields = if done.action == RENAMED { Vec::new() } else { fields::between(key, old, spec, &[]) };

@@ -33,7 +33,8 @@ impl Plan {
         context: &Context<'_>,
         rng: &mut dyn Rng,
     ) -> Self {
-        let planned: BTreeSet<Key> = self.changes.iter().map(|change| change.key.clone()).collect();
+        let planned: BTreeSet<Key> =
+            self.changes.iter().flat_map(|change| [change.key.clone(), change.stored_key()]).collect();
         let is_planned = |key: &Key| planned.contains(key);
         let declared =
             state.objects.values().filter(|object| declaration(object).is_some() && !is_planned(&object.key));

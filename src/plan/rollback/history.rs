@@ -25,6 +25,11 @@ pub fn linked_key(row: &PriorObject) -> Option<Key> {
     row.action.strip_prefix(RENAMED_FROM_KEY)?.parse().ok()
 }
 
+/// The two rows that record a rename or a move, each a key and an action.
+pub(super) fn rename_rows(earlier: Key, new: &Key) -> [(Key, String); 2] {
+    [(new.clone(), format!("{RENAMED_FROM_KEY}{earlier}")), (earlier, RENAMED.to_owned())]
+}
+
 /// The renames and moves of an apply: the earlier key of each new one.
 pub fn renames(apply: &PriorObjects) -> Vec<(Key, &Key)> {
     let linked: Vec<_> = apply.objects.iter().filter_map(|row| Some((linked_key(row)?, &row.key))).collect();
@@ -148,10 +153,7 @@ impl Plan {
             let stored = state.get(&change.stored_key())?;
             Some((stored.key.clone(), AddedEntry::action(&stored.spec, puts.get(&change.key)?)?))
         };
-        let of_rename = |change: &PlannedChange| {
-            let earlier = change.earlier_key()?;
-            Some([(change.key.clone(), format!("{RENAMED_FROM_KEY}{earlier}")), (earlier, RENAMED.to_owned())])
-        };
+        let of_rename = |change: &PlannedChange| Some(rename_rows(change.earlier_key()?, &change.key));
         let changed = self.changes.iter().map(|change| (change.key.clone(), change.action.word()));
         let merged = self.changes.iter().filter_map(of_merge);
         changed.chain(merged).chain(self.changes.iter().filter_map(of_rename).flatten()).collect()
@@ -175,13 +177,7 @@ impl Plan {
         let bytes = json_len(&BTreeMap::from([("objects", &before)]));
         let (why, reason) = (occasion.why.to_owned(), occasion.reason.to_owned());
         let applied = ApplyRecord { at: stamp.at, by: stamp.by.clone(), why, reason, counts, named, bytes };
-        let known: Vec<_> =
-            records.iter().map(|record| (record.key.name.clone(), record.uid, bytes_of(record))).collect();
-        let gone = outdated(&known, bytes).into_iter();
-        let mut changes: Vec<Change> = gone
-            .flat_map(|name| [ApplyRecord::key(&name), PriorObjects::key(&name)])
-            .map(|key| Change::Forget { key })
-            .collect();
+        let mut changes = forget_outdated(records.iter(), bytes);
         let name = ApplyRecord::name(stamp.at, &stamp.request);
         changes.push(record(ApplyRecord::key(&name), spec_of(&applied)));
         // Every member has the previous objects already, so the entry contains only their keys.
@@ -189,6 +185,13 @@ impl Plan {
         changes.push(Change::Remember { key: PriorObjects::key(&name), objects });
         changes
     }
+}
+
+/// The changes that remove the oldest `records`, to make room for one of this size.
+pub(super) fn forget_outdated<'a>(records: impl Iterator<Item = &'a Object>, bytes: usize) -> Vec<Change> {
+    let known: Vec<_> = records.map(|record| (record.key.name.clone(), record.uid, bytes_of(record))).collect();
+    let keys = outdated(&known, bytes).into_iter().flat_map(|name| [ApplyRecord::key(&name), PriorObjects::key(&name)]);
+    keys.map(|key| Change::Forget { key }).collect()
 }
 
 fn bytes_of(record: &Object) -> usize {

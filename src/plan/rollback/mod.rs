@@ -14,6 +14,7 @@ pub mod prior_state;
 pub mod reads;
 mod refusals;
 pub mod remainder;
+pub mod restore_record;
 pub mod revert;
 mod suspension;
 pub mod three_way;

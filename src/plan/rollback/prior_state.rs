@@ -40,8 +40,10 @@ impl PriorState {
         let applies = Vec::from_iter(applies);
         let (paths, unsaved) = (changed_between(&applies), unsaved_files::changes(&applies));
         for apply in applies {
-            for (earlier, new) in renames(&apply) {
-                let first = earlier_keys.remove(&earlier).unwrap_or(earlier);
+            // The renames of one record happen at once: that of a restore can give the name of one object to another.
+            let with_first_key = |(earlier, new)| (earlier_keys.remove(&earlier).unwrap_or(earlier), new);
+            let renamed: Vec<(Key, &Key)> = renames(&apply).into_iter().map(with_first_key).collect();
+            for (first, new) in renamed {
                 // A name may have been given to another object since.
                 if !earlier_keys.values().any(|known| *known == first) {
                     earlier_keys.insert(new.clone(), first);

@@ -7,11 +7,12 @@ use crate::rewrite::without_rebuild;
 use seedbed_kinds::backups::BackupStatus;
 use seedbed_kinds::data::{DataId, DataState, KeptData, KeptRecord, KeptStage, LossCause};
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
-use seedbed_kinds::instance::{expanded, is_fingerprint};
+use seedbed_kinds::instance::expanded;
 use seedbed_kinds::replication::Replication;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{Assignment, ClusterState, Config, Generation, Key, MemberName, Object, Phase};
+use seedbed_plan::is_rebuilt;
 use seedbed_plan::kept::restore::{reattached, with_image_of};
 use serde_json::json;
 
@@ -141,10 +142,6 @@ fn in_place_of(old: &Object, now: Object) -> Object {
     let Object { key, uid, phase, placements, generation, .. } = now;
     let (references, generation) = (seedbed_kinds::references(&key, &spec), old.generation.max(generation).next());
     Object { key, uid, phase, placements, generation, spec, references, applied, management, ..old.clone() }
-}
-
-fn is_rebuilt(old: &Object, now: &Object) -> bool {
-    is_fingerprint(old.spec.text(IMAGE)) && old.spec.text(IMAGE) != now.spec.text(IMAGE)
 }
 
 fn places(object: &Object) -> Vec<(&MemberName, Assignment)> {

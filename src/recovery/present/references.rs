@@ -62,6 +62,6 @@ mod tests {
         state.objects.insert(instance("web"), Object { spec: web("old", "db:1"), ..Object::blank(instance("web")) });
         let renamed = [(volume("old"), volume("new")), (instance("db"), instance("store"))];
         rename_in_users(&mut state, &renamed, &[instance("web"), instance("db"), volume("old")].into());
-        assert_eq!(state.objects[&instance("web")].spec, web("new", "store"));
+        assert_eq!(state.objects[&instance("web")].spec, web("new", "store:1"));
     }
 }

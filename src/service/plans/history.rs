@@ -8,13 +8,12 @@ use super::make::rng_of;
 use super::shown::{self, PlanOnState};
 use crate::error::store_failed;
 use crate::events::rfc3339;
-use crate::objects::lost_revisions::LostRevisions;
 use crate::objects::records;
 use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObject, PriorObjects};
-use seedbed_model::{ClusterState, Code, Finding, Key, Object, Revision};
+use seedbed_model::{ClusterState, Code, Key, Object, Revision};
 use seedbed_plan::{Context, Mode, Plan, PriorState, RecordedApply, Undo, UndoTerms, applies_since, revert};
 
 /// The plan that reverts to a revision, and the state that it was made on. Random choices are those of the plan with
@@ -45,20 +44,7 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
     let mut plan = plan.with_changes_by_hand((&past, &applies), &state, &context, rng);
     plan.notes.extend(kept);
     plan.warn_of(&left);
-    plan.notes.extend(recovery_warning(replica, revision)?);
     Ok((plan.suspending_sources(&state, replica.now()), state))
-}
-
-/// A restore of the database keeps the present names and places, but forgets the applies that have led to them.
-fn recovery_warning(replica: &Replica, revision: Revision) -> Result<Option<Finding>, ApiError> {
-    let lost = LostRevisions::read(&replica.store()).map_err(store_failed)?;
-    if lost.last_recovery().is_none_or(|recovery| recovery <= revision) {
-        return Ok(None);
-    }
-    let text = format!(
-        "the database was restored after revision {revision}: the rollback does not undo the renames and moves that this has kept"
-    );
-    Ok(Some(Code::NoRollback.warning(text).helping("to undo them, apply the earlier manifests with `renamed_from`")))
 }
 
 /// Reverts to a revision.

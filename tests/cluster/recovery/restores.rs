@@ -140,20 +140,3 @@ fn a_restore_is_whole_or_undone_wherever_members_are_killed() {
         }
     });
 }
-
-#[test]
-fn a_rollback_to_a_revision_before_a_restore_warns_of_what_that_has_kept() {
-    with_cluster(|lab| {
-        let node = &lab.nodes[0];
-        let apply = |text: &str| {
-            ok(node, &format!("echo 'profiles: [{{name: p, description: {text}}}]' >p.yaml && seedbed apply p.yaml"));
-        };
-        apply("one");
-        ok(node, "seedbed backup database cluster.tar && seedbed restore --database cluster.tar --yes");
-        wait_whole(&lab.nodes, "restored");
-        apply("two");
-        says(node, "seedbed rollback", 0, "the database was restored after revision");
-        apply("three");
-        ok(node, "seedbed rollback >rollback.txt 2>&1 && ! grep 'was restored' rollback.txt");
-    });
-}

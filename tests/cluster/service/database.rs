@@ -1,7 +1,7 @@
 //! A restore of the database decides nothing, and a member's new name changes no id.
 
 use super::{answering, with_image};
-use crate::interplay::{apply, submit};
+use crate::interplay::{apply, revision, submit};
 use crate::lab::Lab;
 
 const WEB: &str = "{name: web, image: box}";
@@ -125,5 +125,88 @@ fn a_rebuild_that_waits_in_the_backup_is_cancelled() {
         apply(lab, &site("crate", 200).replace("count: 2", "count: 1"), &[]);
         lab.sh(0, "sleep 4; lxc config template list web-2", &["witness"]);
         submit(lab, (2, "plan"), &site("crate", 200), &["1 rebuilt"]);
+    });
+}
+
+#[test]
+fn a_rollback_across_a_restore_undoes_the_renames_of_forgotten_applies() {
+    with_image(|lab| {
+        let site = |volume: &str, db: &str, origins: [&str; 2]| {
+            let disk = format!("{{type: disk, pool: data, source: {volume}, path: /srv}}");
+            format!(
+                "storage_volumes: [{{name: {volume}, pool: data, {}}}]
+instances: [{{name: {db}, image: box, {}}}, {{name: web, image: box, after: [{db}], devices: {{srv: {disk}}}}}]",
+                origins[0], origins[1]
+            )
+        };
+        let back = apply(lab, &site("orders", "db", ["", ""]), &[]);
+        lab.sh(0, "lxc init box job; seedbed snapshot db witness; seedbed backup database old.tar", &[]);
+        apply(lab, &site("sales", "sql", ["renamed_from: orders", "renamed_from: db"]), &[]);
+        lab.sh(0, "seedbed rename job task", &[]);
+        restore(lab, &["one entry of the history"]);
+        lab.until("seedbed status");
+        lab.sh(0, "seedbed history", &["3 changed", "kept by a restore of the database"]);
+        apply(lab, "profiles: [{name: later}]", &[]);
+        let said = lab.sh(0, &back, &[]);
+        assert!(!said.contains("changed manually"), "{said}");
+        assert_eq!(lab.sh(0, "seedbed list -f csv | cut -d, -f1 | xargs", &[]), "db task web\n");
+        lab.sh(0, "seedbed export instance/web", &["source: orders", "- db"]);
+        lab.sh(0, "seedbed copy db/witness a", &[]);
+    });
+}
+
+#[test]
+fn a_rollback_after_a_restore_undoes_the_rebuild_of_a_forgotten_apply() {
+    with_image(|lab| {
+        let site = |image: &str| format!("instances: [{{name: web, image: {image}, rebuild: allow}}]");
+        let image = || lab.sh(0, "seedbed config get web volatile.base_image", &[]);
+        apply(lab, &site("box"), &[]);
+        let first = image();
+        lab.sh(0, "seedbed backup database old.tar", &[]);
+        apply(lab, &site("crate"), &[]);
+        restore(lab, &["seedbed rollback"]);
+        lab.until("seedbed status");
+        assert_ne!(image(), first);
+        lab.sh(0, "seedbed rollback", &[]);
+        assert_eq!(image(), first);
+    });
+}
+
+#[test]
+fn a_restore_that_keeps_only_a_rename_by_hand_adds_nothing_to_the_history() {
+    with_image(|lab| {
+        apply(lab, &format!("instances: [{WEB}]"), &[]);
+        let last = revision(lab);
+        lab.sh(0, "seedbed backup database old.tar; seedbed rename web www", &[]);
+        restore(lab, &[]);
+        assert_eq!(revision(lab), last);
+    });
+}
+
+#[test]
+fn a_rollback_after_a_restore_is_refused_if_one_instance_has_the_name_of_another() {
+    for [first, second] in [["a", "b"], ["b", "a"]] {
+        with_image(|lab| {
+            apply(lab, "instances: [{name: a, image: box}, {name: b, image: box}]", &[]);
+            lab.sh(0, "seedbed backup database old.tar", &[]);
+            apply(lab, &format!("instances: [{{name: x, image: box, renamed_from: {first}}}]"), &[]);
+            apply(lab, &format!("instances: [{{name: {first}, image: box, renamed_from: {second}}}]"), &[]);
+            restore(lab, &[]);
+            lab.until("seedbed status");
+            lab.sh(1, "seedbed rollback", &["nothing was changed", "renamed_from"]);
+        });
+    }
+}
+
+#[test]
+fn a_rollback_after_a_restore_leaves_a_later_rename_by_hand() {
+    with_image(|lab| {
+        apply(lab, &format!("instances: [{WEB}]"), &[]);
+        lab.sh(0, "seedbed backup database old.tar", &[]);
+        apply(lab, "instances: [{name: www, image: box, renamed_from: web}]", &[]);
+        lab.sh(0, "seedbed rename www shop", &[]);
+        restore(lab, &[]);
+        lab.until("seedbed status");
+        lab.sh(0, "seedbed rollback", &["it keeps the name instance/shop"]);
     });
 }

@@ -94,6 +94,34 @@ fn a_rollback_follows_a_rename_by_hand_in_an_entry_with_a_number() {
         apply(lab, &site("one"), &[]);
         apply(lab, &site("two"), &[]);
         lab.sh(0, "seedbed rename db sql && seedbed rollback", &[]);
-        lab.sh(0, "seedbed export instance/web", &["description: one", "- sql"]);
+        lab.sh(0, "seedbed export instance/web", &["description: one", "sql:1"]);
+    });
+}
+
+#[test]
+fn a_failed_trial_moves_back_an_instance_that_waits_for_another() {
+    with_members(|lab| {
+        let site = |status, member: &str| {
+            let web = format!("{{name: web, image: box, state: running, after: [db], members: {{{member}: {{}}}}}}");
+            format!("instances: [{web}, {{name: db, members: {{node1: {{}}}}, {}}}]", answering(status))
+        };
+        apply(lab, &site(200, "node2"), &[]);
+        submit(lab, (4, "apply"), &site(503, "node2"), &[]);
+        let said = submit(lab, (1, "apply --rollback=6s"), &site(503, "node3"), &["it starts after instance/db"]);
+        assert!(!said.contains("was not rolled back"), "{said}");
+        lab.until("seedbed list web -f csv | grep node2");
+    });
+}
+
+#[test]
+fn a_rollback_after_a_restore_undoes_the_move_of_a_forgotten_apply() {
+    with_members(|lab| {
+        let site = |member: &str| format!("instances: [{{name: web, image: box, members: {{{member}: {{}}}}}}]");
+        apply(lab, &site("node2"), &[]);
+        lab.sh(0, "seedbed backup database old.tar", &[]);
+        apply(lab, &site("node3"), &[]);
+        lab.sh(0, "seedbed restore --database old.tar --yes", &[]);
+        lab.until("seedbed status && seedbed rollback");
+        lab.sh(0, "seedbed list web -f csv", &["node2"]);
     });
 }

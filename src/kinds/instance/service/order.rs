@@ -61,11 +61,14 @@ pub fn renamed(
     let (mut after, mut has_changed) = (Vec::new(), false);
     for name in names(spec) {
         let all = meant(instance, name, exists);
-        let new: Vec<&str> = all.iter().filter_map(|key| Some(renames.get(key)?.name.as_str())).collect();
+        // The number of an entry stays with a single instance. For one of a count, it would have another meaning.
+        let number = |key: &Key| name.strip_prefix(key.name.as_str()).unwrap_or_default();
+        let new_entry = |key: &Key| Some(format!("{}{}", renames.get(key)?.name, number(key)));
+        let new: Vec<String> = all.iter().filter_map(new_entry).collect();
         // The name of a count still stands for the instances that keep their names.
         let stays = new.is_empty() || new.len() < all.len();
         has_changed |= !new.is_empty();
-        for name in stays.then_some(name).into_iter().chain(new) {
+        for name in stays.then(|| name.to_owned()).into_iter().chain(new) {
             after.extend((!after.contains(&name)).then_some(name));
         }
     }
