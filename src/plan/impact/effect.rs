@@ -70,7 +70,7 @@ impl Plan {
         if self.changes.iter().any(|change| change.action == Action::Delete) {
             reads.kinds.insert(KeptData::KIND.into());
         }
-        left_behind::read(&mut reads, self);
+        left_behind::read(&mut reads, self, known);
         super::lost_files::read(&mut reads, &self.changes);
         reads
     }

@@ -18,13 +18,21 @@ use seedbed_kinds::{Resource as _, custom_volume};
 use seedbed_model::{ClusterState, Code, Config, Finding, Key, MemberName, Object, PartialState, ReadSet};
 
 /// Adds what [`warnings`] needs to a read set.
-pub fn read(reads: &mut ReadSet, plan: &Plan) {
+pub fn read(reads: &mut ReadSet, plan: &Plan, known: &PartialState) {
     let may_move = |it: &PlannedChange| it.action == Action::Update && is_instance(&it.key) && !it.members.is_empty();
     let changes_member = |it: &PlannedChange| it.earlier_key().is_some_and(|old| old.location != it.key.location);
     if plan.changes.iter().any(may_move) {
-        reads.kinds.extend([NetworkForward::KIND.into(), custom_volume::KIND.into()]);
+        read_for_moves(reads, known);
     }
     if deleted_references(plan).next().is_some() || plan.changes.iter().any(changes_member) {
+        reads.kinds.insert(Instance::KIND.into());
+    }
+}
+
+/// Adds what a moved instance may leave behind. A forward that follows it may lead to any other instance.
+fn read_for_moves(reads: &mut ReadSet, known: &PartialState) {
+    reads.kinds.extend([NetworkForward::KIND.into(), custom_volume::KIND.into()]);
+    if known.state.of_kind(NetworkForward::KIND).any(|forward| followed_instance(&forward.spec.config()).is_some()) {
         reads.kinds.insert(Instance::KIND.into());
     }
 }
@@ -54,8 +62,8 @@ pub fn warnings(plan: &Plan, state: &ClusterState, after: &Overlay<'_>) -> Vec<F
 
 /// The read set of [`left_by_move`].
 pub fn of_left_by_move(keys: &[Key], known: &PartialState) -> ReadSet {
-    let kinds = [NetworkForward::KIND.into(), custom_volume::KIND.into()].into();
-    let mut reads = ReadSet { kinds, ..ReadSet::default() };
+    let mut reads = ReadSet::default();
+    read_for_moves(&mut reads, known);
     keys.iter().for_each(|key| add_object(&mut reads, key));
     effective::read_inherited(&mut reads, known);
     reads
@@ -101,22 +109,38 @@ fn disk_only(instance: &Key, snapshots: &[&str], named: &str) -> String {
     )
 }
 
+/// A warning for each instance that the move of `key` separates from a forward to it.
 fn forwards(
     key: &Key,
     (from, to): (&MemberName, &MemberName),
     state: &ClusterState,
     stays: impl Fn(&Object) -> bool,
 ) -> Vec<String> {
-    let spec = state.get(key).filter(|_| is_instance(key)).and_then(|it| it.spec.read().ok());
-    let devices = spec.map(|spec| expanded(key, &spec, state).devices).unwrap_or_default();
-    let is_left = |it: &&Object| {
-        it.key.location.as_ref() == Some(from) && followed_instance(&it.spec.config()).as_ref() != Some(key)
-    };
-    let there = state.of_kind(NetworkForward::KIND).filter(is_left).filter(|it| stays(it));
-    let text = |forward: &Object| {
-        format!("{} stays on {from}, and no longer reaches {key}; declare a forward on {to}", forward.key)
-    };
-    there.filter(|forward| devices.values().any(|nic| leads_to(forward, nic))).map(text).collect()
+    let mut texts = Vec::new();
+    for forward in state.of_kind(NetworkForward::KIND).filter(|it| stays(it)) {
+        let location = forward.key.location.as_ref();
+        if followed_instance(&forward.spec.config()).as_ref() == Some(key) {
+            let is_left = |other: &&Object| other.assigned().any(|(member, _)| member == from);
+            for other in state.of_kind(Instance::KIND).filter(is_left).filter(|it| reaches(forward, it, state)) {
+                texts.push(format!(
+                    "{} follows {key} to {to}, and no longer reaches {} on {from}; give that instance a forward of its own",
+                    forward.key, other.key
+                ));
+            }
+        } else if location == Some(from) && state.get(key).is_some_and(|moved| reaches(forward, moved, state)) {
+            texts.push(format!(
+                "{} stays on {from}, and no longer reaches {key}; declare a forward on {to}",
+                forward.key
+            ));
+        }
+    }
+    texts
+}
+
+/// Whether a forward leads to an interface of an instance.
+fn reaches(forward: &Object, instance: &Object, state: &ClusterState) -> bool {
+    let Some(spec) = instance.spec.read().ok().filter(|_| is_instance(&instance.key)) else { return false };
+    expanded(&instance.key, &spec, state).devices.values().any(|nic| leads_to(forward, nic))
 }
 
 /// The deleted objects that an instance can name.

@@ -239,3 +239,27 @@ fn an_instance_that_gives_up_a_volume_keeps_running_while_that_is_renamed_or_mov
         }
     });
 }
+
+#[test]
+fn a_move_names_the_instance_that_its_forward_no_longer_reaches() {
+    crate::book::with_cluster(3, "fake", |lab| {
+        let site = |a: &str, b: &str| {
+            let nic = |last| format!("devices: {{eth0: {{type: nic, network: br7, ipv4.address: 10.8.0.{last}}}}}");
+            format!(
+                "storage_pools: [{{name: data, driver: dir}}]
+networks: [{{name: br7, config: {{ipv4.address: 10.8.0.1/24}}}}]
+profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}}}}}]
+network_forwards:
+- {{network: br7, name: 10.93.0.9, members: {{node2: {{}}}}, config: {{target_instance: a, target_address: 10.8.0.6}}}}
+instances: [{{name: a, members: {{{a}: {{}}}}, {}}}, {{name: b, members: {{{b}: {{}}}}, {}}}]",
+                nic(5),
+                nic(6)
+            )
+        };
+        let warning = "follows instance/a to node1, and no longer reaches instance/b on node2";
+        apply(lab, &site("node2", "node2"), &[]);
+        submit(lab, (2, "plan"), &site("node1", "node2"), &[warning]);
+        assert!(!submit(lab, (2, "plan"), &site("node1", "node1"), &[]).contains("follows instance/a"));
+        lab.sh(0, "seedbed move a --target node1", &[warning]);
+    });
+}
