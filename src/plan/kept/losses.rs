@@ -20,6 +20,8 @@ use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
 const KEPT_FOR: &str = "kept_for";
 /// In the place of that time in a turn: the root is kept even without the server key.
 pub const ALWAYS: &str = "always";
+/// In the place of that time in a turn: an open apply has stored the turn, so the root gets at least the default time.
+pub(super) const BY_DEFAULT: &str = "default";
 
 /// The losses that the author of an entry has accepted.
 #[derive(Clone, Debug, Default)]
@@ -257,7 +259,8 @@ pub(super) fn check_ids(changes: &[Change], state: &ClusterState) -> Result<(), 
 /// Whether a put may give an instance a turn with a rebuild. A rollback needs no permission to exchange kept roots.
 fn may_rebuild(instance: &Object, put: &Put) -> bool {
     let mut declarations = put.applied.iter().chain(&instance.applied);
-    let is_exchange = InstanceTurn::of(&put.spec).is_some_and(|turn| turn.kept.is_some() || turn.kept_for.is_some());
+    let has_promise = |turn: &InstanceTurn| turn.kept_for.as_deref().is_some_and(|time| time != BY_DEFAULT);
+    let is_exchange = InstanceTurn::of(&put.spec).is_some_and(|turn| turn.kept.is_some() || has_promise(&turn));
     is_exchange || declarations.any(|declared| directives::allows(declared, REBUILD))
 }
 

@@ -12,7 +12,7 @@ use crate::maintenance::held;
 use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::data::{self, DataId, KeptStage, holds_data};
+use seedbed_kinds::data::{self, DataId, KeptRecord, KeptStage, LossCause, holds_data};
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::power;
 use seedbed_kinds::records::confirmation::RemainingChange;
@@ -68,8 +68,24 @@ pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterSt
         let now = state.get(past.last_key(&was.key)).or(state.get(&was.key));
         unsaved_files::remaining(was, now, &past.unsaved)
     });
-    let without_data = empty.chain(replaced(past, state)).chain(rebuilt);
-    without_data.chain(pools).chain(files_on_volumes(plan, hosts, state)).chain(unsaved).collect()
+    let mut without_data: Vec<RemainingChange> = empty.chain(replaced(past, state)).chain(rebuilt).collect();
+    let mut kept = still_kept(plan, past, state);
+    kept.retain(|it| without_data.iter().all(|named| named.key != it.key));
+    without_data.extend(kept);
+    without_data.into_iter().chain(pools).chain(files_on_volumes(plan, hosts, state)).chain(unsaved).collect()
+}
+
+/// The pruned objects that the plan does not create again, as when a namesake that has failed over stands for them.
+fn still_kept(plan: &Plan, past: &PriorState, state: &ClusterState) -> Vec<RemainingChange> {
+    let holders = data::holders(state);
+    let returning: BTreeSet<&str> = plan.changes.iter().flat_map(PlannedChange::all_kept_data).collect();
+    let remaining = |was: &Object| {
+        let id = DataId::of(was).filter(|id| !holders.contains_key(id))?;
+        let record = KeptRecord::available(state).find(|record| record.has(&id, LossCause::Deleted))?;
+        let why = format!("its data stays kept; to get it back: seedbed kept restore {}", record.id());
+        (!returning.contains(record.id())).then(|| RemainingChange { key: was.key.clone(), why })
+    };
+    past.existing().filter(|was| holds_data(was)).filter_map(remaining).collect()
 }
 
 /// The objects whose data is gone, and whose name belongs to other data now.

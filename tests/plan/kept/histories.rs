@@ -261,3 +261,34 @@ fn data_that_is_kept_by_default_returns_to_its_declaration_and_refuses_no_other(
     let mut site = after_a_long_trial("storage.keep_deleted: 7d");
     assert!(site.plan(&declared(&site, 1)).is_none());
 }
+
+#[test]
+fn a_root_is_kept_although_its_rebuild_has_its_turn_after_the_verdict() {
+    for (server, kept) in [("user.note: none", 1), ("storage.keep_deleted: 0s", 0)] {
+        let mut site = Site::new(0, server);
+        let [first, second] =
+            site.images.clone().map(|image| format!("instances: [{{name: a, rebuild: allow, image: '{image}'}}]"));
+        site.apply(&first);
+        Tried::default().apply(&mut site, &second);
+        let verdict = vec![Change::Forget { key: Trial::key("") }];
+        site.commit((Vec::new(), verdict), &AcceptedLosses::Nothing).expect("a verdict");
+        site.settle();
+        assert_eq!(site.world.object("instance/a").spec.text("image"), site.images[1]);
+        assert_eq!(kept_after(&mut site, 23 * HOUR), kept, "{server}");
+        assert!(KeptRecord::all(site.world.state()).all(|record| record.kept.is_kept_by_default()));
+        assert_eq!(kept_after(&mut site, HOUR), 0, "{server}");
+
+        site.apply(&first);
+        assert_eq!(kept_after(&mut site, Duration::ZERO), 0, "an apply without a trial keeps nothing");
+    }
+}
+
+#[test]
+fn an_instance_that_was_pruned_during_its_rebuild_does_not_return_as_rebuilt() {
+    assert!(play(1_799_216_484) > 0);
+}
+
+#[test]
+fn a_rollback_names_a_pruned_volume_whose_namesake_has_failed_over() {
+    assert!(play(1_799_216_821) > 0);
+}
