@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::checks::{cautions, obstacles};
+use crate::checks::{cautions, obstacles, parents};
 use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
 use crate::link::ServerLink;
@@ -205,7 +205,9 @@ pub fn plan(
         restarts::add_open(&mut plan, &inventory, (desired, &state), snapshot);
     }
     findings.extend(refusals::of_changes(&plan, desired, &state, snapshot));
-    findings.extend(obstacles::of_instances(&plan, &writes(&plan), &state));
+    let planned_writes = writes(&plan);
+    findings.extend(obstacles::of_instances(&plan, &planned_writes, &state));
+    findings.extend(parents::taken(&plan, &planned_writes, &state));
     findings.extend(product::changes::refused(&plan, desired, &state, &snapshot.info, &further.listed));
     findings.extend(product::keys::unknown(&plan, desired, &state, &snapshot.info, &further.listed));
     findings.extend(product::releases::refused(&plan, desired, &state, &snapshot.info));

@@ -54,6 +54,17 @@ fn files_are_written_repaired_and_deleted() {
 }
 
 #[test]
+fn a_plan_warns_of_a_file_that_a_mount_may_hide() {
+    with(|server| {
+        server.import_image("tiny");
+        server.write("hidden.yaml", &site("good", "/tmp/setup.sh: {content: x}"));
+        let plan = server.seedbed(2, "plan hidden.yaml");
+        assert_has(&plan, &["! instance/svc-web-1: a mount on /tmp/ may hide /tmp/setup.sh"]);
+        assert!(!plan.contains("may hide /etc"), "{plan}");
+    });
+}
+
+#[test]
 fn an_unhealthy_instance_holds_back_the_others_until_it_is_corrected() {
     with(|server| {
         server.import_image("tiny");

@@ -56,7 +56,7 @@ pub fn of_instances(plan: &Plan, writes: &BTreeMap<Key, Change>, state: &Cluster
     findings
 }
 
-fn whole(instance: &Object, state: &ClusterState) -> Expanded {
+pub(super) fn whole(instance: &Object, state: &ClusterState) -> Expanded {
     instance.spec.read().map(|spec| expanded(&instance.key, &spec, state)).unwrap_or_default()
 }
 

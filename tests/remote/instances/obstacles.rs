@@ -138,6 +138,33 @@ fn addresses_change_hands_and_interfaces_their_names_in_one_apply() {
 }
 
 #[test]
+fn a_physical_network_is_not_written_while_an_instance_has_its_parent() {
+    with(|server| {
+        server.import_image("tiny");
+        let member = if server.is_clustered() { "members: {node1: {}}," } else { "" };
+        let manifest = |description: &str, state: &str| {
+            format!(
+                "{BASE}networks: [{{name: uplink, type: physical, description: {description}, members: {{'*': {{parent: spare}}}}}}]
+instances:
+- {{name: router, image: tiny, state: {state}, {member} devices: {{wan: {{type: nic, nictype: physical, parent: spare}}}}}}"
+            )
+        };
+        server.apply(&manifest("first", "running"), "");
+        let (code, answer) = server.try_on(1, "lxc network set uplink user.note=manual");
+        assert!(code != 0 && answer.contains("Parent interface"), "{answer}");
+        server.write("site.yaml", &manifest("second", "running"));
+        assert_has(
+            &server.seedbed(1, "plan site.yaml"),
+            &["SB085", "instance/router has taken its parent interface spare"],
+        );
+
+        server.apply(&manifest("first", "stopped"), "");
+        server.apply(&manifest("second", "running"), "");
+        assert_eq!(server.get("/1.0/networks/uplink")["description"], "second");
+    });
+}
+
+#[test]
 fn a_hung_instance_is_pruned_and_a_volume_that_was_made_again_by_hand_is_not() {
     with(|server| {
         server.import_image("tiny");
