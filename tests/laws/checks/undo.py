@@ -43,8 +43,8 @@ def of_rollback(then, plan, before):
     return {key: witnesses.intersection(available(key)) for key, witnesses in then.items()}
 
 
-def declarations_return(before, after, exempt, undeletable=(), open_fields=()):
-    """The `undeletable` objects may have lost `delete: allow`. The `open_fields` are not compared."""
+def declarations_return(before, after, exempt, undeletable=(), stale_names=()):
+    """The `undeletable` objects may have lost `delete: allow`. `after` may lack the `stale_names`."""
     for key in sorted((before.stored.keys() | after.stored.keys()) - exempt):
         old, new = (view.exported.get(key, {}) for view in (before, after))
         if bool(old) != bool(new):
@@ -54,18 +54,14 @@ def declarations_return(before, after, exempt, undeletable=(), open_fields=()):
             was, now = old.get(part, {}), new.get(part, {})
             if part == "policy" and key in undeletable and "delete" not in now:
                 was = {name: value for name, value in was.items() if name != "delete"}
-            was, now = (with_plain_order(it, exempt) for it in (was, now))
-            names = (was.keys() | now.keys()).difference(open_fields)
-            for name in sorted(it for it in names if was.get(it) != now.get(it)):
+            was, now = (without_entries(it, stale_names) for it in (was, now))
+            for name in sorted(it for it in was.keys() | now.keys() if was.get(it) != now.get(it)):
                 yield broken(f"after the way back, {part}.{name} of {key} is not what it was")
 
 
-def with_plain_order(spec, renamed):
-    """A rename by hand writes `db:1` under `after` as `db`, which means the same for a single instance."""
-    if "after" not in spec:
-        return spec
-    plain = {f"{name}:1": name for name in (key.removeprefix("instance/") for key in renamed)}
-    return spec | {"after": [plain.get(it, it) for it in spec["after"]]}
+def without_entries(spec, names):
+    after = [it for it in spec.get("after", []) if it.partition(":")[0] not in names]
+    return spec | {"after": after}
 
 
 def protection_stays(keys, view):
@@ -90,8 +86,10 @@ def shorter_rule_is_announced(key: str, plan: Plan) -> Iterator[Violation]:
         yield broken(f"the plan does not say that {key} keeps fewer backups")
 
 
-def backups_stay(key: str, made: list[str], listed: list[str]) -> Iterator[Violation]:
-    if not set(made) <= set(listed):
+def backups_stay(key: str, before: list[str], after: list[str]) -> Iterator[Violation]:
+    """The rule keeps the last two. A switchover makes a further backup due, which takes the place of the oldest."""
+    later = [it for it in after if it not in before]
+    if not set([*before, *later][-2:]) <= set(after):
         yield broken(f"a rule that was rolled back has deleted a backup of {key}")
 
 

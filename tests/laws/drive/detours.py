@@ -43,10 +43,12 @@ class Detour:
         return self.ending in ("pass", "confirm", *RESTORES) or (self.ending == "restore database" and displaces)
 
     @property
-    def open_fields(self):
-        """A restore puts a name that was changed by hand under `after`. In a source, only its next round changes that."""
-        follows_rename = self.ending == "restore database" and self.undeclared and self.owner != "hand"
-        return ["after"] if follows_rename else []
+    def stale_names(self):
+        """The instances that were renamed by hand and back. A way back has put their other names under `after`.
+
+        In a source, only its next round corrects such an entry. Until then, `export` omits it.
+        """
+        return {key.removeprefix("instance/") for key in self.undeclared if self.owner != "hand"}
 
     def key(self, identity):
         key = self.in_force.key(identity)
@@ -61,9 +63,6 @@ def detour(world, opening, ending, edits, sentinel, by_hand):
     acts = list(act_meanwhile(world, it, by_hand))
     routes.ENDINGS[ending](world, it)
     it.in_force = it.target if it.stays else world.site
-    if ending == "restore database" and it.stays:
-        # The restored history lacks this apply, so no rollback can undo its renames and moves.
-        world.oldest_rollback = world.revision() + 1
     world.require(lambda: outcome(world, it, [check for _, check in acts]))
     for act, _ in reversed(acts):
         next(act, None)
@@ -72,7 +71,7 @@ def detour(world, opening, ending, edits, sentinel, by_hand):
     if acts:
         settle(world)
     if not it.stays and ending != "restore kept":
-        exempt = it.undeclared, it.undeletable, it.open_fields
+        exempt = it.undeclared, it.undeletable, it.stale_names
         world.eventually(lambda: undo.declarations_return(it.before, world.look(), *exempt))
     if ending in RESTORES and (world.keeps_data or world.has_default_retention):
         world.eventually(lambda: undo.nothing_is_destroyed(it.before, world.look()))

@@ -81,6 +81,9 @@ def review_against_base(world: World, owner: str, plan: Plan) -> None:
     if world.is_remote or not world.is_calm or plan.refusals or not any(Path("base").iterdir()):
         return
     offline = Plan.of(world.lab.do(f"seedbed plan draft/{owner} --base ./base -f json"))
+    if offline.refusals and owner in SOURCES:
+        # A source prunes, and a change may be possible only together with a deletion.
+        offline = Plan.of(world.lab.do(f"seedbed plan draft/{owner} --base ./base --source {owner} --prune -f json"))
     world.report(verdict.agrees(plan, "the plan against a base", offline.refusals))
     world.lab.do(f"seedbed render draft/{owner} --origins; seedbed render draft/{owner} -f json")
 

@@ -176,13 +176,13 @@ def back_up(world: World, detour: Any, identity: str, _member: str) -> Iterator[
     if detour.before.stored.get(key, {}).get("expanded_config", {}).get("backups.keep") != "2":
         return
     world.report(undo.shorter_rule_is_announced(key, detour.plan))
-    made = []
+    seen: list[str] = []
     for _ in range(2):
         if world.lab.do(f"seedbed backup create {name}").code != 0:
             return
-        made.append(listed()[-1])
+        seen += [it for it in listed() if it not in seen]
     world.lab.must("sleep 2")
-    yield lambda: undo.backups_stay(key, made, listed() if detour.key(identity) == key else made)
+    yield lambda: undo.backups_stay(key, seen, listed() if detour.key(identity) == key else seen)
 
 
 def stays_on(world, key, member):

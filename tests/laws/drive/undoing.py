@@ -53,8 +53,6 @@ def rollback(world, back):
     if len(world.past) < 2 or not world.is_calm:
         return
     site, revision = earlier(world, back)
-    if revision < world.oldest_rollback:
-        return
 
     def attempt():
         return world.verdict(lambda: Plan.of(world.lab.do(f"seedbed apply --revision {revision} {world.wait} -f json")))

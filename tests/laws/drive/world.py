@@ -24,7 +24,6 @@ class World:
     lab: Lab = field(default_factory=Lab)
     site: Site = field(default_factory=Site)
     past: list = field(default_factory=list)  # Each earlier site that converged, with the revision of its apply.
-    oldest_rollback: int = 0  # The sites of earlier revisions can be reached only by a revert of the files.
     past_witnesses: dict = field(default_factory=dict)  # For each of these revisions, those of each key.
     faults: dict = field(default_factory=dict)  # Each lasting fault, with the command that ends it.
     down: set = field(default_factory=set)

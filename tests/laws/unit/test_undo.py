@@ -56,6 +56,13 @@ class Undo(unittest.TestCase):
         protected = View(exported={KEY: {"policy": {"protect": True}}})
         self.tells_apart(lambda it: undo.protection_stays([KEY], it), view(), protected)
 
+    def test_only_a_later_backup_takes_the_place_of_an_earlier_one(self):
+        def stay(listed):
+            return undo.backups_stay(KEY, ["first", "a", "b"], listed)
+
+        self.tells_apart(stay, ["b"], ["a", "b"])
+        self.tells_apart(stay, ["later"], ["b", "later"])
+
     def test_a_loss_that_is_not_kept(self):
         plan = marking("data_deleted")
         self.tells_apart(lambda it: undo.losses_are_kept(view(), it, promise_of(plan)), View(), keeping())
