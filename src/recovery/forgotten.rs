@@ -53,6 +53,7 @@ fn record(object: &Object, id: DataId, present: &ClusterState, at: Timestamp) ->
             has_default_time: false,
             earlier_names: data::predecessors(object).into_iter().map(|earlier| earlier.key.name).collect(),
             is_forgotten: true,
+            fulfilled: None,
         }),
     })
 }

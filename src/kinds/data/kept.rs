@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::data::{DataId, KeptRestore, KeptUse};
+use crate::data::{DataId, KeptRestore, KeptUse, RootImage, earlier_images};
 use crate::instance::machine_name;
 use crate::records::history::PriorObjects;
 use crate::replication::ReplicatedPart;
@@ -71,6 +71,9 @@ pub struct Retirement {
     /// Whether a restore of the database has dropped the object. No actuator sets its files aside then, so the collector does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_forgotten: bool,
+    /// The last request that the files have fulfilled, once their member has set them aside.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fulfilled: Option<Revision>,
 }
 
 /// How an object gives up its files.
@@ -289,8 +292,38 @@ impl<'a> KeptRecord<'a> {
         self.kept.retirement.as_ref().is_some_and(|it| (&it.data, it.cause) == (data, cause))
     }
 
-    /// The objects that had the data, in the order of the parts. A failover below level 3 has stored none.
+    /// The objects that had the data, in the order of the parts. A failover below level 3 has stored none. An instance has
+    /// the image of the kept root, even if it was waiting for another one.
     pub fn objects(&self, state: &ClusterState) -> Vec<Object> {
+        let mut objects = self.stored_objects(state);
+        for object in &mut objects {
+            if let Some(image) = self.earlier_image(object) {
+                object.spec = image.in_spec_of(object);
+            }
+        }
+        objects
+    }
+
+    /// Whether the root was set aside before a requested rebuild had replaced it.
+    pub fn has_earlier_image(&self, state: &ClusterState) -> bool {
+        self.stored_objects(state).iter().any(|object| self.earlier_image(object).is_some())
+    }
+
+    /// Whether a rebuild was open, and the member has yet to report which root it has set aside.
+    pub fn has_unknown_image(&self, state: &ClusterState) -> bool {
+        let was_rebuilding = |object: &Object| !earlier_images::unconfirmed(object).is_empty();
+        self.fulfilled().is_none() && self.stored_objects(state).iter().any(was_rebuilding)
+    }
+
+    fn fulfilled(&self) -> Option<Revision> {
+        self.kept.retirement.as_ref()?.fulfilled
+    }
+
+    fn earlier_image(&self, object: &Object) -> Option<RootImage> {
+        earlier_images::of_root(&object.spec, self.fulfilled()?)
+    }
+
+    fn stored_objects(&self, state: &ClusterState) -> Vec<Object> {
         state.get(&Key::new(Self::OBJECTS_KIND, self.id())).map(Self::objects_in).unwrap_or_default()
     }
 

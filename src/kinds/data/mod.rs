@@ -1,6 +1,7 @@
 //! The data of instances and volumes: its identity and its state, and how it is retired, brought back and destroyed.
 
 pub mod disposal;
+pub mod earlier_images;
 mod fields;
 pub mod guards;
 mod id;
@@ -9,6 +10,7 @@ mod order;
 mod ordered;
 mod restore;
 mod retention;
+mod root_image;
 mod source;
 mod state;
 mod volume;
@@ -26,6 +28,7 @@ pub use restore::{KeptRestore, KeptUse};
 pub use retention::{
     DEFAULT_RETENTION, KEEP_DELETED, OPEN_APPLY_KINDS, keeps_nothing, open_applies, read_retention, retention,
 };
+pub use root_image::{EarlierImage, RootImage};
 pub use source::DataSource;
 pub use state::{DataState, InstanceIdentity};
 pub use volume::{attached_volumes, volume_of};

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::root_image::EarlierImage;
 use seedbed_model::{Key, Object, Revision};
 
 /// What a member does with such files.
@@ -15,12 +16,15 @@ pub enum DataFate {
 }
 
 /// The order for the files that a request replaces. It stands in the spec, because the request outlasts renames and failovers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OverwriteOrder {
     /// The request.
     pub request: Revision,
     /// The order.
     pub fate: DataFate,
+    /// The images that a root has until this request and the open ones before it are fulfilled.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_images: Vec<EarlierImage>,
 }
 
 /// The order for the files of a deleted object.

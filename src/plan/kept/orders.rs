@@ -2,7 +2,9 @@
 
 use super::losses::{heir, overwritten};
 use crate::rollback::history::{record, spec_of};
-use seedbed_kinds::data::{DataFate, DataId, DataState, DeletionOrder, DeletionOrders, KeptData, OverwriteOrder};
+use seedbed_kinds::data::{
+    DataFate, DataId, DataState, DeletionOrder, DeletionOrders, KeptData, OverwriteOrder, earlier_images,
+};
 use seedbed_kinds::tables::level::{ORDERING, RETIRING};
 use seedbed_model::{Change, ClusterState, Key, Level, Object, Phase, ReadSet, Revision, Write};
 use sha2::{Digest as _, Sha256};
@@ -29,11 +31,12 @@ pub(super) fn add(write: &mut Write, retired: &[KeptData], state: &ClusterState,
     };
     if level >= ORDERING {
         for (object, key, request) in overwrites(&write.changes, state) {
-            let order = OverwriteOrder { request, fate: fate(object, Some(request)) };
             for change in &mut write.changes {
                 if let Change::Put(put) = change
                     && put.key == key
                 {
+                    let earlier_images = earlier_images::before(request, object, &put.spec);
+                    let order = OverwriteOrder { request, fate: fate(object, Some(request)), earlier_images };
                     DataState::edit(&mut put.spec, |data| data.disposal = Some(order));
                 }
             }

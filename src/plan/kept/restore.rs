@@ -9,10 +9,10 @@ use crate::rules::preconditions::Preconditions;
 use crate::rules::{addresses, references};
 use crate::{AcceptedLosses, Action, PlannedChange};
 use seedbed_kinds::backups::BackupRestore;
-use seedbed_kinds::data::{KeptRecord, KeptStage, KeptUse, LossCause, Retirement};
+use seedbed_kinds::data::{KeptRecord, KeptStage, KeptUse, LossCause, Retirement, RootImage};
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
-use seedbed_kinds::instance::{IMAGE_KEYS, LAST_POWER, power, with_power};
+use seedbed_kinds::instance::{LAST_POWER, power, with_power};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource, Strength, data};
@@ -96,12 +96,26 @@ pub fn reattached(record: &KeptRecord<'_>, state: &ClusterState) -> Option<Objec
     let source = old.management.source.clone().filter(|name| state.get(&SourceKind::key(name)).is_some());
     Some(Object {
         key: record.kept.object.clone(),
+        applied: declaration_of_root(record, &old, state),
         spec,
         phase: Phase::Created,
         placements: [(member.clone(), placement)].into(),
         management: Management { source, waves: None, ..old.management.clone() },
         ..old
     })
+}
+
+/// The last declaration of a pruned object, without a rebuild that has not happened. Its manifest then plans that again.
+fn declaration_of_root(record: &KeptRecord<'_>, old: &Object, state: &ClusterState) -> Option<Spec> {
+    let mut applied = old.applied.clone()?;
+    let Some(turn) = InstanceTurn::of(&old.spec) else { return Some(applied) };
+    let fingerprint = old.spec.text(IMAGE).to_owned();
+    if record.has_earlier_image(state) {
+        applied.0.insert(IMAGE.to_owned(), fingerprint.into());
+    } else if turn.rebuild.is_some() {
+        applied.0.insert(IMAGE.to_owned(), turn.earlier_image.unwrap_or(fingerprint).into());
+    }
+    Some(applied)
 }
 
 /// The request to restore the root that the turn of an instance names; `None` unless that is kept on its member.
@@ -117,25 +131,13 @@ pub fn kept_root(instance: &Object, state: &ClusterState) -> Option<(Vec<Expect>
 /// The change that gives rebuilt or overwritten files back to their `holder`; `None` if that is on another member by now.
 fn in_place(record: &KeptRecord<'_>, holder: &Object, state: &ClusterState) -> Option<Put> {
     let (then, undoes) = (record.objects(state).pop()?, record.kept.retirement.as_ref()?.request?);
-    let mut put = Put { spec: with_image_of(&then, holder), ..unchanged(holder) };
+    let mut put = Put { spec: RootImage::of(&then.spec).in_spec_of(holder), ..unchanged(holder) };
     DataState::edit(&mut put.spec, |data| data.restore = None);
     record
         .request(0, KeptUse::Overwrite { request: state.revision, undoes, over: holder.version() })?
         .write(&mut put.spec);
     power::start_again(&mut put);
     holder.placements.keys().eq([&record.kept.member]).then_some(put)
-}
-
-/// The spec of an instance whose root is that of an `other` version of it.
-pub fn with_image_of(other: &Object, instance: &Object) -> Spec {
-    let mut spec = instance.spec.clone();
-    if other.spec.text(IMAGE) != spec.text(IMAGE) {
-        let mut of_image = other.spec.config();
-        of_image.retain(|key, _| key.starts_with(IMAGE_KEYS));
-        spec.set_config(&of_image.overlaid(&kinds::instance::without_image_keys(instance)));
-        spec.0.insert(IMAGE.to_owned(), other.spec.text(IMAGE).into());
-    }
-    spec
 }
 
 fn undeleted(record: &KeptRecord<'_>, state: &ClusterState) -> Result<Put, String> {

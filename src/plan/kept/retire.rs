@@ -171,6 +171,7 @@ impl RetirementTerms<'_> {
                 has_default_time,
                 earlier_names: data::predecessors(object).into_iter().map(|it| it.key.name).collect(),
                 is_forgotten: false,
+                fulfilled: None,
             }),
         }))
     }

@@ -25,8 +25,8 @@ pub struct Returning<'a> {
     record: KeptRecord<'a>,
     /// The object as it is assumed to be stored.
     pub object: Object,
-    /// Whether it was pruned during a rebuild, so that its root may be from either image.
-    was_rebuilding: bool,
+    /// See [`KeptRecord::has_unknown_image`].
+    has_unknown_image: bool,
 }
 
 /// Adds what the return of the declared objects needs to a read set. That is rare, so it reads whole kinds.
@@ -98,8 +98,8 @@ impl<'a> Returning<'a> {
         let mut object = reattached(&record, state)?;
         object.key = key.cloned().unwrap_or(object.key);
         let is_free = state.get(&object.key).is_none_or(|it| it.phase == Phase::Deleting && it.uid == object.uid);
-        let was_rebuilding = record.objects(state).last().is_some_and(is_rebuilding);
-        is_free.then_some(Self { record, object, was_rebuilding })
+        let has_unknown_image = record.has_unknown_image(state);
+        is_free.then_some(Self { record, object, has_unknown_image })
     }
 
     /// Those of a rollback, by the ids that the objects had.
@@ -159,8 +159,9 @@ impl<'a> Returning<'a> {
         if earlier.name != key.name || earlier != key && !declared.members.is_empty() && !has_failed_over {
             return Some(format!("it was {earlier}"));
         }
-        if self.was_rebuilding {
-            return Some("it was pruned during a rebuild, so its root may be from the earlier image".to_owned());
+        if self.has_unknown_image {
+            let member = &self.record.kept.member;
+            return Some(format!("it has had a rebuild, and {member} has not yet reported the image of the kept root"));
         }
         let is_foreign = context.source().is_some() && context.source() != owner;
         is_foreign.then(|| "it belonged to another source".to_owned())
@@ -236,12 +237,6 @@ impl<'a> Returning<'a> {
             vec![MemberRow { member: member.clone(), fields: Vec::new(), offline: !planned.waits_for.is_empty() }];
         Ok(self.record.kept.in_stage(KeptStage::Restoring).put())
     }
-}
-
-/// Whether a rebuild has been requested, and the member has not reported its end.
-fn is_rebuilding(instance: &Object) -> bool {
-    let Some(turn) = InstanceTurn::of(&instance.spec) else { return false };
-    turn.rebuild.is_none() && turn.earlier_image.is_some() && !instance.has_arrived()
 }
 
 /// The declaration that a stored key stands for. A volume may be declared without a member, and in a project that has none.

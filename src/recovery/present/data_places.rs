@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::references::rename_in_users;
 use crate::rewrite::without_rebuild;
 use seedbed_kinds::backups::BackupStatus;
-use seedbed_kinds::data::{DataId, DataState, KeptData, KeptRecord, KeptStage, LossCause};
+use seedbed_kinds::data::{DataId, DataState, KeptData, KeptRecord, KeptStage, LossCause, RootImage};
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
 use seedbed_kinds::instance::expanded;
 use seedbed_kinds::replication::Replication;
@@ -13,7 +13,7 @@ use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{Assignment, ClusterState, Config, Generation, Key, MemberName, Object, Phase};
 use seedbed_plan::is_rebuilt;
-use seedbed_plan::kept::restore::{reattached, with_image_of};
+use seedbed_plan::kept::restore::reattached;
 use serde_json::json;
 
 use seedbed_kinds::custom_volume::VolumeName;
@@ -127,7 +127,7 @@ fn in_place_of(old: &Object, now: Object) -> Object {
     let mut applied = old.applied.clone();
     if is_rebuilt(old, &now) {
         // With the earlier image in its spec, its manifest would rebuild it a second time.
-        spec = with_image_of(&now, &Object { spec, ..old.clone() });
+        spec = RootImage::of(&now.spec).in_spec_of(&Object { spec, ..old.clone() });
         if let Some(turn) = InstanceTurn::of(&spec) {
             without_rebuild(turn).write(&mut spec);
         }

@@ -37,6 +37,12 @@ pub async fn advance(
     if next.stage == KeptStage::Kept && next.bytes.is_none() {
         next.bytes = measure(host, kept).await;
     }
+    if next.stage == KeptStage::Kept
+        && let Some(retirement) = &mut next.retirement
+        && let Some(part) = kept.parts.first()
+    {
+        retirement.fulfilled = host.volumes.observe(&kept.volume(part)).await?.map(|volume| volume.fulfilled);
+    }
     Ok(vec![record.change_to(&next)])
 }
 

@@ -125,6 +125,16 @@ fn assert_accounted_for(site: &Site, keeps: bool) {
     assert_eq!(known, site.witnesses().into_keys().collect(), "the records and the disks differ");
 }
 
+/// Each instance names the image that it named when its witness was first seen. The site is at rest.
+fn assert_images_are_true(site: &Site, images: &mut BTreeMap<String, String>) {
+    let witnesses = site.witnesses();
+    for instance in site.world.state().of_kind("instance") {
+        let image = instance.spec.text("image");
+        let first = images.entry(witnesses[&site.place(instance)].clone()).or_insert_with(|| image.to_owned());
+        assert_eq!(first, image, "the root of {} is from another image", instance.key);
+    }
+}
+
 /// Plays one history, and returns how many rollbacks were complete.
 fn play(seed: u64) -> u64 {
     println!("seed {seed}");
@@ -138,6 +148,7 @@ fn play(seed: u64) -> u64 {
         "storage.keep_deleted: 0s"
     };
     let mut site = Site::with_members(if seed.is_multiple_of(3) { 1 } else { 2 }, seed, server);
+    let mut images = BTreeMap::new();
     for round in 0..4 {
         let (before, seen, mut tried) = (site.witnesses(), views(&site), Tried::default());
         for _ in 0..=site.rng.below(3) {
@@ -167,6 +178,7 @@ fn play(seed: u64) -> u64 {
         }
         assert!(!is_complete || seen.iter().all(|(id, view)| now.get(id) == Some(view)), "{seen:?} became {now:?}");
         assert_accounted_for(&site, keeps || has_default_time);
+        assert_images_are_true(&site, &mut images);
         if let Some(id) = protected.as_ref().and_then(DataId::of) {
             let holder = data::holders(site.world.state())[&id].clone();
             assert!(holder.management.protect, "{} has lost its protection", holder.key);
@@ -174,7 +186,12 @@ fn play(seed: u64) -> u64 {
             site.settle();
         }
         complete += u64::from(is_complete);
-        if site.rng.below(4) == 0 { acts::restore_backup(&mut site, keeps) } else { acts::restore_kept(&mut site) }
+        if site.rng.below(4) == 0 {
+            acts::restore_backup(&mut site, keeps)
+        } else {
+            acts::restore_kept(&mut site)
+        }
+        assert_images_are_true(&site, &mut images);
     }
     complete
 }
@@ -281,11 +298,6 @@ fn a_root_is_kept_although_its_rebuild_has_its_turn_after_the_verdict() {
         site.apply(&first);
         assert_eq!(kept_after(&mut site, Duration::ZERO), 0, "an apply without a trial keeps nothing");
     }
-}
-
-#[test]
-fn an_instance_that_was_pruned_during_its_rebuild_does_not_return_as_rebuilt() {
-    assert!(play(1_799_216_484) > 0);
 }
 
 #[test]

@@ -4,6 +4,7 @@ mod acts;
 mod disks;
 mod faults;
 mod histories;
+mod images;
 mod losses;
 mod services;
 mod site;

@@ -122,7 +122,8 @@ impl Site {
         assert!(is_at_rest, "the site does not come to rest: {}", self.failure);
     }
 
-    fn work(&mut self, reports: bool) -> bool {
+    /// Reads the work of a member, or acts on what it has read.
+    pub fn work(&mut self, reports: bool) -> bool {
         let state = self.world.state();
         let Some((object, work)) = self.taken.take() else {
             let placed = state.objects.values().flat_map(|it| it.placements.keys().map(move |member| (it, member)));
@@ -160,7 +161,7 @@ impl Site {
     }
 
     /// Begins or ends the turn of an instance, or requests its rebuild.
-    fn take_turn(&mut self) -> bool {
+    pub fn take_turn(&mut self) -> bool {
         let state = self.world.state();
         let next = state.of_kind("instance").filter(|it| it.phase != Phase::Deleting).find_map(|instance| {
             let losses = AcceptedLosses::of_turn(instance);

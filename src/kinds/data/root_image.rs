@@ -1,0 +1,53 @@
+//! The image that a root comes from, as the spec of its instance records it.
+
+use serde::{Deserialize, Serialize};
+
+use crate::directives::IMAGE;
+use crate::instance::{IMAGE_KEYS, without_image_keys};
+use seedbed_model::{Config, Object, Revision, Spec, Version};
+
+/// The image of a root, with the keys `image.*` that it has given to the instance.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RootImage {
+    fingerprint: String,
+    keys: Config,
+}
+
+/// The image that a root has until a request is fulfilled.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EarlierImage {
+    pub(super) request: Revision,
+    /// The version of the object before the request.
+    pub(super) over: Version,
+    pub(super) image: RootImage,
+}
+
+impl EarlierImage {
+    /// Its fingerprint.
+    pub fn fingerprint(&self) -> &str {
+        &self.image.fingerprint
+    }
+}
+
+impl RootImage {
+    /// The image that a stored spec names.
+    pub fn of(spec: &Spec) -> Self {
+        let mut keys = spec.config();
+        keys.retain(|key, _| key.starts_with(IMAGE_KEYS));
+        Self { fingerprint: spec.text(IMAGE).to_owned(), keys }
+    }
+
+    pub(super) fn is_named_by(&self, spec: &Spec) -> bool {
+        self.fingerprint == spec.text(IMAGE)
+    }
+
+    /// The spec of an instance whose root comes from this image.
+    pub fn in_spec_of(&self, instance: &Object) -> Spec {
+        let mut spec = instance.spec.clone();
+        if !self.is_named_by(&spec) {
+            spec.set_config(&self.keys.overlaid(&without_image_keys(instance)));
+            spec.0.insert(IMAGE.to_owned(), self.fingerprint.clone().into());
+        }
+        spec
+    }
+}
