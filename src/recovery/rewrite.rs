@@ -13,6 +13,7 @@ use seedbed_model::{
     Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Revision, Spec, Timestamp, Version,
     Write,
 };
+use seedbed_plan::kept::cancelled;
 use seedbed_store::MemoryState;
 
 /// The records of the members that have joined.
@@ -52,6 +53,7 @@ pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<Str
     if KeptRecord::all(state).any(|it| it.kept != it.kept.pinned()) {
         notes.push("Kept data no longer expires; to see it: seedbed kept list".to_owned());
     }
+    notes.extend(return_pruned(state));
     for object in state.objects.values_mut() {
         if let Some(kept) = KeptData::of(object) {
             object.spec = kept.pinned().spec();
@@ -81,6 +83,19 @@ fn end_trials(state: &mut ClusterState) -> Option<String> {
     (!open.is_empty()).then(|| "The applies that were on trial are kept, without a verdict.".to_owned())
 }
 
+/// Cancels the deletions whose data is to be kept.
+fn return_pruned(state: &mut ClusterState) -> Vec<String> {
+    let pairs: Vec<[Object; 2]> =
+        state.objects.values().filter_map(|object| cancelled::deletion(object, state)).collect();
+    let notes = pairs.iter().map(|[object, _]| deletion_note(&object.key)).collect();
+    state.objects.extend(pairs.into_iter().flatten().map(|object| (object.key.clone(), object)));
+    notes
+}
+
+fn deletion_note(key: &Key) -> String {
+    format!("{key} was being deleted: that is cancelled.")
+}
+
 fn keep_data(object: &mut Object) -> Vec<String> {
     let (key, mut notes) = (object.key.clone(), Vec::new());
     if cancel_overwrites(object) {
@@ -92,7 +107,7 @@ fn keep_data(object: &mut Object) -> Vec<String> {
     }
     if object.phase == Phase::Deleting {
         object.phase = Phase::Created;
-        notes.push(format!("{key} was being deleted: that is cancelled."));
+        notes.push(deletion_note(&key));
     }
     notes
 }

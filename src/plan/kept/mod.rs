@@ -4,6 +4,7 @@
 //! and orders members to keep or to destroy each root and volume.
 //! A plan or [a request](restore) gives such data back, and [the collector](collect) decides when it is destroyed.
 
+pub mod cancelled;
 pub mod collect;
 mod copies;
 mod disks;

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use super::references::rename_in_users;
 use crate::rewrite::without_rebuild;
 use seedbed_kinds::backups::BackupStatus;
-use seedbed_kinds::data::{DataId, DataState, KeptData, KeptRecord, KeptStage, LossCause, RootImage};
+use seedbed_kinds::data::{DataId, DataState, KeptData, KeptRecord, LossCause, RootImage};
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
 use seedbed_kinds::instance::expanded;
 use seedbed_kinds::replication::Replication;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Resource, data};
-use seedbed_model::{Assignment, ClusterState, Config, Generation, Key, MemberName, Object, Phase};
+use seedbed_model::{Assignment, ClusterState, Config, Key, MemberName, Object, Phase};
 use seedbed_plan::is_rebuilt;
-use seedbed_plan::kept::restore::reattached;
+use seedbed_plan::kept::cancelled;
 use serde_json::json;
 
 use seedbed_kinds::custom_volume::VolumeName;
@@ -39,7 +39,7 @@ pub fn follow(state: &mut ClusterState, present: &ClusterState) {
         let pruned = KeptRecord::available(present).find(|it| it.has(&id, LossCause::Deleted));
         let pruned = pruned.filter(|it| present.get(&it.kept.object).is_none_or(|it| it.phase == Phase::Deleting));
         let same = present.get(&old.key).filter(|it| it.uid == old.uid);
-        let returning = || unmade(reattached(pruned.as_ref()?, present)?);
+        let returning = || cancelled::returning(pruned.as_ref()?, present);
         let now = holders.get(&id).map(|it| (*it).clone()).or_else(returning).or_else(|| same.cloned());
         let Some(now) = now.filter(|now| now.key.project == old.key.project) else { continue };
         let pruned = pruned.filter(|_| !holders.contains_key(&id));
@@ -56,8 +56,7 @@ pub fn follow(state: &mut ClusterState, present: &ClusterState) {
     moved.iter().for_each(|(old, ..)| drop(state.objects.remove(old)));
     for (_, object, pruned) in moved {
         state.objects.insert(object.key.clone(), object);
-        let restoring =
-            pruned.map(|it| Object { spec: it.kept.in_stage(KeptStage::Restoring).spec(), ..it.record.clone() });
+        let restoring = pruned.as_ref().map(cancelled::restoring);
         state.objects.extend(restoring.map(|record| (record.key.clone(), record)));
     }
     rename_in_users(state, &renamed, &earlier_keys);
@@ -102,13 +101,6 @@ fn with_present_root(old: &Object, state: &ClusterState, now: &Object, present: 
     object.references = seedbed_kinds::references(&object.key, &object.spec);
     object.generation = old.generation.max(now.generation).next();
     Some(object)
-}
-
-/// The object as one that its member has yet to create.
-fn unmade(mut object: Object) -> Option<Object> {
-    object.placements.values_mut().next()?.applied_generation = Generation(0);
-    // Its deletion has taken the next generation.
-    Some(Object { generation: object.generation.next(), phase: Phase::Creating, ..object })
 }
 
 /// The settings of `old` at the place of `now`.

@@ -1,6 +1,7 @@
 //! The ids of data, the check of losses, and histories in which data is retired and comes back.
 
 mod acts;
+mod cancelled;
 mod disks;
 mod faults;
 mod histories;
