@@ -10,7 +10,7 @@ use super::{addresses, archive};
 use crate::forgotten;
 use crate::present::{with_present, with_present_names};
 use crate::report::differences;
-use crate::rewrite::{cancel_open_requests, changed, members, name_of, unreported_rebuilds};
+use crate::rewrite::{cancel_open_requests, changed, members, name_of};
 use seedbed_api::{ApiError, RecoveryReport, RestoreOptions};
 use seedbed_client::{Client, Identity};
 use seedbed_kinds::data::KeptRecord;
@@ -63,8 +63,6 @@ struct Draft {
     known: Vec<(Epoch, u64)>,
     /// What a restore keeps of the applies that it forgets.
     record: RestoreRecord,
-    /// The [`unreported_rebuilds`] of the latest known state.
-    rebuilds: Vec<String>,
     losses: Vec<String>,
     effects: Vec<String>,
 }
@@ -140,7 +138,6 @@ impl Preparer<'_> {
                 draft.state = with_present(draft.state, present, self.now);
                 draft.record =
                     RestoreRecord::of(RestoreStates { backup: &backup, replaced: present, restored: &draft.state });
-                draft.rebuilds = unreported_rebuilds(present);
                 draft.effects.push(
                     "Members, the names and places of instances and volumes, the trust password and revocations stay as they are.".to_owned(),
                 );
@@ -251,7 +248,7 @@ impl Preparer<'_> {
     }
 
     fn finish(&self, draft: Draft) -> Result<PreparedRecovery, ApiError> {
-        let Draft { scratch, mut copy, mut state, level, known, record, rebuilds, losses, mut effects } = draft;
+        let Draft { scratch, mut copy, mut state, level, known, record, losses, mut effects } = draft;
         let unknown = || ApiError::conflict("the database does not list this machine as a member: use another one");
         let me = self.me(&state).ok_or_else(unknown)?.clone();
         let peer = |member: &Object| Peer { id: id_of(member), address: member.spec.text("address").to_owned() };
@@ -275,7 +272,6 @@ impl Preparer<'_> {
             );
         }
         effects.extend(cancel_open_requests(&mut state, self.now));
-        effects.extend(rebuilds);
         let files = if KeptRecord::all(&state).any(|record| record.kept.is_to_be_collected()) {
             "No files are deleted: forgotten instances are shut down, and their roots and forgotten volumes become kept data. \
              Forgotten snapshots and images stay as they are."
@@ -313,18 +309,7 @@ impl Draft {
     fn of(scratch: Scratch, copy: DatabaseCopy) -> Self {
         let (state, known) = (copy.state().clone(), vec![(Epoch::of(copy.term()), copy.last_index())]);
         let record = RestoreRecord::default();
-        let rebuilds = unreported_rebuilds(&state);
-        Self {
-            level: copy.level(),
-            scratch,
-            copy,
-            state,
-            known,
-            record,
-            rebuilds,
-            losses: Vec::new(),
-            effects: Vec::new(),
-        }
+        Self { level: copy.level(), scratch, copy, state, known, record, losses: Vec::new(), effects: Vec::new() }
     }
 }
 

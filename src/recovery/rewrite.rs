@@ -2,7 +2,6 @@
 
 use seedbed_kinds::backups::BackupRestore;
 use seedbed_kinds::data::{DataState, DeletionOrders, KeptData, KeptRecord, earlier_images, holds_data};
-use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::records::confirmation::{PendingConfirmation, RemainingChange};
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
@@ -112,29 +111,17 @@ fn keep_data(object: &mut Object) -> Vec<String> {
     notes
 }
 
-/// A sentence for each instance that may or may not have been rebuilt when its request is cancelled. Only its member knows.
-pub fn unreported_rebuilds(state: &ClusterState) -> Vec<String> {
-    let note = |instance: &Object| {
-        let earlier = earlier_images::unconfirmed(instance).into_iter().next()?;
-        Some(format!(
-            "{} was being rebuilt, and its member has not reported the result. Its root may still be from the image {:.12}, \
-             which no plan will show; if it is, run: seedbed rebuild {:.12} {}{}",
-            instance.key,
-            earlier.fingerprint(),
-            instance.spec.text(IMAGE),
-            instance.key.name,
-            instance.key.project.option(),
-        ))
-    };
-    state.objects.values().filter(|object| object.phase != Phase::Deleting).filter_map(note).collect()
-}
-
 /// Cancels what would replace the files of an object. Returns whether anything was still open.
 fn cancel_overwrites(object: &mut Object) -> bool {
     let is_at_work = !object.has_arrived();
     let awaits_backup = BackupRestore::is_open(object) && holds_data(object);
     let nothing = Version { uid: Revision(0), generation: object.generation };
     let mut was_open = awaits_backup;
+    if earlier_images::is_uncertain(object) {
+        let instance = object.clone();
+        earlier_images::unsettle(&mut object.spec, &instance);
+        was_open = true;
+    }
     DataState::edit(&mut object.spec, |data| {
         was_open |= data.restore.take().is_some() && is_at_work;
         was_open |= data.from_kept.take_if(|kept| is_at_work && kept.request().is_some()).is_some();
@@ -146,9 +133,7 @@ fn cancel_overwrites(object: &mut Object) -> bool {
     });
     let Some(turn) = InstanceTurn::of(&object.spec).filter(|turn| turn.rebuild.is_some()) else { return was_open };
     // The next apply of its manifest plans the rebuild again.
-    if let Some((applied, image)) = object.applied.as_mut().zip(turn.earlier_image.clone()) {
-        applied.0.insert(IMAGE.to_owned(), image.into());
-    }
+    *object = earlier_images::before_turn(object.clone());
     without_rebuild(turn).write(&mut object.spec);
     true
 }
@@ -172,47 +157,4 @@ fn halt_maintenance(state: &mut ClusterState) -> Vec<String> {
         }
     }
     notes
-}
-
-#[cfg(test)]
-mod tests {
-    use seedbed_kinds::data::{DataFate, OverwriteOrder};
-    use seedbed_kinds::snapshots::RestoreRequest;
-    use seedbed_model::{Assignment, Condition, Config, Generation, Placement, PlacementPhase};
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn a_rebuild_is_named_until_its_member_has_reported_it() {
-        let key = Key::new("instance", "web");
-        let request = Revision(7);
-        let spec_with = |digit: &str| Spec::of(&json!({"image": digit.repeat(64)})).expect("a spec");
-        let before = Object { spec: spec_with("a"), generation: Generation(1), ..Object::blank(key.clone()) };
-        let mut spec = spec_with("b");
-        let earlier_images = earlier_images::before(request, &before, &spec);
-        DataState::edit(&mut spec, |data| {
-            data.restore = Some(RestoreRequest { snapshot: RestoreRequest::IMAGE, request });
-            data.disposal = Some(OverwriteOrder { request, fate: DataFate::Destroy, earlier_images });
-        });
-        let notes = |applied_generation: Generation| {
-            let placement = Placement {
-                config: Config::default(),
-                assignment: Assignment::Assigned,
-                phase: PlacementPhase::Created,
-                observed: applied_generation,
-                applied_generation,
-                inputs: String::new(),
-                condition: Condition::ready(Timestamp(0)),
-            };
-            let placements = [(MemberName("node1".to_owned()), placement)].into();
-            let instance = Object { spec: spec.clone(), generation: Generation(3), placements, ..before.clone() };
-            let mut state = ClusterState::default();
-            state.objects.insert(key.clone(), instance);
-            unreported_rebuilds(&state).concat()
-        };
-        assert!(notes(Generation(1)).contains("may still be from the image aaaaaaaaaaaa,"));
-        assert!(notes(Generation(1)).ends_with("seedbed rebuild bbbbbbbbbbbb web"));
-        assert_eq!(notes(Generation(2)), "");
-    }
 }

@@ -1,5 +1,6 @@
 //! The loop that carries out the [follow-ups](seedbed_kinds::follow_up) of this member's objects: it begins and ends the turns
-//! of instances, and deletes a moved volume or instance once its copy is whole.
+//! of instances, and deletes a moved volume or instance once its copy is whole. It also settles the image of an instance
+//! whose rebuild was cancelled.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,10 +8,14 @@ use std::time::Duration;
 use crate::instances::replace;
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::data::{self, earlier_images};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::instance::{Instance, addressed_interfaces, machine_name};
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::project::Project;
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_model::{Expect, Key, Object, PartialState, Phase, Revision};
+use seedbed_model::{Expect, Key, Object, PartialState, Phase, ReadSet, Revision};
+use seedbed_plan::kept::cancelled;
 use seedbed_plan::lxd::{self, ApiRequest};
 use seedbed_plan::{read_set, turns};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
@@ -18,6 +23,7 @@ use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::{commit_once, read_kinds};
 use seedbed_service::error::store_failed;
 use seedbed_service::loop_context::LoopContext;
+use seedbed_service::machine::failed;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::replica::LocalMember;
@@ -69,11 +75,12 @@ impl OpenFollowUps {
         let (changed, is_all) = read_kinds(&node.store, &KINDS, self.seen).map_err(store_failed)?;
         self.seen = Some(changed.revision);
         self.objects.retain(|key, _| !is_all && !changed.objects.contains_key(key));
-        let open = changed.objects.into_values().flatten().filter(|it| FollowUp::is_open(&it.spec));
+        let open = changed.objects.into_values().flatten().filter(has_work);
         self.objects.extend(open.map(|object| (object.key.clone(), object)));
         let (me, mut outcome) = (server.replica.node().name.clone(), Ok(()));
         for object in self.objects.values().filter(|object| object.assigned().any(|(member, _)| *member == me)) {
             let done = match FollowUp::of(&object.spec) {
+                _ if cancelled::can_be_settled(object) => settle_image(server, object).await,
                 Some(FollowUp::Replaces { key, uid, terms: None }) => {
                     delete_replaced(server, object, (&key, uid)).await
                 }
@@ -97,6 +104,21 @@ impl OpenFollowUps {
         let change = turns::take(step, instance, state.ok().and_then(|state| addressed_interfaces(&state)));
         commit_once(server, BY, (vec![Expect::unchanged(instance)], vec![change])).await.map(drop)
     }
+}
+
+fn has_work(object: &Object) -> bool {
+    FollowUp::is_open(&object.spec) || earlier_images::is_unsettled(&object.spec)
+}
+
+/// Records the image that the root of an unsettled instance is from.
+async fn settle_image(server: &ServerCore, instance: &Object) -> Result<(), ApiError> {
+    let kinds = [Profile::KIND.into(), Project::KIND.into()].into();
+    let reads = ReadSet { kinds, ..ReadSet::default() };
+    let state = server.replica.store().part(&|_| reads.clone()).map_err(store_failed)?;
+    let Some(volume) = data::volume_of(instance, &state) else { return Ok(()) };
+    let root = server.host.volumes.observe(&volume).await.map_err(failed)?;
+    let Some(root) = root.filter(|root| root.is_made) else { return Ok(()) };
+    commit_once(server, BY, cancelled::settlement(instance, root.fulfilled)).await.map(drop)
 }
 
 /// Deletes the volume that `copy` replaces, once the copy is whole and nothing uses the earlier one.

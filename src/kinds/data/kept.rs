@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::data::{DataId, KeptRestore, KeptUse, RootImage, earlier_images};
+use crate::data::{DataId, KeptRestore, KeptUse, earlier_images};
 use crate::instance::machine_name;
 use crate::records::history::PriorObjects;
 use crate::replication::ReplicatedPart;
@@ -295,32 +295,24 @@ impl<'a> KeptRecord<'a> {
     /// The objects that had the data, in the order of the parts. A failover below level 3 has stored none. An instance has
     /// the image of the kept root, even if it was waiting for another one.
     pub fn objects(&self, state: &ClusterState) -> Vec<Object> {
-        let mut objects = self.stored_objects(state);
-        for object in &mut objects {
-            if let Some(image) = self.earlier_image(object) {
-                object.spec = image.in_spec_of(object);
-            }
-        }
-        objects
+        self.stored_objects(state).into_iter().map(|object| self.with_image_of_root(object)).collect()
     }
 
-    /// Whether the root was set aside before a requested rebuild had replaced it.
-    pub fn has_earlier_image(&self, state: &ClusterState) -> bool {
-        self.stored_objects(state).iter().any(|object| self.earlier_image(object).is_some())
+    /// A version of its object with the image of the kept root, once the member has reported that.
+    pub fn with_image_of_root(&self, object: Object) -> Object {
+        match self.fulfilled() {
+            Some(fulfilled) => earlier_images::settled(&object, fulfilled),
+            None => object,
+        }
     }
 
     /// Whether a rebuild was open, and the member has yet to report which root it has set aside.
     pub fn has_unknown_image(&self, state: &ClusterState) -> bool {
-        let was_rebuilding = |object: &Object| !earlier_images::unconfirmed(object).is_empty();
-        self.fulfilled().is_none() && self.stored_objects(state).iter().any(was_rebuilding)
+        self.fulfilled().is_none() && self.stored_objects(state).iter().any(earlier_images::is_uncertain)
     }
 
     fn fulfilled(&self) -> Option<Revision> {
         self.kept.retirement.as_ref()?.fulfilled
-    }
-
-    fn earlier_image(&self, object: &Object) -> Option<RootImage> {
-        earlier_images::of_root(&object.spec, self.fulfilled()?)
     }
 
     fn stored_objects(&self, state: &ClusterState) -> Vec<Object> {

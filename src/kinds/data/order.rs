@@ -25,6 +25,9 @@ pub struct OverwriteOrder {
     /// The images that a root has until this request and the open ones before it are fulfilled.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_images: Vec<EarlierImage>,
+    /// Whether the request was cancelled, and the member has yet to find out whether it had fulfilled it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_cancelled: bool,
 }
 
 /// The order for the files of a deleted object.

@@ -20,13 +20,9 @@ pub struct EarlierImage {
     /// The version of the object before the request.
     pub(super) over: Version,
     pub(super) image: RootImage,
-}
-
-impl EarlierImage {
-    /// Its fingerprint.
-    pub fn fingerprint(&self) -> &str {
-        &self.image.fingerprint
-    }
+    /// The name that it was declared with, if a manifest has asked for the rebuild.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) declared: Option<String>,
 }
 
 impl RootImage {
@@ -37,14 +33,10 @@ impl RootImage {
         Self { fingerprint: spec.text(IMAGE).to_owned(), keys }
     }
 
-    pub(super) fn is_named_by(&self, spec: &Spec) -> bool {
-        self.fingerprint == spec.text(IMAGE)
-    }
-
     /// The spec of an instance whose root comes from this image.
     pub fn in_spec_of(&self, instance: &Object) -> Spec {
         let mut spec = instance.spec.clone();
-        if !self.is_named_by(&spec) {
+        if self.fingerprint != spec.text(IMAGE) {
             spec.set_config(&self.keys.overlaid(&without_image_keys(instance)));
             spec.0.insert(IMAGE.to_owned(), self.fingerprint.clone().into());
         }

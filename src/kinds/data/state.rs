@@ -86,6 +86,13 @@ impl<Origin> Default for DataState<Origin> {
     }
 }
 
+impl<Origin> DataState<Origin> {
+    /// See [`earlier_images`](super::earlier_images).
+    pub(crate) fn is_unsettled(&self) -> bool {
+        self.disposal.as_ref().is_some_and(|order| order.is_cancelled)
+    }
+}
+
 impl DataState {
     /// The state in the stored spec of an instance or a volume. A field that cannot be read counts as unset.
     pub fn of(spec: &Spec) -> Self {

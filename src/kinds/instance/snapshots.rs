@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::InstanceSpec;
 use crate::snapshots::{self, RestoreRequest, is_lost};
 use seedbed_host::{HostError, ObservedVolume, VolumeStep};
-use seedbed_model::{Config, Revision, Timestamp};
+use seedbed_model::{Config, ReasonCode, Revision, Timestamp};
 
 /// A snapshot of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,6 +90,8 @@ impl InstanceSpec {
     }
 }
 
+const UNSETTLED: &str = "its rebuild was cancelled, and the image of its root is not recorded yet";
+
 /// What is to be done with the snapshots of a root that is made. `doing` is what is done for the instance, for errors.
 ///
 /// # Errors
@@ -98,7 +100,12 @@ pub fn steps(spec: &InstanceSpec, root: &ObservedVolume, doing: &str) -> Result<
     let wanted: BTreeSet<Revision> = spec.snapshots.values().map(|snapshot| snapshot.request).collect();
     let is_open_rebuild = |it: &RestoreRequest| it.snapshot == RestoreRequest::IMAGE && it.request > root.fulfilled;
     let Some(RestoreRequest { request, .. }) = spec.data.restore.filter(is_open_rebuild) else {
-        return snapshots::steps(&wanted, spec.data.restore, root, doing);
+        let steps = snapshots::steps(&wanted, spec.data.restore, root, doing)?;
+        // A snapshot would hide whether the root has fulfilled the cancelled request.
+        if spec.data.is_unsettled() && steps.iter().any(|step| matches!(step, VolumeStep::Snapshot { .. })) {
+            return Err(HostError::transient(doing, ReasonCode::Cancelled, UNSETTLED));
+        }
+        return Ok(steps);
     };
     let mut steps = snapshots::steps(&wanted, None, root, doing)?;
     let is_later = |step: &VolumeStep| matches!(step, VolumeStep::Snapshot { request: later, .. } if *later > request);

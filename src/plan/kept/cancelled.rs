@@ -1,8 +1,11 @@
-//! Pruned objects that a recovery of the database brings back. It writes the state directly, without an entry of the log.
+//! Deletions and rebuilds that are cancelled while a member may be in the middle of them.
+//!
+//! A recovery of the database writes the state directly, so the functions for deletions return objects, not changes.
 
 use super::restore::reattached;
-use seedbed_kinds::data::{KeptRecord, KeptStage, LossCause};
-use seedbed_model::{ClusterState, Generation, Object, Phase};
+use crate::change::unchanged;
+use seedbed_kinds::data::{KeptRecord, KeptStage, LossCause, earlier_images};
+use seedbed_model::{Change, ClusterState, Expect, Generation, Object, Phase, Put, Revision};
 
 /// The object of a record as one that its member has yet to create, from the kept files or from those still in place.
 pub fn returning(record: &KeptRecord<'_>, state: &ClusterState) -> Option<Object> {
@@ -31,4 +34,16 @@ pub fn deletion(object: &Object, state: &ClusterState) -> Option<[Object; 2]> {
     let record = KeptRecord::available(state).filter(is_own).max_by_key(|record| record.record.uid)?;
     let returned = Object { generation: object.generation.next(), ..returning(&record, state)? };
     Some([returned, restoring(&record)])
+}
+
+/// Whether an instance is [unsettled](earlier_images), and its member no longer works on the cancelled request.
+pub fn can_be_settled(instance: &Object) -> bool {
+    let has_noticed = instance.assigned().all(|(_, placement)| placement.observed == instance.generation);
+    earlier_images::is_unsettled(&instance.spec) && has_noticed && instance.phase != Phase::Deleting
+}
+
+/// The entry that records the image of a root, which has `fulfilled` the requests up to this one.
+pub fn settlement(instance: &Object, fulfilled: Revision) -> (Vec<Expect>, Vec<Change>) {
+    let Object { spec, applied, .. } = earlier_images::settled(instance, fulfilled);
+    (vec![Expect::unchanged(instance)], vec![Change::Put(Put { spec, applied, ..unchanged(instance) })])
 }

@@ -36,7 +36,12 @@ pub(super) fn add(write: &mut Write, retired: &[KeptData], state: &ClusterState,
                     && put.key == key
                 {
                     let earlier_images = earlier_images::before(request, object, &put.spec);
-                    let order = OverwriteOrder { request, fate: fate(object, Some(request)), earlier_images };
+                    let order = OverwriteOrder {
+                        request,
+                        fate: fate(object, Some(request)),
+                        earlier_images,
+                        is_cancelled: false,
+                    };
                     DataState::edit(&mut put.spec, |data| data.disposal = Some(order));
                 }
             }

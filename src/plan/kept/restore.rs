@@ -9,15 +9,14 @@ use crate::rules::preconditions::Preconditions;
 use crate::rules::{addresses, references};
 use crate::{AcceptedLosses, Action, PlannedChange};
 use seedbed_kinds::backups::BackupRestore;
-use seedbed_kinds::data::{KeptRecord, KeptStage, KeptUse, LossCause, Retirement, RootImage};
-use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::data::{KeptRecord, KeptStage, KeptUse, LossCause, Retirement, RootImage, earlier_images};
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
 use seedbed_kinds::instance::{LAST_POWER, power, with_power};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource, Strength, data};
 use seedbed_model::{
-    Assignment, Change, ClusterState, Expect, Key, Management, MemberName, Object, Phase, Placement, Put, Spec,
+    Assignment, Change, ClusterState, Expect, Key, Management, MemberName, Object, Phase, Placement, Put,
 };
 
 /// The entry of `seedbed kept restore`.
@@ -79,7 +78,8 @@ pub fn entry(record: &KeptRecord<'_>, name: Option<&str>, state: &ClusterState) 
 
 /// A pruned object as it returns with its data, on the member that has kept that.
 pub fn reattached(record: &KeptRecord<'_>, state: &ClusterState) -> Option<Object> {
-    let (old, member) = (record.objects(state).pop()?, &record.kept.member);
+    let old = earlier_images::before_turn(record.objects(state).pop()?);
+    let member = &record.kept.member;
     let mut spec = match (old.spec.text("state"), power::is_up(&old)) {
         ("", false) => old.spec.clone(),
         _ => with_power(&old.spec, power::wanted(&old), None),
@@ -88,6 +88,7 @@ pub fn reattached(record: &KeptRecord<'_>, state: &ClusterState) -> Option<Objec
         data.clear_sources();
         data.restore = None;
     });
+    earlier_images::unsettle(&mut spec, &old);
     spec.0.remove(FOLLOW_UP);
     data::inherit(&mut spec, &old);
     record.request(0, KeptUse::Reattach)?.write(&mut spec);
@@ -96,26 +97,12 @@ pub fn reattached(record: &KeptRecord<'_>, state: &ClusterState) -> Option<Objec
     let source = old.management.source.clone().filter(|name| state.get(&SourceKind::key(name)).is_some());
     Some(Object {
         key: record.kept.object.clone(),
-        applied: declaration_of_root(record, &old, state),
         spec,
         phase: Phase::Created,
         placements: [(member.clone(), placement)].into(),
         management: Management { source, waves: None, ..old.management.clone() },
         ..old
     })
-}
-
-/// The last declaration of a pruned object, without a rebuild that has not happened. Its manifest then plans that again.
-fn declaration_of_root(record: &KeptRecord<'_>, old: &Object, state: &ClusterState) -> Option<Spec> {
-    let mut applied = old.applied.clone()?;
-    let Some(turn) = InstanceTurn::of(&old.spec) else { return Some(applied) };
-    let fingerprint = old.spec.text(IMAGE).to_owned();
-    if record.has_earlier_image(state) {
-        applied.0.insert(IMAGE.to_owned(), fingerprint.into());
-    } else if turn.rebuild.is_some() {
-        applied.0.insert(IMAGE.to_owned(), turn.earlier_image.unwrap_or(fingerprint).into());
-    }
-    Some(applied)
 }
 
 /// The request to restore the root that the turn of an instance names; `None` unless that is kept on its member.

@@ -161,7 +161,7 @@ impl<'a> Returning<'a> {
         }
         if self.has_unknown_image {
             let member = &self.record.kept.member;
-            return Some(format!("it has had a rebuild, and {member} has not yet reported the image of the kept root"));
+            return Some(format!("it was pruned during a rebuild; wait until {member} has set its root aside"));
         }
         let is_foreign = context.source().is_some() && context.source() != owner;
         is_foreign.then(|| "it belonged to another source".to_owned())

@@ -10,6 +10,7 @@ pub mod history;
 pub mod later_edits;
 mod leftovers;
 pub mod open_apply;
+mod open_rebuilds;
 pub mod prior_state;
 pub mod reads;
 mod refusals;

@@ -15,6 +15,7 @@ use crate::succession::earlier_name;
 use seedbed_kinds::certificate::is_for_plans;
 use seedbed_kinds::data::{DataId, guards, holds_data};
 use seedbed_kinds::directives::{self, IMAGE, PRUNE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
+use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune};
 use seedbed_model::{ApplyMode, ClusterState, CollectMap as _, Declared, Desired, Key, Object, Phase};
@@ -178,6 +179,12 @@ impl PriorState {
             declared.spec.0.extend(
                 dropped.as_ref().or(rebuilt).and_then(|now| Some((REBUILD.to_owned(), now.0.get(REBUILD)?.clone()))),
             );
+            // With the image of its root, the plan would cancel the rebuild that an earlier apply has ordered.
+            if let Some(awaited) = InstanceTurn::rebuild_in(&object.spec) {
+                declared.spec.0.insert(IMAGE.to_owned(), awaited.into());
+                let permission = object.applied.as_ref().and_then(|applied| applied.0.get(REBUILD));
+                declared.spec.0.extend(permission.map(|value| (REBUILD.to_owned(), value.clone())));
+            }
             (key, declared)
         });
         Desired { objects: declared.collect_map() }

@@ -10,7 +10,7 @@ use super::prior_state::PriorState;
 use super::remainder::Rollback;
 use super::revert::revert_with_subjects;
 use super::three_way::merged;
-use super::{earlier_disks, follow_data, leftovers, refusals, remainder};
+use super::{earlier_disks, follow_data, leftovers, open_rebuilds, refusals, remainder};
 use crate::context::{AddedEntry, Context, HostedBy};
 use crate::headline::some_of;
 use crate::kept::restore::reattached;
@@ -140,6 +140,7 @@ impl Undo {
         let mut holders = data::holders(state);
         let keys: Vec<Key> = self.past.objects.keys().filter(|_| !self.changes.is_empty()).cloned().collect();
         let mut left: Vec<_> = keys.iter().filter_map(|key| self.keep_later_changes(key, &holders, state)).collect();
+        left.extend(open_rebuilds::resolve(&mut self.past, &holders, state));
         let pruned = KeptRecord::available(state).filter(|it| it.kept.cause() == Some(LossCause::Deleted));
         let returning: Vec<Object> = pruned.filter_map(|record| reattached(&record, state)).collect();
         for (id, object) in returning.iter().filter_map(|object| Some((DataId::of(object)?, object))) {

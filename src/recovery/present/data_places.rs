@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::references::rename_in_users;
 use crate::rewrite::without_rebuild;
 use seedbed_kinds::backups::BackupStatus;
-use seedbed_kinds::data::{DataId, DataState, KeptData, KeptRecord, LossCause, RootImage};
+use seedbed_kinds::data::{DataId, DataState, KeptData, KeptRecord, LossCause, RootImage, earlier_images};
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
 use seedbed_kinds::instance::expanded;
 use seedbed_kinds::replication::Replication;
@@ -43,7 +43,8 @@ pub fn follow(state: &mut ClusterState, present: &ClusterState) {
         let now = holders.get(&id).map(|it| (*it).clone()).or_else(returning).or_else(|| same.cloned());
         let Some(now) = now.filter(|now| now.key.project == old.key.project) else { continue };
         let pruned = pruned.filter(|_| !holders.contains_key(&id));
-        if now.uid != old.uid || places(&now) != places(old) || pruned.is_some() || is_rebuilt(old, &now) {
+        let has_other_root = is_rebuilt(old, &now) || earlier_images::is_uncertain(&now);
+        if now.uid != old.uid || places(&now) != places(old) || pruned.is_some() || has_other_root {
             moved.push((old.key.clone(), in_place_of(old, now), pruned));
         }
     }
@@ -116,6 +117,7 @@ fn in_place_of(old: &Object, now: Object) -> Object {
     DataState::edit(&mut spec, |data| {
         *data = DataState { from_backup: data.from_backup.take(), restore: data.restore, ..DataState::of(&now.spec) };
     });
+    earlier_images::unsettle(&mut spec, &now);
     let mut applied = old.applied.clone();
     if is_rebuilt(old, &now) {
         // With the earlier image in its spec, its manifest would rebuild it a second time.

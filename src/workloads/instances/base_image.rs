@@ -11,7 +11,7 @@ use crate::images::pull::{Pull, remote_of};
 use crate::images::remote::{OnProgress, progress_text};
 use seedbed_api::{ApiError, InstanceSource, InstancesPost};
 use seedbed_host::{RemoteImage, RemoteImageError};
-use seedbed_kinds::data::{KeptData, KeptRecord};
+use seedbed_kinds::data::{KeptData, KeptRecord, earlier_images};
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{keys_of_image, rebuilt_config};
 use seedbed_kinds::remote_image::DeclaredImage;
@@ -165,6 +165,11 @@ fn resolved(instance: &Object, image: &Object) -> Spec {
 /// The spec with the request to replace the root, unless that was made of this very image.
 fn rebuilt(instance: &Object, image: &Object, turn: InstanceTurn, request: Revision) -> Result<Spec, ApiError> {
     must_fit(image, instance.spec.text("architecture"))?;
+    if earlier_images::is_unsettled(&instance.spec) {
+        return Err(ApiError::conflict(
+            "its last rebuild was cancelled, and the image of its root is not recorded yet",
+        ));
+    }
     let mut spec = instance.spec.clone();
     InstanceTurn { rebuild: None, kept: None, ..turn }.write(&mut spec);
     if spec.text("image") != image.key.name {

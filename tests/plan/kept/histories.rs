@@ -43,14 +43,14 @@ fn draw(site: &mut Site) -> String {
 
 /// An open trial, with the objects before and after each apply.
 #[derive(Default)]
-struct Tried {
+pub struct Tried {
     trial: Trial,
     applies: Vec<[PriorObjects; 2]>,
 }
 
 impl Tried {
     /// Applies a set as a part of the trial, unless it is refused.
-    fn apply(&mut self, site: &mut Site, sections: &str) {
+    pub fn apply(&mut self, site: &mut Site, sections: &str) {
         let Some(plan) = site.plan(sections).filter(|plan| !plan.is_empty()) else { return };
         println!("apply at {}\n{sections}", site.world.state().revision);
         plan.changes.iter().for_each(|it| println!("  {:?} {}", it.action, it.key));
@@ -67,7 +67,7 @@ impl Tried {
     }
 
     /// Rolls back as the leader does, and returns why changes remain.
-    fn roll_back(&self, site: &mut Site) -> Vec<String> {
+    pub fn roll_back(&self, site: &mut Site) -> Vec<String> {
         let open = OpenApply::of(site.world.object("trial/apply").clone()).expect("it is open");
         for attempts_left in (0..50).rev() {
             let recorded = self.applies.iter().cloned().map(|[before, written]| RecordedApply::open(before, written));

@@ -4,6 +4,7 @@ use seedbed_kinds::data::{KeptRecord, LossCause};
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_plan::kept;
 
+use super::histories::Tried;
 use super::site::Site;
 
 /// How far the rebuild is when the next apply comes.
@@ -109,4 +110,60 @@ fn a_root_that_two_open_rebuilds_replace_is_kept_with_the_image_before_both() {
     site.settle();
     restore(&mut site, LossCause::Rebuilt, Some("copy"));
     assert_has_root(&site, "instance/copy", 0, &witness);
+}
+
+#[test]
+fn a_rollback_of_the_prune_brings_the_root_back_with_its_image_and_names_the_open_rebuild() {
+    for progress in ALL {
+        for is_set_aside in [false, true] {
+            let (mut site, witness) = rebuilding(progress);
+            let image = usize::from(progress == Progress::Unreported);
+            let mut tried = Tried::default();
+            tried.apply(&mut site, "");
+            if is_set_aside {
+                site.settle();
+            }
+            let left = tried.roll_back(&mut site).concat();
+            let is_known_as_done = is_set_aside && progress == Progress::Unreported;
+            assert_eq!(left.contains("rebuild was interrupted"), !is_known_as_done, "{progress:?}: {left}");
+            site.settle();
+            assert_has_root(&site, "instance/a", image, &witness);
+
+            site.apply(&declared(&site, 1));
+            assert_has_root(&site, "instance/a", 1, &witness);
+        }
+    }
+}
+
+#[test]
+fn a_rollback_of_a_later_apply_leaves_the_rebuild_of_an_earlier_one() {
+    for progress in ALL {
+        for has_had_its_turn in [false, true] {
+            let (mut site, witness) = rebuilding(progress);
+            let second = declared(&site, 1);
+            let mut tried = Tried::default();
+            tried.apply(&mut site, &second.replace("name: a,", "name: a, description: later,"));
+            if has_had_its_turn {
+                site.settle();
+            }
+            assert_eq!(tried.roll_back(&mut site), [""; 0]);
+            site.settle();
+            assert_eq!(site.world.object("instance/a").spec.text("description"), "");
+            assert_has_root(&site, "instance/a", 1, &witness);
+        }
+    }
+}
+
+#[test]
+fn after_the_rollback_of_an_apply_that_cancelled_a_rebuild_its_manifest_plans_it_again() {
+    let (mut site, witness) = rebuilding(Progress::Waiting);
+    let [first, second] = [0, 1].map(|image| declared(&site, image));
+    let mut tried = Tried::default();
+    tried.apply(&mut site, &first);
+    site.settle();
+    assert!(tried.roll_back(&mut site).concat().contains("rebuild was interrupted"));
+    site.settle();
+    assert_has_root(&site, "instance/a", 0, &witness);
+    site.apply(&second);
+    assert_has_root(&site, "instance/a", 1, &witness);
 }

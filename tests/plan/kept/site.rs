@@ -110,7 +110,7 @@ impl Site {
     pub fn stir(&mut self) {
         for _ in 0..self.rng.below(16) {
             match self.rng.below(10) {
-                0..2 => self.take_turn() | self.end_move(),
+                0..2 => self.take_turn() | self.end_move() | self.settle_image(),
                 2..4 => self.collect(),
                 chance => self.work(chance > 4),
             };
@@ -118,7 +118,8 @@ impl Site {
     }
 
     pub fn settle(&mut self) {
-        let is_at_rest = (0..200).any(|_| !(self.work(true) | self.take_turn() | self.collect() | self.end_move()));
+        let is_at_rest = (0..200)
+            .any(|_| !(self.work(true) | self.take_turn() | self.collect() | self.end_move() | self.settle_image()));
         assert!(is_at_rest, "the site does not come to rest: {}", self.failure);
     }
 
@@ -170,6 +171,18 @@ impl Site {
             Some((changes.or_else(|| rebuild(instance, state))?, losses))
         });
         next.is_some_and(|(changes, losses)| self.commit(changes, &losses).map(|()| true).expect("it is admitted"))
+    }
+
+    fn settle_image(&mut self) -> bool {
+        let unsettled =
+            self.world.state().of_kind("instance").filter(|instance| kept::cancelled::can_be_settled(instance));
+        let entries = unsettled.filter_map(|instance| {
+            let volumes = &self.services.hosts[&self.place(instance).0].volumes;
+            let root = self.runtime.block_on(volumes.observe(&data::volume_of(instance, self.world.state())?));
+            Some(kept::cancelled::settlement(instance, root.expect("it is observed")?.fulfilled))
+        });
+        let entry = Vec::from_iter(entries).pop();
+        entry.is_some_and(|entry| self.commit(entry, &AcceptedLosses::Nothing).is_ok())
     }
 
     fn end_move(&mut self) -> bool {
@@ -228,6 +241,9 @@ fn rebuild(instance: &Object, state: &ClusterState) -> Option<(Vec<Expect>, Vec<
     let mut turn = InstanceTurn::of(&instance.spec).filter(|turn| turn.is_due)?;
     let image = turn.rebuild.take()?;
     kept::restore::kept_root(instance, state).or_else(|| {
+        if data::earlier_images::is_unsettled(&instance.spec) {
+            return None;
+        }
         let mut put = seedbed_plan::with_management(instance, instance.management.clone());
         turn.write(&mut put.spec);
         put.spec.0.insert("image".to_owned(), json!(image));
