@@ -129,6 +129,25 @@ fn a_rebuild_that_waits_in_the_backup_is_cancelled() {
 }
 
 #[test]
+fn a_rebuild_that_a_restore_interrupts_leaves_the_earlier_image_on_record() {
+    with_image(|lab| {
+        let site = |image: &str| format!("instances: [{{name: web, image: {image}, rebuild: allow}}]");
+        let image = "seedbed config get web volatile.base_image";
+        apply(lab, &site("box"), &[]);
+        lab.sh(0, &format!("{image} >first; seedbed backup database old.tar"), &[]);
+        lab.sh(0, "lxc config template create web witness", &[]);
+        lab.write("node1/fake-slow.json", r#"{"volumes.rebuild web": 600000}"#);
+        submit(lab, (6, "apply --timeout 1s"), &site("crate"), &[]);
+        lab.until(&format!("! {image} | cmp - first"));
+        lab.write("node1/fake-slow.json", "{}");
+        restore(lab, &["instance/web keeps its files"]);
+        lab.until(&format!("{image} | cmp - first"));
+        submit(lab, (2, "plan"), &site("crate"), &["1 rebuilt"]);
+        lab.sh(0, "seedbed rollback; lxc config template list web", &["witness"]);
+    });
+}
+
+#[test]
 fn a_rollback_across_a_restore_undoes_the_renames_of_forgotten_applies() {
     with_image(|lab| {
         let site = |volume: &str, db: &str, origins: [&str; 2]| {
