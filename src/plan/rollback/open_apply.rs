@@ -162,7 +162,10 @@ impl OpenApply {
         };
         let known: BTreeSet<&Key> = recorded.iter().flat_map(|it| &it.before.objects).map(|was| &was.key).collect();
         let unknown = keys.iter().filter(|key| !known.contains(key)).cloned().collect();
-        (Undo::of(recorded), UndoTerms { recreates_empty: self.needs_confirmation(), superseded, unknown })
+        (
+            Undo::of(recorded),
+            UndoTerms { recreates_empty: self.needs_confirmation(), first_apply: None, superseded, unknown },
+        )
     }
 
     /// Rolls back as much as is possible, and ends the apply.

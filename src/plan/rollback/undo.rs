@@ -57,6 +57,8 @@ impl RecordedApply {
 pub struct UndoTerms {
     /// Whether an object whose data is destroyed returns without it.
     pub recreates_empty: bool,
+    /// The revision of the first apply that is undone. An object whose data began later and is destroyed does not return.
+    pub first_apply: Option<Revision>,
     /// The objects that other applies have changed since. They stay as they are.
     pub superseded: BTreeSet<Key>,
     /// The changed objects that the history no longer has.
@@ -150,6 +152,12 @@ impl Undo {
         // An empty volume in the place of a destroyed one would hide the loss.
         let is_destroyed =
             |was: &&Object| data::holds_data(was) && DataId::of(was).is_some_and(|id| !holders.contains_key(&id));
+        let is_later = |was: &&Object| terms.first_apply.is_some_and(|first| data::through(was)[0].uid > first);
+        let later: Vec<Key> =
+            self.past.existing().filter(is_destroyed).filter(is_later).map(|was| was.key.clone()).collect();
+        for key in later {
+            self.past.take(&key);
+        }
         let destroyed = self.past.objects.values().flatten().filter(|_| !terms.recreates_empty).filter(is_destroyed);
         for key in destroyed.map(|was| was.key.clone()).collect::<Vec<_>>() {
             self.past.take(&key);

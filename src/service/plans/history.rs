@@ -24,7 +24,9 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
     let recorded = later_applies(replica, &records, revision)?.into_iter();
     let undo = Undo::of(recorded.map(|before| RecordedApply { before, after: Vec::new() }).collect());
     let state = node.store.part(&|known| undo.read_set(known)).map_err(store_failed)?;
-    let (mut past, left) = undo.target(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, &state);
+    let first_apply = records.iter().map(|record| record.uid).filter(|uid| *uid > revision).min();
+    let terms = UndoTerms { recreates_empty: true, first_apply, ..UndoTerms::default() };
+    let (mut past, left) = undo.target(&terms, &state);
     let later = records.iter().filter(|record| record.uid > revision).count();
     let kept = past.keep_recreated(&applies[..applies.len().saturating_sub(later)], &state);
     let liveness = replica.liveness();

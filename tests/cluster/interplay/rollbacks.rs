@@ -184,3 +184,15 @@ fn a_rollback_warns_that_an_instance_was_recreated_by_hand() {
         lab.sh(0, "seedbed rollback", &["instance/a was created since, and gets only its settings"]);
     });
 }
+
+#[test]
+fn an_instance_that_was_made_and_deleted_by_hand_between_two_applies_does_not_return() {
+    with_simulated(|lab| {
+        let back = apply(lab, "storage_volumes: [{name: a, pool: data}]", &[]);
+        apply(lab, "storage_volumes: [{name: b, pool: data, renamed_from: a}]", &[]);
+        lab.sh(0, "seedbed instance create job; seedbed storage volume attach data b job disk /srv", &[]);
+        apply(lab, "storage_volumes: [{name: c, pool: data, renamed_from: b}]", &["instance/job"]);
+        lab.sh(0, &format!("seedbed delete job; {back}; seedbed storage volume show data a"), &[]);
+        assert_eq!(lab.sh(0, "seedbed list -f csv", &[]), "");
+    });
+}
