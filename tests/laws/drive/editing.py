@@ -84,8 +84,18 @@ def review_against_base(world: World, owner: str, plan: Plan) -> None:
     if offline.refusals and owner in SOURCES:
         # A source prunes, and a change may be possible only together with a deletion.
         offline = Plan.of(world.lab.do(f"seedbed plan draft/{owner} --base ./base --source {owner} --prune -f json"))
-    world.report(verdict.agrees(plan, "the plan against a base", offline.refusals))
+    refusals = [it for it in offline.refusals if not only_renames_an_image(it, owner)]
+    world.report(verdict.agrees(plan, "the plan against a base", refusals))
     world.lab.do(f"seedbed render draft/{owner} --origins; seedbed render draft/{owner} -f json")
+
+
+def only_renames_an_image(refusal: dict, owner: str) -> bool:
+    """Whether an instance changes between `crate` and `pulled`. Only a server knows that these are one image."""
+    refused = re.search(r"instance/(?:\S+:)?(\S+): `image` cannot be changed", refusal["message"])
+    if not refused:
+        return False
+    text = "".join(file.read_text() for folder in ("base", f"draft/{owner}") for file in Path(folder).glob("*.yaml"))
+    return set(re.findall(rf'"name": "{re.escape(refused[1])}", "image": "([^"]+)"', text)) == {"crate", "pulled"}
 
 
 def skips_an_edit(plan, site, target):
