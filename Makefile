@@ -32,7 +32,7 @@ FUZZ_OPTIONS ?=
 # A target may name its share of FUZZ_SECONDS: the readers of images are small, and get a quarter each.
 FUZZ_TARGETS := parse validate plan edit archive/4 stream/4
 
-DENY_VERSION := 0.20.2
+DENY_VERSION := 0.22.3
 
 .PHONY: demo test clients deny soak chaos oracle bench bench-validate bench-objects fuzz packages cargo toolchain
 
@@ -207,10 +207,10 @@ oracle: packages toolchain lxd incus
 
 # The web page with 10,000 objects, in outages and under axe-core, and its pictures for docs/pictures, which are left in
 # target/tmp. Some minutes.
-AXE_VERSION := 4.14.1
+AXE_VERSION := 4.14.2
 .PHONY: ui
-ui: PACKAGES += fonts-inter $(if $(shell command -v npm),,npm)
-ui: packages toolchain
+ui: PACKAGES += fonts-inter
+ui: packages toolchain node
 	npm install --prefix target/axe --ignore-scripts --no-audit --no-fund axe-core@$(AXE_VERSION)
 	tests/cargo test --test cluster ui:: -- --ignored --nocapture --test-threads 1
 
@@ -371,6 +371,13 @@ packages:
 
 cargo:
 	@command -v cargo >/dev/null || { echo "cargo is missing: install Rust from https://rustup.rs and run make again"; exit 1; }
+
+# Only tests use Node.js. Debian's is too old for them.
+NODE_VERSION := 26
+.PHONY: node
+node:
+	@[ "$$(node --print 'String(parseInt(process.versions.node) >= $(NODE_VERSION))' 2>/dev/null)" = true ] || \
+	    { echo "Node.js $(NODE_VERSION) or later is missing: install it from https://nodejs.org and run make again"; exit 1; }
 
 # rustup's minimal profile comes without the formatter and the linter.
 toolchain: cargo

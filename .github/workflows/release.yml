@@ -7,7 +7,7 @@ jobs:
   release:
     runs-on: ubuntu-latest
     # The package is built on Debian 12, whose C library is the oldest that it supports. The image is built with mounts.
-    container: {image: "rust:1-bookworm", options: --privileged}
+    container: {image: "rust:1.100-bookworm", options: --privileged}
     permissions: {contents: write}
     steps:
     - uses: actions/checkout@v5

@@ -1,6 +1,5 @@
 //! This terminal as the streams of a program elsewhere: what is typed goes there, and what comes back is printed.
 
-use std::convert::Infallible;
 use std::io::{self, IsTerminal as _, Read as _};
 
 use bytes::Bytes;
@@ -118,7 +117,7 @@ pub async fn pipe(
             send(&mut input, SocketMessage::Binary(bytes)).await;
         }
         send(&mut input, SocketMessage::text("")).await;
-        std::future::pending::<Infallible>().await
+        std::future::pending::<!>().await
     };
     let (mut stdout, mut stderr) = (io::stdout(), io::stderr());
     let printing = async {
@@ -133,7 +132,7 @@ pub async fn pipe(
 }
 
 /// Passes the signals on that usually end a command: the program decides what they mean.
-async fn pass_signals_on(control: &mut Socket) -> Result<Infallible, Failure> {
+async fn pass_signals_on(control: &mut Socket) -> Result<!, Failure> {
     let (mut interrupt, mut terminate) = (on(SignalKind::interrupt())?, on(SignalKind::terminate())?);
     let mut hangup = on(SignalKind::hangup())?;
     loop {

@@ -15,7 +15,6 @@ use hyper::body::Incoming;
 use hyper::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderValue, RETRY_AFTER};
 use hyper::http::response::Parts;
 use hyper::{Method, Request, Response, StatusCode, Uri};
-use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
@@ -247,7 +246,7 @@ pub(super) fn roots(authorities: &str) -> Result<RootCertStore, ExternalServerEr
 
 pub(super) fn trusting(authorities: &str) -> Result<Arc<ClientConfig>, ExternalServerError> {
     let roots = roots(authorities)?;
-    let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let config = ClientConfig::builder_with_provider(Arc::new(crate::tls::crypto_provider()))
         .with_safe_default_protocol_versions()
         .map_err(|_| ExternalServerError::Unusable("TLS cannot be set up"))?;
     Ok(Arc::new(config.with_root_certificates(roots).with_no_client_auth()))
@@ -301,7 +300,7 @@ mod tests {
     /// The same over https with this certificate; it gives nothing when the client goes away before it has sent any.
     async fn secure_server(own: &CertifiedKey<KeyPair>) -> (String, JoinHandle<Option<String>>) {
         let key = PrivateKeyDer::try_from(own.signing_key.serialize_der()).expect("a key");
-        let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let config = ServerConfig::builder_with_provider(Arc::new(crate::tls::crypto_provider()))
             .with_safe_default_protocol_versions()
             .expect("TLS")
             .with_no_client_auth()

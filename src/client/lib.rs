@@ -34,7 +34,7 @@ pub use error::ClientError;
 pub use external::{ExternalServer, ExternalServerError};
 pub use proxy::ForwardProxy;
 pub use tls::fetch_member_certificate;
-pub use tls::{Identity, der_of, fetch_certificate, fingerprint, pem_of};
+pub use tls::{Identity, crypto_provider, der_of, fetch_certificate, fingerprint, pem_of};
 
 use seedbed_api::{Socket, client_socket, paths, websocket_accept, websocket_key};
 use seedbed_model::{Outdated, decode};

@@ -91,7 +91,7 @@ pub(super) fn repinned(config: &ClientConfig, pinned: &str) -> Option<Arc<Client
 
 /// The configuration for a server whose name and certificate these authorities vouch for.
 pub(super) fn vouched_config(roots: RootCertStore, identity: &Identity) -> Result<Arc<ClientConfig>, ClientError> {
-    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(provider()))
+    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(crypto_provider()))
         .build()
         .map_err(|cause| ClientError::Certificate { what: "the authorities", cause: cause.to_string() })?;
     config_verifying(verifier, Some(identity))
@@ -106,7 +106,7 @@ fn config_verifying(
     identity: Option<&Identity>,
 ) -> Result<Arc<ClientConfig>, ClientError> {
     let unusable = |cause: Error| ClientError::Certificate { what: "the client certificate", cause: cause.to_string() };
-    let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let builder = ClientConfig::builder_with_provider(Arc::new(crypto_provider()))
         .with_safe_default_protocol_versions()
         .map_err(unusable)?
         .dangerous()
@@ -181,7 +181,7 @@ impl ServerCertVerifier for Verifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, cert, dss, &provider().signature_verification_algorithms)
+        verify_tls12_signature(message, cert, dss, &crypto_provider().signature_verification_algorithms)
     }
 
     fn verify_tls13_signature(
@@ -190,14 +190,16 @@ impl ServerCertVerifier for Verifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, cert, dss, &provider().signature_verification_algorithms)
+        verify_tls13_signature(message, cert, dss, &crypto_provider().signature_verification_algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        provider().signature_verification_algorithms.supported_schemes()
+        crypto_provider().signature_verification_algorithms.supported_schemes()
     }
 }
 
-fn provider() -> CryptoProvider {
+/// The cryptography of every TLS connection, on both sides.
+#[expect(deprecated, reason = "ring lacks post-quantum key exchange; docs/dependencies.md says why it stays")]
+pub fn crypto_provider() -> CryptoProvider {
     ring::default_provider()
 }

@@ -173,7 +173,9 @@ impl<'s> Loader<'s> {
         for (source, parsed) in batch.iter().zip(self.read_all(batch)) {
             self.yaml_findings.extend(parsed.findings);
             self.suppressions.extend(parsed.suppressions);
-            self.partial.extend(Some(source.path.as_str()).filter(|_| parsed.is_partial));
+            if parsed.is_partial {
+                self.partial.insert(source.path.as_str());
+            }
             documents.extend(parsed.documents);
         }
         self.documents += documents.len();

@@ -113,7 +113,7 @@ impl PartialState {
 impl ClusterState {
     /// The part that `needed` requests, see [`PartialState::gather`].
     pub fn part(&self, needed: &dyn Fn(&PartialState) -> ReadSet) -> Self {
-        let read = |read_set: &ReadSet| -> Result<Vec<Object>, std::convert::Infallible> {
+        let read = |read_set: &ReadSet| -> Result<Vec<Object>, !> {
             Ok(self.objects.values().filter(|object| read_set.includes(object)).cloned().collect())
         };
         let Ok(known) = PartialState::gather(needed, read);

@@ -102,8 +102,12 @@ impl DisplayTime {
         self.zoned(self.now).map(|now| now.strftime("%H:%M:%S").to_string()).unwrap_or_default()
     }
 
-    fn zoned(&self, at: Timestamp) -> Option<jiff::Zoned> {
-        Some(jiff::Timestamp::from_millisecond(at.0.checked_sub(self.skew.0)?).ok()?.to_zoned(self.zone.clone()))
+    fn zoned(&self, at: Timestamp) -> Option<jiff::ZonedDateTime> {
+        Some(
+            jiff::Timestamp::from_millisecond(at.0.checked_sub(self.skew.0)?)
+                .ok()?
+                .to_zoned_datetime(self.zone.clone()),
+        )
     }
 }
 

@@ -1,6 +1,5 @@
 //! Submits commands to the leader, from any member.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -87,7 +86,7 @@ async fn send(store: &Inner, proposal: Proposal, is_sent: &mut bool) -> Result<R
 }
 
 /// Has the leader send this member its entries without the pause of a learner, as for a reader. Reports can wait.
-async fn ask_for_entries(store: &Inner, proposal: &Proposal) -> Infallible {
+async fn ask_for_entries(store: &Inner, proposal: &Proposal) -> ! {
     if store.network.pacing.applies_to(store.me.id.0) && proposal.report().is_none() {
         let _only_later = read_index::catch_up(store).await;
     }

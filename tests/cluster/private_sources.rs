@@ -38,7 +38,7 @@ fn wait_cpus(lab: &Lab, cpus: &str) {
 fn serve_https(lab: &Lab) -> String {
     let own = rcgen::generate_simple_self_signed(["10.93.0.1".to_owned(), "behind-proxy.test".to_owned()])
         .expect("a certificate");
-    let config = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    let config = ServerConfig::builder_with_provider(Arc::new(seedbed_client::crypto_provider()))
         .with_safe_default_protocol_versions()
         .expect("TLS")
         .with_no_client_auth()

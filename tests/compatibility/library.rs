@@ -33,6 +33,7 @@ include!("../fixtures/a5b9871b/library.txt");
 include!("../fixtures/bc97785/library.txt");
 
 // A pattern does not follow `Deref`, as the access to a field does.
+#[expect(clippy::unneeded_wildcard_pattern, reason = "naming the fields is the test")]
 const _: fn(&seedbed::service::Server) = |server| {
     let seedbed::service::Server { replica: _, peers: _, host: _, operations: _, lifecycle: _, .. } = server;
 };

@@ -245,7 +245,7 @@ impl ObjectsReply {
             *self = newer;
             return;
         }
-        let Self { objects, gone, hidden, since: _, .. } = newer;
+        let Self { objects, gone, hidden, .. } = newer;
         for key in gone.iter().chain(objects.iter().map(|object| &object.key)) {
             self.hidden.remove(&key.to_string());
         }

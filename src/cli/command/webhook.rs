@@ -228,7 +228,9 @@ pub async fn show(name: &str, session: &Session) -> Result<(), Failure> {
     let display_time = DisplayTime::here();
     let Shown { spec, status, .. } = &shown;
     let mut lines = vec![format!("{name}  {}", spec.url)];
-    lines.extend(Some(format!("  {}", spec.description)).filter(|_| !spec.description.is_empty()));
+    if !spec.description.is_empty() {
+        lines.push(format!("  {}", spec.description));
+    }
     lines.push(format!("  events: {}", shown.events(session.screen.format)));
     if !spec.ca.is_empty() {
         lines.push("  verified by certificate authorities of its own".to_owned());

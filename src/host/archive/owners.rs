@@ -92,7 +92,7 @@ impl BackupOwners {
         for (name, value) in &mut entry.attributes {
             match name.as_str() {
                 "system.posix_acl_access" | "system.posix_acl_default" => {
-                    for entry in value.get_mut(4..).unwrap_or_default().chunks_exact_mut(8) {
+                    for entry in value.get_mut(4..).unwrap_or_default().as_chunks_mut::<8>().0 {
                         if let tag @ (ACL_USER | ACL_GROUP) = entry[0] {
                             self.shift_field(map, &mut entry[4..], tag == ACL_USER);
                         }

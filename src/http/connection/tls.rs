@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
+use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -12,6 +12,7 @@ use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, ServerConfig, SignatureScheme};
 
 use seedbed_api::MEMBER_NAME;
+use seedbed_client::crypto_provider;
 use seedbed_service::{Credentials, Pair};
 
 /// The TLS configuration of this daemon, which always uses the current certificate of its credentials.
@@ -23,7 +24,7 @@ pub fn server_config(credentials: Arc<Credentials>) -> Result<Arc<ServerConfig>,
     let resolver = Presented { shared: Mutex::new(None), own: Mutex::new(None), credentials };
     resolver.shared().map_err(failed)?;
     resolver.own().map_err(failed)?;
-    let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let config = ServerConfig::builder_with_provider(Arc::new(crypto_provider()))
         .with_safe_default_protocol_versions()
         .map_err(failed)?
         .with_client_cert_verifier(Arc::new(AnyClient))
@@ -70,7 +71,7 @@ fn read(pair: &Pair, kept: &Mutex<Kept>) -> Result<Arc<CertifiedKey>, Error> {
     let unreadable = |cause: rustls::pki_types::pem::Error| Error::General(cause.to_string());
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pair.certificate.as_bytes()).collect();
     let key = PrivateKeyDer::from_pem_slice(pair.key.reveal().as_bytes()).map_err(unreadable)?;
-    let key = Arc::new(CertifiedKey::from_der(chain.map_err(unreadable)?, key, &provider())?);
+    let key = Arc::new(CertifiedKey::from_der(chain.map_err(unreadable)?, key, &crypto_provider())?);
     *kept = Some((pair.certificate.clone(), Arc::clone(&key)));
     Ok(key)
 }
@@ -110,7 +111,7 @@ impl ClientCertVerifier for AnyClient {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<rustls::client::danger::HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, cert, dss, &provider().signature_verification_algorithms)
+        verify_tls12_signature(message, cert, dss, &crypto_provider().signature_verification_algorithms)
     }
 
     fn verify_tls13_signature(
@@ -119,14 +120,10 @@ impl ClientCertVerifier for AnyClient {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<rustls::client::danger::HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, cert, dss, &provider().signature_verification_algorithms)
+        verify_tls13_signature(message, cert, dss, &crypto_provider().signature_verification_algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        provider().signature_verification_algorithms.supported_schemes()
+        crypto_provider().signature_verification_algorithms.supported_schemes()
     }
-}
-
-fn provider() -> CryptoProvider {
-    ring::default_provider()
 }

@@ -63,7 +63,7 @@ async fn list(
     let words = kind.words();
     let project = ObjectPath::new(kind, query.project(), "").key(&server.replica.store())?.project;
     let with_unmanaged = shows_unmanaged(kind, &project, &caller);
-    let project = Some(project).filter(|_| !query.is_set("all-projects"));
+    let project = if query.is_set("all-projects") { None } else { Some(project) };
     let (filter, scope) = (ObjectFilter::read(query.value("filter"))?, caller.scope());
     let visibility = match project {
         Some(_) => Visibility::read(&server.replica.store(), kind, &query.project())?,

@@ -1,6 +1,5 @@
 //! The query of a request.
 
-use std::convert::Infallible;
 use std::str::FromStr;
 
 use axum::extract::{FromRequestParts, Query};
@@ -57,9 +56,9 @@ impl RequestQuery {
 }
 
 impl<S: Send + Sync> FromRequestParts<S> for RequestQuery {
-    type Rejection = Infallible;
+    type Rejection = !;
 
-    async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self, Infallible> {
+    async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self, !> {
         let pairs = Query::try_from_uri(&parts.uri).map(|Query(pairs)| pairs).unwrap_or_default();
         Ok(Self { pairs })
     }

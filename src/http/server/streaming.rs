@@ -1,7 +1,6 @@
 //! Bodies that are read and written while they arrive, to another member or from and into a file: they may be larger than
 //! the memory.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -15,9 +14,9 @@ use seedbed_host::ByteStream;
 pub struct StreamedBody(pub Body);
 
 impl<S: Send + Sync> FromRequest<S> for StreamedBody {
-    type Rejection = Infallible;
+    type Rejection = !;
 
-    async fn from_request(request: Request, _state: &S) -> Result<Self, Infallible> {
+    async fn from_request(request: Request, _state: &S) -> Result<Self, !> {
         Ok(Self(streamed(request).into_body()))
     }
 }

@@ -1,7 +1,6 @@
 //! The server-sent events that keep a page current. Each carries only a version, and the page is read again when that has
 //! changed. They also come when it has not, so that a browser notices a member that hangs.
 
-use std::convert::Infallible;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +25,7 @@ pub fn stream(frontend: Arc<Frontend>, visitor: Visitor) -> Response {
             return None;
         }
         let event = format!("retry: 500\ndata: {}\n\n", version(&frontend.server.replica));
-        Some((Ok::<String, Infallible>(event), (frontend, visitor, sent + 1)))
+        Some((Ok::<String, !>(event), (frontend, visitor, sent + 1)))
     });
     ([(CONTENT_TYPE, "text/event-stream")], Body::from_stream(events)).into_response()
 }

@@ -4,8 +4,10 @@
 use std::fs::File;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::os::fd::AsRawFd;
+use std::time::Duration;
 
-use futures_util::TryStreamExt;
+use futures_util::{Stream, TryStreamExt};
+use rtnetlink::packet_route::AddressFamily;
 use rtnetlink::packet_route::address::{AddressAttribute, AddressHeaderFlags, AddressMessage, AddressScope};
 use rtnetlink::packet_route::link::{
     InfoData, InfoKind, InfoVeth, LinkAttribute, LinkFlags, LinkInfo, LinkLayerType, LinkMessage,
@@ -29,6 +31,9 @@ pub struct Kernel {
 // The routing protocol number marks the daemon's own routes.
 const OUR_ROUTES: RouteProtocol = RouteProtocol::Other(183);
 
+const DUMP_ATTEMPTS_MAX: usize = 50;
+const DUMP_PAUSE: Duration = Duration::from_millis(10);
+
 impl Kernel {
     async fn handle(&self) -> Result<&Handle, HostError> {
         self.handle.get_or_try_init(|| async { open() }).await
@@ -36,7 +41,7 @@ impl Kernel {
 
     /// The interface of this name, without its addresses.
     pub async fn find(&self, name: &str) -> Result<Option<Link>, HostError> {
-        let mut found = self.handle().await?.link().get().match_name(name).execute();
+        let mut found = self.handle().await?.link().dump().match_name(name).execute();
         match found.try_next().await {
             Ok(message) => Ok(message.map(to_link)),
             Err(error) if is(&error, &[Errno::NODEV]) => Ok(None),
@@ -71,7 +76,7 @@ impl Kernel {
             HostError::transient(&doing, ReasonCode::NetlinkFailed, "the new interface does not exist any more")
         })?;
         // An MTU that is set afterwards stays. One that the bridge was made with is reset when its last port goes.
-        self.set(&doing, LinkUnspec::new_with_index(made.index).name(name).alias(mark).mtu(mtu)).await
+        self.set(&doing, LinkUnspec::new_with_ifindex(made.index).name(name).alias(mark).mtu(mtu)).await
     }
 
     /// Makes both ends of a container's interface in one step: one on its bridge, the other in the namespace `network`.
@@ -82,7 +87,7 @@ impl Kernel {
             if nic.bridge.is_empty() { None } else { Some(self.find(&nic.bridge).await?.ok_or_else(missing)?) };
         let mtu = nic.mtu.or(bridge.as_ref().map(|bridge| bridge.mtu)).unwrap_or(1500);
         let far = LinkUnspec::new_with_name(&nic.name).address(nic.hwaddr.0.to_vec()).mtu(mtu);
-        let far = InfoData::Veth(InfoVeth::Peer(far.setns_by_fd(network.as_raw_fd()).build()));
+        let far = InfoData::Veth(vec![InfoVeth::Peer(far.setns_by_fd(network.as_raw_fd()).build())]);
         // A bridge without an address of its own takes the lowest of its ports, and would change it.
         let high = [&[0xfe, !nic.hwaddr.0[1]], &nic.hwaddr.0[2..]].concat();
         let near = LinkVeth::new(&nic.host_name, &nic.name).set_info_data(far).address(high).mtu(mtu);
@@ -122,43 +127,37 @@ impl Kernel {
 
     /// Removes an interface. It need not exist.
     pub async fn delete(&self, link: &Link) -> Result<(), HostError> {
-        let done = self.handle().await?.link().del(link.index).execute().await;
+        let done = self.handle().await?.link().del_ifindex(link.index).execute().await;
         ignoring(&format!("remove the interface `{}`", link.name), done, &[Errno::NODEV])
     }
 
     /// Adds an address to an interface, which may have it already.
     pub async fn add_address(&self, link: &Link, cidr: Cidr) -> Result<(), HostError> {
-        let mut request = self.handle().await?.address().add(link.index, cidr.address, cidr.prefix);
+        let mut request = self.handle().await?.address().add_ip(link.index, cidr.address, cidr.prefix);
         if cidr.family() == Family::V6 {
             // A bridge without ports has no carrier. The check for duplicate addresses would not end, and no server
             // could listen.
-            request.message_mut().header.flags |= AddressHeaderFlags::Nodad;
+            request.message_mut().header.flags |= AddressHeaderFlags::NoDad;
         }
         ignoring(&format!("add {cidr} to `{}`", link.name), request.execute().await, &[Errno::EXIST])
     }
 
     /// Removes an address from an interface. The interface need not have it.
     pub async fn drop_address(&self, link: &Link, cidr: Cidr) -> Result<(), HostError> {
-        let message = match cidr.address {
-            IpAddr::V4(address) => {
-                AddressMessageBuilder::<Ipv4Addr>::new().index(link.index).address(address, cidr.prefix).build()
-            }
-            IpAddr::V6(address) => {
-                AddressMessageBuilder::<Ipv6Addr>::new().index(link.index).address(address, cidr.prefix).build()
-            }
-        };
+        let message =
+            AddressMessageBuilder::<IpAddr>::new().ifindex(link.index).address(cidr.address, cidr.prefix).build();
         let done = self.handle().await?.address().del(message).execute().await;
         ignoring(&format!("remove {cidr} from `{}`", link.name), done, &[Errno::ADDRNOTAVAIL])
     }
 
     /// The routes that the daemon has added for an interface.
     pub async fn routes(&self, link: &Link) -> Result<Vec<Cidr>, HostError> {
-        let ipv4 = RouteMessageBuilder::<Ipv4Addr>::new().protocol(OUR_ROUTES).output_interface(link.index).build();
-        let ipv6 = RouteMessageBuilder::<Ipv6Addr>::new().protocol(OUR_ROUTES).output_interface(link.index).build();
-        let (lister, mut routes) = (open()?, Vec::new());
-        for message in [ipv4, ipv6] {
-            let found: Result<Vec<RouteMessage>, _> = lister.route().get(message).execute().try_collect().await;
-            let found = found.map_err(|error| failed(&format!("list the routes of `{}`", link.name), &error))?;
+        let doing = format!("list the routes of `{}`", link.name);
+        let lister = open()?;
+        let mut routes = Vec::new();
+        for family in [AddressFamily::Inet, AddressFamily::Inet6] {
+            let request = lister.route().dump().match_family(family).match_protocol(OUR_ROUTES).match_oif(link.index);
+            let found = whole_dump(&doing, || request.clone().execute()).await?;
             routes.extend(found.iter().filter(|route| leads_to(route, link.index)).filter_map(to_route));
         }
         Ok(routes)
@@ -188,8 +187,7 @@ pub fn open() -> Result<Handle, HostError> {
 
 /// All interfaces of the network that two sockets belong to, in the order of their names.
 pub async fn links_through(links: &Handle, of_links: &Handle) -> Result<Vec<Link>, HostError> {
-    let messages: Result<Vec<LinkMessage>, _> = links.link().get().execute().try_collect().await;
-    let messages = messages.map_err(|error| failed("list the interfaces", &error))?;
+    let messages = whole_dump("list the interfaces", || links.link().dump().execute()).await?;
     let mut links: Vec<Link> = messages.into_iter().map(to_link).collect();
     for (index, address) in addresses(of_links, None).await? {
         if let Some(link) = links.iter_mut().find(|link| link.index == index) {
@@ -201,15 +199,31 @@ pub async fn links_through(links: &Handle, of_links: &Handle) -> Result<Vec<Link
 }
 
 async fn addresses(lister: &Handle, of: Option<u32>) -> Result<Vec<(u32, LinkAddress)>, HostError> {
-    let mut request = lister.address().get();
+    let mut request = lister.address().dump();
     if let Some(index) = of {
         // The kernel filters by this number, which spares it to list thousands of addresses.
-        request.message_mut().header.index = index;
-        request = request.set_link_index_filter(index);
+        request = request.match_ifindex(index);
     }
-    let messages: Result<Vec<AddressMessage>, _> = request.execute().try_collect().await;
-    let messages = messages.map_err(|error| failed("list the addresses", &error))?;
+    let messages = whole_dump("list the addresses", || request.clone().execute()).await?;
     Ok(messages.iter().filter_map(|message| Some((message.header.index, to_address(message)?))).collect())
+}
+
+/// Repeats a dump that the kernel has marked as inconsistent, because its table changed meanwhile. The socket stays busy
+/// until the rest of that dump has been read.
+async fn whole_dump<T, S>(doing: &str, dump: impl Fn() -> S) -> Result<Vec<T>, HostError>
+where
+    S: Stream<Item = Result<T, rtnetlink::Error>>,
+{
+    for _ in 1..DUMP_ATTEMPTS_MAX {
+        match dump().try_collect().await {
+            Ok(messages) => return Ok(messages),
+            Err(rtnetlink::Error::IncompleteDump) => {}
+            Err(error) if is(&error, &[Errno::BUSY]) => {}
+            Err(error) => return Err(failed(doing, &error)),
+        }
+        tokio::time::sleep(DUMP_PAUSE).await;
+    }
+    dump().try_collect().await.map_err(|error| failed(doing, &error))
 }
 
 fn temporary_name(mark: &str, name: &str) -> String {
@@ -316,7 +330,7 @@ pub fn to_address(message: &AddressMessage) -> Option<LinkAddress> {
 
 fn is(error: &rtnetlink::Error, codes: &[Errno]) -> bool {
     let rtnetlink::Error::NetlinkError(message) = error else { return false };
-    codes.iter().any(|code| code.raw_os_error() == -message.raw_code())
+    codes.iter().any(|code| code.raw_os_error() == -message.code)
 }
 
 fn ignoring(doing: &str, done: Result<(), rtnetlink::Error>, harmless: &[Errno]) -> Result<(), HostError> {

@@ -27,7 +27,14 @@ pub fn listen(watch: &Arc<Watch>) {
     task::spawn(connection);
     let watch = Arc::clone(watch);
     task::spawn(async move {
-        while let Some((message, _)) = messages.next().await {
+        while let Some(received) = messages.next().await {
+            let (message, _) = match received {
+                Ok(received) => received,
+                Err(error) => {
+                    tracing::warn!(%error, "the kernel reports no more changes of interfaces; they are checked once a minute");
+                    return;
+                }
+            };
             let NetlinkPayload::InnerMessage(message) = message.payload else { continue };
             if let Some(bridge) = changed_bridge(&message, &watch) {
                 tracing::warn!(bridge, "a bridge was removed or switched off, or lost an address; it is restored");

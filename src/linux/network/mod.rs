@@ -145,15 +145,15 @@ impl LinuxNetwork {
             }
             BridgeStep::SetMtu(mtu) => {
                 let index = self.ours(desired).await?.index;
-                self.kernel.set(&doing(step, name), LinkUnspec::new_with_index(index).mtu(*mtu)).await
+                self.kernel.set(&doing(step, name), LinkUnspec::new_with_ifindex(index).mtu(*mtu)).await
             }
             BridgeStep::SetHwaddr(mac) => {
                 let index = self.ours(desired).await?.index;
-                self.kernel.set(&doing(step, name), LinkUnspec::new_with_index(index).address(mac.0.to_vec())).await
+                self.kernel.set(&doing(step, name), LinkUnspec::new_with_ifindex(index).address(mac.0.to_vec())).await
             }
             BridgeStep::Up => {
                 let index = self.ours(desired).await?.index;
-                self.kernel.set(&doing(step, name), LinkUnspec::new_with_index(index).up()).await
+                self.kernel.set(&doing(step, name), LinkUnspec::new_with_ifindex(index).up()).await
             }
             BridgeStep::AddAddress(cidr) => {
                 files.add_to(ADDRESSES, cidr)?;
@@ -215,7 +215,7 @@ impl LinuxNetwork {
         let bridge = self.ours(desired).await?;
         let link = self.free(desired, port).await?;
         self.files(&desired.name).add_to(PORTS, &link.name)?;
-        self.kernel.set(&doing, LinkUnspec::new_with_index(link.index).controller(bridge.index).up()).await
+        self.kernel.set(&doing, LinkUnspec::new_with_ifindex(link.index).controller(bridge.index).up()).await
     }
 
     // An interface that can be attached: it exists, and nothing else uses it.
@@ -242,7 +242,7 @@ impl LinuxNetwork {
         let doing = doing(&BridgeStep::Detach(port.to_owned()), &desired.name);
         let bridge = self.ours(desired).await?;
         if let Some(link) = self.kernel.find(port).await?.filter(|link| link.controller == Some(bridge.index)) {
-            self.kernel.set(&doing, LinkUnspec::new_with_index(link.index).nocontroller()).await?;
+            self.kernel.set(&doing, LinkUnspec::new_with_ifindex(link.index).nocontroller()).await?;
         }
         self.files(&desired.name).take_from(PORTS, &port.to_owned())
     }

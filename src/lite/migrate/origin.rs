@@ -58,7 +58,7 @@ impl SourceServer {
 
     /// The object that a reference means: a project without the feature uses those of `default`.
     pub fn effective(&self, key: &Key) -> Key {
-        let project = |key: &Key| Ok::<_, std::convert::Infallible>(self.state.get(key).cloned());
+        let project = |key: &Key| Ok::<_, !>(self.state.get(key).cloned());
         kinds::effective_key_of(key, project).unwrap_or_else(|never| match never {})
     }
 

@@ -87,7 +87,7 @@ fn refuse_dependents(draft: &mut MigrationDraft, origin: &SourceServer) {
     loop {
         let is_refused = |needed: &Key| draft.refused.objects.keys().any(|key| key.unlocated() == *needed);
         let lack = |(key, declared): (&Key, &seedbed_model::Declared)| {
-            let project = Some(Project::key(key.project.as_str())).filter(|_| !key.project.is_default());
+            let project = if key.project.is_default() { None } else { Some(Project::key(key.project.as_str())) };
             let needs = kinds::references(key, &declared.spec).into_iter().map(|it| origin.effective(&it.unlocated()));
             Some((key.clone(), needs.chain(project).find(is_refused)?))
         };

@@ -11,7 +11,7 @@ pub struct EndSignals(Vec<Signal>);
 impl EndSignals {
     /// Catches them from now on.
     pub fn catch() -> io::Result<Self> {
-        let hangup = Some(SignalKind::hangup()).filter(|_| !may_ignore_hangup());
+        let hangup = if may_ignore_hangup() { None } else { Some(SignalKind::hangup()) };
         let kinds = [SignalKind::interrupt(), SignalKind::terminate()].into_iter().chain(hangup);
         kinds.map(signal).collect::<io::Result<_>>().map(Self)
     }

@@ -4,7 +4,6 @@ mod merged;
 pub mod server;
 pub mod siblings;
 
-use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 
 use crate::apply::How;
@@ -146,7 +145,7 @@ impl LocalSites {
         let mut parsed = Vec::new();
         let Ok(()) = parallel::in_order(&read, parse, |input| {
             parsed.push(input);
-            Ok::<(), Infallible>(())
+            Ok::<(), !>(())
         });
         let mut inputs = Vec::new();
         for ((site, files), input) in read.into_iter().zip(parsed) {

@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::collections::HashMap;
 
-use granit_parser::{Event, ScalarStyle, Tag};
+use granit_parser::{Event, ScalarKind, Tag};
 
 use super::dom::{Entry, Scalar, Span, Value, YamlNode, place};
 use super::invisible::{self, is_false_space, is_invisible};
@@ -101,22 +101,22 @@ impl<'a> Composer<'a> {
     /// When the document exceeds the limits.
     pub fn take(&mut self, event: Event<'a>, span: Span) -> Result<(), Box<Finding>> {
         match event {
-            Event::Scalar(text, style, anchor, tag) => {
+            Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
                 self.check_tag(tag.as_deref(), span);
                 let size = Size { nodes: 1 + text.len() / 64, height: 0 };
-                let scalar = Scalar { text, is_plain: style == ScalarStyle::Plain };
+                let scalar = Scalar { text, is_plain: style.kind() == ScalarKind::Plain };
                 self.add(YamlNode { value: Value::Scalar(scalar), span }, size, anchor, 1)
             }
-            Event::SequenceStart(_, anchor, tag) => {
+            Event::SequenceStart { anchor_id: anchor, tag, .. } => {
                 self.check_tag(tag.as_deref(), span);
                 self.enter(Partial::List(Vec::new()), span, anchor)
             }
-            Event::MappingStart(_, anchor, tag) => {
+            Event::MappingStart { anchor_id: anchor, tag, .. } => {
                 self.check_tag(tag.as_deref(), span);
                 self.enter(Partial::Map { entries: Vec::new(), key: None }, span, anchor)
             }
-            Event::SequenceEnd | Event::MappingEnd => self.leave(span),
-            Event::Alias(id) => self.resolve_alias(id, span),
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } => self.leave(span),
+            Event::Alias { anchor_id, .. } => self.resolve_alias(anchor_id, span),
             _ => Ok(()),
         }
     }

@@ -69,7 +69,7 @@ pub fn parse<'a>(source: &'a Source, limits: &InputLimits) -> Parsed<'a> {
     let mut parser = parser(&source.text);
     loop {
         let failed = match parser.next_event() {
-            None | Some(Ok((Event::StreamEnd, _))) => break,
+            None | Some(Ok((Event::StreamEnd { .. }, _))) => break,
             Some(Ok((event, at))) => step(&mut composer, event, span(&at.start, &at.end), &mut parsed, source),
             Some(Err(error)) => Err(Box::new(explain(source, &error, composer.open_bracket(&source.text)))),
         };
@@ -110,12 +110,12 @@ fn step<'a>(
     source: &'a Source,
 ) -> Result<(), Box<Finding>> {
     match event {
-        Event::Comment(..) if parsed.findings.len() > FAULTY_COMMENTS_MAX => {}
-        Event::Comment(text, _) => {
+        Event::Comment { .. } if parsed.findings.len() > FAULTY_COMMENTS_MAX => {}
+        Event::Comment { value: text, .. } => {
             parsed.findings.extend(suppress::read(source, &text, span, &mut parsed.suppressions))
         }
-        Event::DocumentStart(..) => composer.begin(),
-        Event::DocumentEnd => {
+        Event::DocumentStart { .. } => composer.begin(),
+        Event::DocumentEnd { .. } => {
             let root = composer.finish().filter(|root| !root.is_null());
             parsed.documents.extend(root.map(|root| Document { file: &source.path, text: &source.text, root }));
         }

@@ -8,7 +8,7 @@ pub fn split_address(address: &str) -> Option<(&str, Option<u16>)> {
         Some(rest) => {
             let (host, rest) = rest.split_once(']')?;
             host.parse::<Ipv6Addr>().ok()?;
-            (host, rest.strip_prefix(':').or_else(|| Some("").filter(|_| rest.is_empty()))?)
+            (host, rest.strip_prefix(':').or_else(|| rest.is_empty().then_some(""))?)
         }
         None if address.parse::<Ipv6Addr>().is_ok() => (address, ""),
         None => match address.rsplit_once(':') {

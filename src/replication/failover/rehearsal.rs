@@ -142,12 +142,8 @@ impl CloneObject {
             ObjectPath::of(&self.key).ok_or_else(|| ApiError::bad_request("this version does not know its kind"))?;
         let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &self.spec, true, known);
         let decide = |request: &lxd::ApiRequest<'_>| {
-            let mut command = lxd::create_on(
-                request,
-                &self.spec,
-                Some(member).filter(|_| self.key.location.is_none()),
-                &mut SystemRng,
-            )?;
+            let mut command =
+                lxd::create_on(request, &self.spec, self.key.location.is_none().then_some(member), &mut SystemRng)?;
             if let Command::Write(write) = &mut command
                 && let Some(Change::Put(put)) = write.changes.first_mut()
             {

@@ -1,7 +1,6 @@
 //! Posts the statuses of one source. It works beside the loop, which a slow forge therefore never delays.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -63,7 +62,7 @@ impl CommitReporter {
     }
 
     /// Posts until it is dropped.
-    pub async fn run(&self) -> Infallible {
+    pub async fn run(&self) -> ! {
         let mut posted = None;
         let mut failures: u32 = 0;
         loop {

@@ -124,10 +124,11 @@ impl<H: LoopHost> SyncLoop<H> {
 
         // The reports end with the loop, so a controller that has lost its lease posts nothing.
         let reporter = self.forge.as_ref().map(|forge| Arc::clone(&forge.reporter));
+        let Some(reporter) = reporter else { return self.take_turns().await };
         tokio::select! {
             biased;
             () = self.take_turns() => {}
-            Some(never) = async { Some(reporter?.run().await) } => match never {},
+            never = reporter.run() => match never {},
         }
     }
 

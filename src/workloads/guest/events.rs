@@ -1,7 +1,6 @@
 //! `GET /1.0/events` of the guest API: changes of `user.*` keys and of devices, on a websocket or as lines of JSON.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -63,7 +62,7 @@ pub(super) fn subscribe(request: Request, guest: Guest) -> Response {
         return accepted.unwrap_or_else(|refusal| error(StatusCode::BAD_REQUEST, &refusal.message));
     }
     let lines = stream::unfold(subscription, |mut subscription| async move {
-        Some((Ok::<_, Infallible>(subscription.next().await?), subscription))
+        Some((Ok::<_, !>(subscription.next().await?), subscription))
     });
     ([(CONTENT_TYPE, "application/json")], Body::from_stream(lines)).into_response()
 }

@@ -6,7 +6,6 @@
 mod events;
 mod routes;
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -88,7 +87,7 @@ async fn serve_connection(stream: UnixStream, guest: Guest) {
         let guest = guest.clone();
         async move {
             guest.throttle().await;
-            Ok::<_, Infallible>(routes::respond(request.map(Body::new), guest))
+            Ok::<_, !>(routes::respond(request.map(Body::new), guest))
         }
     });
     let mut builder = hyper::server::conn::http1::Builder::new();

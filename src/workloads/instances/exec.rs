@@ -4,7 +4,6 @@
 //! the operation's metadata, and it is ended when the client goes.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -226,7 +225,7 @@ async fn in_terminal(
 /// Runs a program to its end. It is killed when its client goes first, or when the operation is cancelled.
 async fn until_ended(
     running: impl Future<Output = Result<i32, ApiError>>,
-    feeding: impl Future<Output = Infallible>,
+    feeding: impl Future<Output = !>,
     steering: impl Future<Output = ()>,
     (program, operation): (&dyn ExecutionControl, &OperationHandle),
 ) -> Result<i32, ApiError> {
@@ -242,7 +241,7 @@ async fn until_ended(
 
 /// Passes on what a client types. It never ends: a client that says no more still listens, and one that has gone is
 /// noticed by its control messages.
-async fn feed<S, E>(client: &mut S, input: Pin<Box<dyn AsyncWrite + Send>>) -> Infallible
+async fn feed<S, E>(client: &mut S, input: Pin<Box<dyn AsyncWrite + Send>>) -> !
 where
     S: Stream<Item = Result<SocketMessage, E>> + Unpin,
 {

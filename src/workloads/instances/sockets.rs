@@ -93,7 +93,6 @@ where
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
     use std::io::Cursor;
 
     use futures_util::{sink, stream::iter};
@@ -120,7 +119,7 @@ mod tests {
     async fn input_ends_with_an_empty_text_or_with_the_client() {
         for (last, end) in [(Some(SocketMessage::text("")), End::Finished), (None, End::Gone)] {
             let messages = [SocketMessage::binary("ab"), SocketMessage::Ping("x".into()), SocketMessage::binary("c")];
-            let messages = messages.into_iter().chain(last).map(Ok::<_, Infallible>);
+            let messages = messages.into_iter().chain(last).map(Ok::<_, !>);
             let (input, mut program) = duplex(64);
             assert_eq!(receive(&mut iter(messages), Box::pin(input)).await, end);
             let mut read = String::new();

@@ -13,7 +13,8 @@ use crate::lab::{Lab, Node, wait_for, with_three};
 
 /// A certificate and its key that expire in ten days, as `PATH.crt` and `PATH.key`.
 fn write_short_lived(path: &str) {
-    let day = (jiff::Timestamp::now() + SignedDuration::from_hours(240)).to_zoned(jiff::tz::TimeZone::UTC).date();
+    let day =
+        (jiff::Timestamp::now() + SignedDuration::from_hours(240)).to_zoned_datetime(jiff::tz::TimeZone::UTC).date();
     let mut parameters = rcgen::CertificateParams::new(vec!["localhost".to_owned()]).expect("parameters");
     parameters.not_after =
         rcgen::date_time_ymd(day.year().into(), day.month().unsigned_abs(), day.day().unsigned_abs());

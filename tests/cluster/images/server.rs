@@ -67,7 +67,7 @@ impl ImageServer {
     pub fn start(lab: &Lab) -> Self {
         let names: Vec<String> = NAMES.into_iter().chain(["behind-proxy.test"]).map(str::to_owned).collect();
         let own = rcgen::generate_simple_self_signed(names).expect("a certificate");
-        let config = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        let config = ServerConfig::builder_with_provider(Arc::new(seedbed_client::crypto_provider()))
             .with_safe_default_protocol_versions()
             .expect("TLS")
             .with_no_client_auth()

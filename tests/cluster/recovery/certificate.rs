@@ -15,7 +15,7 @@ const UPDATE: &str = "seedbed cluster update-certificate new.crt new.key";
 /// Writes `new.crt` and `new.key`, which expire so many years from now, and returns the first.
 fn write_pair(lab: &Lab, years: i32) -> String {
     let (mut parameters, key) = (CertificateParams::default(), KeyPair::generate().expect("a key"));
-    parameters.not_after = date_time_ymd(i32::from(jiff::Zoned::now().year()) + years, 1, 1);
+    parameters.not_after = date_time_ymd(i32::from(jiff::ZonedDateTime::now().year()) + years, 1, 1);
     let certificate = parameters.self_signed(&key).expect("a certificate").pem();
     lab.write("new.key", &key.serialize_pem());
     lab.write("new.crt", &certificate);

@@ -169,7 +169,7 @@ impl LinuxContainers {
             })?;
             record.lent = Some(LentLink { name: parent.name, hwaddr: parent.hwaddr, mtu: parent.mtu, up: parent.up });
             folder.set_interface(name, Some(&record))?;
-            let change = LinkUnspec::new_with_index(parent.index).setns_by_fd(network.file.as_raw_fd());
+            let change = LinkUnspec::new_with_ifindex(parent.index).setns_by_fd(network.file.as_raw_fd());
             self.kernel.set(doing, change.name(nic.name.clone())).await?;
         }
         let gone =
@@ -195,12 +195,17 @@ impl LinuxContainers {
         let is_it = |link: &Link| index.map_or(link.name == nic.name, |index| link.index == index);
         let Some(link) = network.find(is_it).await? else { return Ok(()) };
         let Some(LentLink { name, hwaddr, mtu, up }) = lent else {
-            return network.sockets[0].link().del(link.index).execute().await.map_err(|cause| refused(doing, &cause));
+            return network.sockets[0]
+                .link()
+                .del_ifindex(link.index)
+                .execute()
+                .await
+                .map_err(|cause| refused(doing, &cause));
         };
-        network.set(LinkUnspec::new_with_index(link.index).down(), doing).await?;
+        network.set(LinkUnspec::new_with_ifindex(link.index).down(), doing).await?;
         network.set(configured(link.index, *hwaddr, Some(*mtu)), doing).await?;
         let machine = File::open("/proc/thread-self/ns/net").map_err(|cause| io_failure(doing, &cause))?;
-        let back = LinkUnspec::new_with_index(link.index).setns_by_fd(machine.as_raw_fd()).name(name.clone());
+        let back = LinkUnspec::new_with_ifindex(link.index).setns_by_fd(machine.as_raw_fd()).name(name.clone());
         network.set(if *up { back.up() } else { back }, doing).await
     }
 
@@ -224,7 +229,7 @@ impl LinuxContainers {
 }
 
 fn configured(index: u32, hwaddr: Option<seedbed_host::Mac>, mtu: Option<u32>) -> LinkMessageBuilder<LinkUnspec> {
-    let change = hwaddr.iter().fold(LinkUnspec::new_with_index(index), |change, it| change.address(it.0.to_vec()));
+    let change = hwaddr.iter().fold(LinkUnspec::new_with_ifindex(index), |change, it| change.address(it.0.to_vec()));
     mtu.into_iter().fold(change, LinkMessageBuilder::mtu)
 }
 

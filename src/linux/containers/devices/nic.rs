@@ -40,7 +40,7 @@ pub async fn loose_end(kernel: &Kernel, nic: &Nic) -> Option<(u32, u32)> {
 pub async fn reconnect(kernel: &Kernel, nic: &Nic) -> Result<(), HostError> {
     let Some((end, bridge)) = loose_end(kernel, nic).await else { return Ok(()) };
     let doing = format!("attach `{}` to the bridge `{}`", nic.host_name, nic.bridge);
-    kernel.set(&doing, LinkUnspec::new_with_index(end).controller(bridge)).await
+    kernel.set(&doing, LinkUnspec::new_with_ifindex(end).controller(bridge)).await
 }
 
 /// Removes those of a container that has ended. The engine does not know them, and one open socket keeps its network alive.

@@ -55,7 +55,7 @@ pub fn children(subvolume: &OwnedFd) -> io::Result<Vec<String>> {
             Err(Errno::OVERFLOW) => true,
             listed => listed.map(|()| false)?,
         };
-        for pair in list[8..].chunks_exact(16).take(list[COUNT_AT].into()) {
+        for pair in list[8..].as_chunks::<16>().0.iter().take(list[COUNT_AT].into()) {
             let mut query = [0; PAGE_BYTES];
             query[..8].copy_from_slice(&pair[8..]);
             query[8..NAME_AT].copy_from_slice(&pair[..8]);

@@ -58,7 +58,7 @@ impl RepositoryAccess {
 }
 
 // The default parser refuses an empty path.
-fn path(text: &str) -> Result<PathBuf, std::convert::Infallible> {
+fn path(text: &str) -> Result<PathBuf, !> {
     text.parse()
 }
 

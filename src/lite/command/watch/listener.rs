@@ -1,6 +1,5 @@
 //! `--listen`: the metrics, the health check, the push hook and the page of `seedbed watch`, over plain HTTP.
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -135,7 +134,7 @@ async fn accept(listener: TcpListener, settings: Arc<ListenerSettings>) {
         let settings = Arc::clone(&settings);
         let service = service_fn(move |request| {
             let settings = Arc::clone(&settings);
-            async move { Ok::<_, Infallible>(settings.answer(request).await) }
+            async move { Ok::<_, !>(settings.answer(request).await) }
         });
         let connection = http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(stream), service);
         connections.spawn(timeout(CONNECTION_TIME_MAX, connection));

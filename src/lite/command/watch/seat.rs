@@ -1,6 +1,5 @@
 //! A controller's place on its server: the lease, the stored status, and the requests of clients.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -183,7 +182,7 @@ async fn exchange(
     spec: &SourceSpec,
     orders: &watch::Sender<ControllerOrders>,
     mut reports: ReportReceiver,
-) -> Infallible {
+) -> ! {
     let mut unsent = None;
     loop {
         unsent = next_report(&mut reports).await.or(unsent);

@@ -189,9 +189,7 @@ fn members(cluster: &mut Value, definitions: &mut Definitions) {
     let Some(config) = cluster.pointer_mut(place) else { return };
     let is_own = |info: &KeyInfo| info.entity == "cluster" || info.scope != KeyScope::Global;
     refer(config, definitions.map_of("cluster.members", keys::merged(&["cluster", "server"], is_own)));
-    for (path, instead) in [("/properties/cluster_password", "cluster_token")] {
-        if let Some(field) = cluster.pointer_mut(path) {
-            values::deprecate(field, instead);
-        }
+    if let Some(field) = cluster.pointer_mut("/properties/cluster_password") {
+        values::deprecate(field, "cluster_token");
     }
 }

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use granit_parser::{Event, Parser, ScalarStyle, StructureStyle, options};
+use granit_parser::{Event, Parser, ScalarKind, StructureStyle, options};
 
 use super::text::{column, line_end, skip_trivia};
 
@@ -25,7 +25,7 @@ pub struct WrittenNode<'a> {
 }
 
 pub enum WrittenForm<'a> {
-    Scalar { text: Cow<'a, str>, style: ScalarStyle },
+    Scalar { text: Cow<'a, str>, style: ScalarKind },
     Alias,
     Collection(WrittenCollection<'a>),
 }
@@ -69,7 +69,7 @@ impl<'a> TextLayout<'a> {
         let mut reader = LayoutReader { text, events: events.into_iter().peekable(), used_anchors: BTreeSet::new() };
         let mut documents = Vec::new();
         while let Some(next) = reader.events.next() {
-            if matches!(next.event, Event::DocumentStart(..)) {
+            if matches!(next.event, Event::DocumentStart { .. }) {
                 let start = reader.events.peek()?.bytes.start;
                 documents.extend(Some(reader.node(start)?).filter(|root| !root.is_null()));
             }
@@ -83,34 +83,36 @@ impl<'a> LayoutReader<'a> {
     fn node(&mut self, slot: usize) -> Option<WrittenNode<'a>> {
         let LocatedEvent { event, bytes } = self.events.next()?;
         match event {
-            Event::Scalar(text, style, anchor, _) => {
+            Event::Scalar { value: text, style, anchor_id: anchor, .. } => {
+                let style = style.kind();
                 let bytes = self.scalar_bytes(&text, style, slot, bytes)?;
                 Some(WrittenNode { bytes, anchor, form: WrittenForm::Scalar { text, style } })
             }
-            Event::Alias(anchor) => {
-                self.used_anchors.insert(anchor);
+            Event::Alias { anchor_id, .. } => {
+                self.used_anchors.insert(anchor_id);
                 Some(WrittenNode { bytes, anchor: 0, form: WrittenForm::Alias })
             }
-            Event::SequenceStart(style, anchor, _) => self.collection(false, style, anchor, slot),
-            Event::MappingStart(style, anchor, _) => self.collection(true, style, anchor, slot),
+            Event::SequenceStart { style, anchor_id, .. } => self.collection(false, style, anchor_id, slot),
+            Event::MappingStart { style, anchor_id, .. } => self.collection(true, style, anchor_id, slot),
             _ => None,
         }
     }
 
     /// The parser marks neither the header of a block nor the place of an absent value.
-    fn scalar_bytes(&self, value: &str, style: ScalarStyle, slot: usize, marked: Range<usize>) -> Option<Range<usize>> {
+    fn scalar_bytes(&self, value: &str, style: ScalarKind, slot: usize, marked: Range<usize>) -> Option<Range<usize>> {
         match style {
-            ScalarStyle::Literal | ScalarStyle::Folded => {
+            ScalarKind::Literal | ScalarKind::Folded => {
                 let header = skip_trivia(self.text, slot);
                 let content = self.text.get(header..marked.end.max(header))?.trim_end_matches([' ', '\r', '\n']);
                 let last = if value.trim_matches([' ', '\n']).is_empty() { header } else { header + content.len() };
                 Some(header..line_end(self.text, last))
             }
-            ScalarStyle::Plain if value.is_empty() || self.text.get(marked.clone()) == Some("") => Some(slot..slot),
-            ScalarStyle::Plain if value == "~" && self.text.get(marked.clone()) != Some("~") => Some(slot..slot),
-            ScalarStyle::Plain | ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted => {
+            ScalarKind::Plain if value.is_empty() || self.text.get(marked.clone()) == Some("") => Some(slot..slot),
+            ScalarKind::Plain if value == "~" && self.text.get(marked.clone()) != Some("~") => Some(slot..slot),
+            ScalarKind::Plain | ScalarKind::SingleQuoted | ScalarKind::DoubleQuoted => {
                 self.text.get(marked.clone()).map(|_| marked)
             }
+            _ => None,
         }
     }
 
@@ -127,7 +129,11 @@ impl<'a> LayoutReader<'a> {
         let has_brackets = is_flow && self.text[start..].starts_with(if is_map { '{' } else { '[' });
         let mut end = start + usize::from(has_brackets);
         let mut children = Vec::new();
-        while self.events.next_if(|next| matches!(next.event, Event::SequenceEnd | Event::MappingEnd)).is_none() {
+        while self
+            .events
+            .next_if(|next| matches!(next.event, Event::SequenceEnd { .. } | Event::MappingEnd { .. }))
+            .is_none()
+        {
             let child = if is_map { self.entry(end)? } else { self.item(end, is_flow)? };
             end = child.value.bytes.end;
             children.push(child);
@@ -168,7 +174,7 @@ impl<'a> WrittenNode<'a> {
     }
 
     /// The style of a scalar.
-    pub fn style(&self) -> Option<ScalarStyle> {
+    pub fn style(&self) -> Option<ScalarKind> {
         match &self.form {
             WrittenForm::Scalar { style, .. } => Some(*style),
             WrittenForm::Collection(_) | WrittenForm::Alias => None,
@@ -176,12 +182,12 @@ impl<'a> WrittenNode<'a> {
     }
 
     pub fn is_null(&self) -> bool {
-        let WrittenForm::Scalar { text, style: ScalarStyle::Plain } = &self.form else { return false };
+        let WrittenForm::Scalar { text, style: ScalarKind::Plain } = &self.form else { return false };
         matches!(&**text, "" | "~" | "null" | "Null" | "NULL")
     }
 
     pub fn is_block_scalar(&self) -> bool {
-        matches!(self.style(), Some(ScalarStyle::Literal | ScalarStyle::Folded))
+        matches!(self.style(), Some(ScalarKind::Literal | ScalarKind::Folded))
     }
 
     /// How far the first nested block mapping or block list is indented below its key.

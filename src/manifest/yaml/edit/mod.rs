@@ -11,7 +11,7 @@ mod style;
 mod tests;
 mod text;
 
-use granit_parser::ScalarStyle;
+use granit_parser::ScalarKind;
 use serde_json::Value as Json;
 
 use super::parse::parse;
@@ -152,7 +152,7 @@ impl<'a> YamlEditor<'a> {
             |of_map: bool| self.layout.documents.iter().find_map(|root| root.first_indentation(self.text, of_map));
         let list_indent = first(false);
         let map_indent = first(true).or(list_indent).filter(|indent| *indent > 0).unwrap_or(2);
-        let plain = ScalarStyle::Plain;
+        let plain = ScalarKind::Plain;
         TextStyle { map_indent, list_indent: list_indent.unwrap_or(0), scalars: plain, keys: plain, allows_blocks }
     }
 }

@@ -1,6 +1,6 @@
 //! The bytes that an edit replaces. Nothing here is trusted: the caller loads the result again.
 
-use granit_parser::ScalarStyle;
+use granit_parser::ScalarKind;
 use serde_json::Value as Json;
 
 use super::layout::{TextLayout, WrittenChild, WrittenCollection, WrittenForm, WrittenNode};
@@ -135,8 +135,8 @@ impl<'l, 'a> Splicer<'l, 'a> {
         let Some(last) = collection.children.last() else { return self.style };
         let first_inside = last.value.collection().and_then(|inner| inner.children.first());
         let key = last.key.as_ref().or(first_inside.and_then(|inner| inner.key.as_ref())).unwrap_or(&last.value);
-        if collection.is_flow && key.style() == Some(ScalarStyle::DoubleQuoted) {
-            return TextStyle { scalars: ScalarStyle::DoubleQuoted, keys: ScalarStyle::DoubleQuoted, ..self.style };
+        if collection.is_flow && key.style() == Some(ScalarKind::DoubleQuoted) {
+            return TextStyle { scalars: ScalarKind::DoubleQuoted, keys: ScalarKind::DoubleQuoted, ..self.style };
         }
         self.style
     }
@@ -187,7 +187,10 @@ impl<'l, 'a> Splicer<'l, 'a> {
     }
 
     fn block_indentation(&self, node: &WrittenNode<'_>) -> Option<usize> {
-        let written = Some(&self.text[node.bytes.clone()]).filter(|_| node.is_block_scalar())?;
+        if !node.is_block_scalar() {
+            return None;
+        }
+        let written = &self.text[node.bytes.clone()];
         let first = written.split(['\n', '\r']).skip(1).find(|line| !line.trim().is_empty())?;
         Some(first.len() - first.trim_start_matches(' ').len())
     }
@@ -269,7 +272,7 @@ impl<'l, 'a> Splicer<'l, 'a> {
         let child = from.get();
         let old_key = child.key.as_ref().ok_or(EditRefusal::Form)?;
         let (name, parents) = to.missing.split_last().ok_or(EditRefusal::Occupied)?;
-        let style = TextStyle { keys: old_key.style().unwrap_or(ScalarStyle::Plain), ..self.style };
+        let style = TextStyle { keys: old_key.style().unwrap_or(ScalarKind::Plain), ..self.style };
         if parents.is_empty() && std::ptr::eq(to.node, from.parent_node) {
             return Ok(vec![Splice { bytes: old_key.bytes.clone(), text: style.key(name, from.parent.is_flow) }]);
         }
@@ -321,7 +324,7 @@ impl<'l, 'a> Splicer<'l, 'a> {
             return Err(EditRefusal::Form);
         }
         Ok(match &child.value.form {
-            WrittenForm::Scalar { text, style: ScalarStyle::Plain } if text.contains([',', '[', ']', '{', '}']) => {
+            WrittenForm::Scalar { text, style: ScalarKind::Plain } if text.contains([',', '[', ']', '{', '}']) => {
                 self.style.flow(&Json::from(&**text))
             }
             _ if written.is_empty() => Json::Null.to_string(),

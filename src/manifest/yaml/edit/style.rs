@@ -1,6 +1,6 @@
 //! Writes new values in the style of the text around them.
 
-use granit_parser::ScalarStyle;
+use granit_parser::ScalarKind;
 use serde_json::{Map, Value as Json};
 
 use crate::yaml::emit::{field_rank, scalar};
@@ -13,8 +13,8 @@ pub struct TextStyle {
     /// The indentation of the dashes of a list below its key.
     pub list_indent: usize,
     /// The style that texts get where it can express them.
-    pub scalars: ScalarStyle,
-    pub keys: ScalarStyle,
+    pub scalars: ScalarKind,
+    pub keys: ScalarKind,
     /// Whether a text may become a block. Its surroundings can change what a block means.
     pub allows_blocks: bool,
 }
@@ -87,13 +87,13 @@ impl TextStyle {
     /// A scalar or an empty collection. The lines of a block are indented by `indent`.
     pub fn leaf(self, value: &Json, indent: usize) -> BlockText {
         let Json::String(text) = value else { return BlockText::split(&self.flow(value)) };
-        let was_block = matches!(self.scalars, ScalarStyle::Literal | ScalarStyle::Folded);
+        let was_block = matches!(self.scalars, ScalarKind::Literal | ScalarKind::Folded);
         let has_lines = text.trim_end_matches('\n').contains('\n');
         if !(self.allows_blocks && (was_block || has_lines) && scalar::fits_block(text)) {
             return BlockText::split(&inline(text, self.scalars, false, scalar::one_line(text)));
         }
         let mut block = BlockText::split(&scalar::block(text, indent));
-        if self.scalars == ScalarStyle::Folded && !has_lines {
+        if self.scalars == ScalarKind::Folded && !has_lines {
             block.head = block.head.replace('|', ">");
         }
         block
@@ -113,12 +113,12 @@ impl BlockText {
 }
 
 /// `usual` is the text as a new file would have it.
-fn inline(text: &str, style: ScalarStyle, is_flow: bool, usual: String) -> String {
+fn inline(text: &str, style: ScalarKind, is_flow: bool, usual: String) -> String {
     let quoted = scalar::quoted(text);
     let needs_escapes = quoted.len() != text.len() + 2 + text.matches(['"', '\\']).count();
     match style {
-        ScalarStyle::DoubleQuoted => quoted,
-        ScalarStyle::SingleQuoted if !needs_escapes => format!("'{}'", text.replace('\'', "''")),
+        ScalarKind::DoubleQuoted => quoted,
+        ScalarKind::SingleQuoted if !needs_escapes => format!("'{}'", text.replace('\'', "''")),
         _ if is_flow && text.contains(',') => quoted,
         _ => usual,
     }

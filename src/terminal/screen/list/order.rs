@@ -51,7 +51,7 @@ fn quantity(cell: &str) -> Option<u128> {
 
 /// Screens show local times, and those of today without a date.
 fn time(cell: &str) -> Option<jiff::Timestamp> {
-    let today = || Some(cell.parse::<jiff::civil::Time>().ok()?.to_datetime(jiff::Zoned::now().date()));
+    let today = || Some(cell.parse::<jiff::civil::Time>().ok()?.to_datetime(jiff::ZonedDateTime::now().date()));
     cell.parse::<jiff::Timestamp>().ok().or_else(|| {
         let local = cell.parse::<jiff::civil::DateTime>().ok().or_else(|| today().filter(|_| cell.contains(':')))?;
         jiff::tz::TimeZone::system().to_timestamp(local).ok()

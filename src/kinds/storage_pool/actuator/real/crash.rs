@@ -55,7 +55,7 @@ struct Crashing {
 
 impl Runner for Crashing {
     fn run(&self, command: ToolCommand) -> RunFuture<'_> {
-        let can = self.left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)).is_ok();
+        let can = self.left.try_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)).is_ok();
         if can {
             return Tools.run(command);
         }
