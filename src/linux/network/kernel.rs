@@ -17,7 +17,7 @@ use rtnetlink::{
     AddressMessageBuilder, Handle, LinkBridge, LinkMessageBuilder, LinkUnspec, LinkVeth, RouteMessageBuilder,
 };
 use rustix::io::Errno;
-use tokio::sync::OnceCell;
+use tokio::sync::{Mutex, MutexGuard, OnceCell};
 
 use seedbed_host::{Cidr, Counters, Family, HostError, Link, LinkAddress, Mac, Nic, Reach, task};
 use seedbed_model::ReasonCode;
@@ -25,7 +25,7 @@ use seedbed_model::ReasonCode;
 /// The kernel's networks. The socket for questions and changes is opened at its first use and kept; see [`open`] for lists.
 #[derive(Default)]
 pub struct Kernel {
-    handle: OnceCell<Handle>,
+    handle: OnceCell<Mutex<Handle>>,
 }
 
 // The routing protocol number marks the daemon's own routes.
@@ -35,13 +35,17 @@ const DUMP_ATTEMPTS_MAX: usize = 50;
 const DUMP_PAUSE: Duration = Duration::from_millis(10);
 
 impl Kernel {
-    async fn handle(&self) -> Result<&Handle, HostError> {
-        self.handle.get_or_try_init(|| async { open() }).await
+    /// Hold the guard until the answer has come. The kernel drops answers that do not fit into the socket's buffer, and
+    /// their requests would wait forever. It handles one request of a socket at a time anyway.
+    async fn handle(&self) -> Result<MutexGuard<'_, Handle>, HostError> {
+        let shared = self.handle.get_or_try_init(|| async { open().map(Mutex::new) }).await?;
+        Ok(shared.lock().await)
     }
 
     /// The interface of this name, without its addresses.
     pub async fn find(&self, name: &str) -> Result<Option<Link>, HostError> {
-        let mut found = self.handle().await?.link().dump().match_name(name).execute();
+        let handle = self.handle().await?;
+        let mut found = handle.link().dump().match_name(name).execute();
         match found.try_next().await {
             Ok(message) => Ok(message.map(to_link)),
             Err(error) if is(&error, &[Errno::NODEV]) => Ok(None),
@@ -70,7 +74,7 @@ impl Kernel {
             self.delete(&left).await?;
         }
         let message = LinkMessageBuilder::<LinkBridge>::new(&passing).address(hwaddr.0.to_vec()).build();
-        self.handle().await?.link().add(message).execute().await.map_err(|error| failed(&doing, &error))?;
+        self.add(&doing, message).await?;
         let made = self.find(&passing).await?;
         let made = made.ok_or_else(|| {
             HostError::transient(&doing, ReasonCode::NetlinkFailed, "the new interface does not exist any more")
@@ -91,9 +95,7 @@ impl Kernel {
         // A bridge without an address of its own takes the lowest of its ports, and would change it.
         let high = [&[0xfe, !nic.hwaddr.0[1]], &nic.hwaddr.0[2..]].concat();
         let near = LinkVeth::new(&nic.host_name, &nic.name).set_info_data(far).address(high).mtu(mtu);
-        let request =
-            self.handle().await?.link().add(near.controller(bridge.map_or(0, |bridge| bridge.index)).up().build());
-        request.execute().await.map_err(|error| failed(doing, &error))
+        self.add(doing, near.controller(bridge.map_or(0, |bridge| bridge.index)).up().build()).await
     }
 
     /// Makes an interface that only queues packets. It may exist already.
@@ -116,8 +118,7 @@ impl Kernel {
 
     /// Changes an interface.
     pub async fn set(&self, doing: &str, change: LinkMessageBuilder<LinkUnspec>) -> Result<(), HostError> {
-        let request = self.handle().await?.link().set(change.build());
-        request.execute().await.map_err(|error| failed(doing, &error))
+        self.handle().await?.link().set(change.build()).execute().await.map_err(|error| failed(doing, &error))
     }
 
     /// Changes a port of a bridge. It need not exist.
@@ -133,7 +134,8 @@ impl Kernel {
 
     /// Adds an address to an interface, which may have it already.
     pub async fn add_address(&self, link: &Link, cidr: Cidr) -> Result<(), HostError> {
-        let mut request = self.handle().await?.address().add_ip(link.index, cidr.address, cidr.prefix);
+        let handle = self.handle().await?;
+        let mut request = handle.address().add_ip(link.index, cidr.address, cidr.prefix);
         if cidr.family() == Family::V6 {
             // A bridge without ports has no carrier. The check for duplicate addresses would not end, and no server
             // could listen.
@@ -232,13 +234,13 @@ fn temporary_name(mark: &str, name: &str) -> String {
 
 fn route(index: u32, to: Cidr) -> RouteMessage {
     match to.address {
-        IpAddr::V4(address) => RouteMessageBuilder::<Ipv4Addr>::new()
+        IpAddr::V4(address) => RouteMessageBuilder::<Ipv4Addr>::new_static()
             .destination_prefix(address, to.prefix)
             .output_interface(index)
             .protocol(OUR_ROUTES)
             .scope(RouteScope::Link)
             .build(),
-        IpAddr::V6(address) => RouteMessageBuilder::<Ipv6Addr>::new()
+        IpAddr::V6(address) => RouteMessageBuilder::<Ipv6Addr>::new_static()
             .destination_prefix(address, to.prefix)
             .output_interface(index)
             .protocol(OUR_ROUTES)
