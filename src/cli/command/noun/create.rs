@@ -8,7 +8,8 @@ use super::shape::{driver_field, type_field};
 use super::{ScopeArgs, has_members, pairs};
 use crate::session::Session;
 use crate::without_effect;
-use seedbed_kinds::Kind;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::{Kind, Resource as _};
 use seedbed_model::{CollectMap as _, Key};
 use seedbed_terminal::failure::Failure;
 
@@ -36,6 +37,8 @@ pub fn grammar(kind: &dyn Kind, noun: Command) -> Command {
     noun.mut_subcommand("create", |create| {
         let create = create.mut_arg("type_name", |arg| arg.hide(type_field(kind).is_none()));
         let create = if has_members(kind) { create } else { create.about("Create one") };
+        let create =
+            if is_instance(kind) { create.about("Create a stopped instance with an empty root") } else { create };
         match driver_field(kind) {
             Some(field) => create.mut_arg("words", |arg| {
                 arg.help(format!("The {field}, then keys and values")).value_name("DRIVER KEY=VALUE")
@@ -54,6 +57,7 @@ pub async fn run(kind: &dyn Kind, args: &CreateArgs, session: &Session) -> Resul
     }
     let (spoken, name) = (capital(kind.words().spoken), &args.name);
     session.screen.say(&match &args.place.target {
+        Some(member) if is_instance(kind) => format!("{spoken} {name} created on member {member}"),
         Some(member) => format!("{spoken} {name} pending on member {member}"),
         None => format!("{spoken} {name} created"),
     });
@@ -64,6 +68,9 @@ fn body(kind: &dyn Kind, args: &CreateArgs) -> Result<Value, Failure> {
     let words = kind.words();
     let mut rest = args.words.as_slice();
     let mut body = json!({ "name": args.name, "description": args.description });
+    if is_instance(kind) {
+        body["source"] = json!({ "type": "none" });
+    }
     if let Some(field) = driver_field(kind) {
         let Some((driver, others)) = rest.split_first().filter(|(word, _)| !word.contains('=')) else {
             let message = format!("the {field} of {} `{}` is missing", words.spoken, args.name);
@@ -91,6 +98,10 @@ fn body(kind: &dyn Kind, args: &CreateArgs) -> Result<Value, Failure> {
         body["config"] = json!(pairs(rest)?.into_iter().collect_map::<std::collections::BTreeMap<_, _>>());
     }
     Ok(body)
+}
+
+fn is_instance(kind: &dyn Kind) -> bool {
+    kind.words().kind == Instance::KIND
 }
 
 /// `Storage pool` for `storage pool`.
