@@ -139,3 +139,14 @@ fn a_refused_rename_offers_renamed_from_only_to_a_kind_that_has_it() {
         apply(lab, "profiles: [{name: b, renamed_from: a}]", &["renamed from"]);
     });
 }
+
+#[test]
+fn instance_create_makes_a_stopped_instance_with_the_given_name() {
+    with_simulated(|lab| {
+        lab.sh(64, "seedbed instance create ''", &["the name of the instance is empty"]);
+        lab.sh(0, "seedbed instance create job user.role=batch; seedbed list", &["Instance job created", "STOPPED"]);
+        assert_eq!(lab.sh(0, "seedbed instance get job user.role", &[]).trim(), "batch");
+        lab.sh(0, "seedbed start job", &[]);
+        lab.sh(5, "seedbed instance delete job", &["stop it first: seedbed stop job"]);
+    });
+}

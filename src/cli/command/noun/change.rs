@@ -6,7 +6,7 @@ use hyper::Method;
 use serde_json::{Map, Value};
 
 use super::create::capital;
-use super::shape::driver_field;
+use super::shape::{driver_field, is_instance};
 use super::{Named, ScopeArgs, pairs};
 use crate::session::{Session, failure};
 use crate::without_effect;
@@ -117,6 +117,13 @@ pub async fn delete(kind: &dyn Kind, named: &Named, session: &Session) -> Result
         // The message on a protected object itself says what to do.
         if error_status == Some(403) {
             return failed;
+        }
+        if is_instance(kind) {
+            return failed.hint(format!(
+                "if it runs, stop it first: seedbed stop {}{}",
+                named.name,
+                named.place.option()
+            ));
         }
         failed.hint(format!("see what uses it: seedbed {} show {}{}", words.noun, named.name, named.place.option()))
     })?;

@@ -4,12 +4,11 @@ use clap::{Args, Command};
 use hyper::Method;
 use serde_json::{Value, json};
 
-use super::shape::{driver_field, type_field};
+use super::shape::{driver_field, is_instance, type_field};
 use super::{ScopeArgs, has_members, pairs};
 use crate::session::Session;
 use crate::without_effect;
-use seedbed_kinds::instance::Instance;
-use seedbed_kinds::{Kind, Resource as _};
+use seedbed_kinds::Kind;
 use seedbed_model::{CollectMap as _, Key};
 use seedbed_terminal::failure::Failure;
 
@@ -36,9 +35,12 @@ pub struct CreateArgs {
 pub fn grammar(kind: &dyn Kind, noun: Command) -> Command {
     noun.mut_subcommand("create", |create| {
         let create = create.mut_arg("type_name", |arg| arg.hide(type_field(kind).is_none()));
-        let create = if has_members(kind) { create } else { create.about("Create one") };
-        let create =
-            if is_instance(kind) { create.about("Create a stopped instance with an empty root") } else { create };
+        let create = if has_members(kind) {
+            create
+        } else {
+            create.about(format!("Create {}", seedbed_model::with_article(kind.words().spoken)))
+        };
+        let create = if is_instance(kind) { for_instance(create) } else { create };
         match driver_field(kind) {
             Some(field) => create.mut_arg("words", |arg| {
                 arg.help(format!("The {field}, then keys and values")).value_name("DRIVER KEY=VALUE")
@@ -46,6 +48,15 @@ pub fn grammar(kind: &dyn Kind, noun: Command) -> Command {
             None => create,
         }
     })
+}
+
+fn for_instance(create: Command) -> Command {
+    create
+        .about("Create a stopped instance with an empty root")
+        .mut_arg("target", |arg| arg.help("The member that gets it; the cluster chooses one when it is left out"))
+        .after_help(
+            "The project's profile `default` needs a root disk. To use an image, run: seedbed launch IMAGE NAME",
+        )
 }
 
 /// Creates an object, or defines it on one member.
@@ -66,6 +77,11 @@ pub async fn run(kind: &dyn Kind, args: &CreateArgs, session: &Session) -> Resul
 
 fn body(kind: &dyn Kind, args: &CreateArgs) -> Result<Value, Failure> {
     let words = kind.words();
+    // The daemon would invent a name for an instance.
+    if args.name.is_empty() {
+        let failure = Failure::usage(format!("the name of the {} is empty", words.spoken));
+        return Err(failure.hint(format!("name it: seedbed {} create NAME", words.noun)));
+    }
     let mut rest = args.words.as_slice();
     let mut body = json!({ "name": args.name, "description": args.description });
     if is_instance(kind) {
@@ -98,10 +114,6 @@ fn body(kind: &dyn Kind, args: &CreateArgs) -> Result<Value, Failure> {
         body["config"] = json!(pairs(rest)?.into_iter().collect_map::<std::collections::BTreeMap<_, _>>());
     }
     Ok(body)
-}
-
-fn is_instance(kind: &dyn Kind) -> bool {
-    kind.words().kind == Instance::KIND
 }
 
 /// `Storage pool` for `storage pool`.

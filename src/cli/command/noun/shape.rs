@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use seedbed_kinds::{CellFormat, Column, Kind};
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::{CellFormat, Column, Kind, Resource as _};
 use seedbed_model::read_bool;
 use seedbed_terminal::screen::Table;
 
@@ -14,6 +15,11 @@ pub fn driver_field(kind: &dyn Kind) -> Option<&'static str> {
 /// The field that `--type` sets.
 pub fn type_field(kind: &dyn Kind) -> Option<&'static str> {
     kind.variants().filter(|variants| variants.default.is_some()).map(|variants| variants.field)
+}
+
+/// An instance lives on one member, and can run.
+pub fn is_instance(kind: &dyn Kind) -> bool {
+    kind.words().kind == Instance::KIND
 }
 
 /// A list of objects as a table.
