@@ -84,12 +84,14 @@ await_replica $db node2 node3 Armed
 
 section "a halt switches over, and ends with a round for an instance that stays"
 service $manual node2 2 'replication.members: "node2,node3", replication.interval: 1h' >manual.yaml
+echo 'network_forwards: [{network: lan, name: 10.87.0.112, members: {node2: {}}, config: {target_address: 10.88.0.102}}]' >fixed.yaml
 apply manual.yaml
+apply fixed.yaml
 await_replica $manual node2 node3 Ready
 await_reports $manual node2
 halt_machines node2
 runs_on node3
-expect 0 '' seedbed failover $manual --yes
+expect 0 "stays on node2, and no longer reaches instance/$manual" seedbed failover $manual --yes
 await_reports $manual node3
 has_lost_nothing $manual
 start_member node2

@@ -13,7 +13,7 @@ use seedbed_kinds::replication::{Replication, ReplicationPhase, SwitchoverCause}
 use seedbed_kinds::tables::level;
 use seedbed_service::commit::{self, commit_changes};
 use seedbed_service::{Channel, ServerCore};
-use serde_json::{Map, json};
+use serde_json::json;
 use tokio::time::{sleep, timeout};
 
 use crate::fetch::client;
@@ -25,7 +25,8 @@ use crate::state::ReplicationService;
 use seedbed_kinds::data::KeptData;
 use seedbed_model::Object;
 use seedbed_service::operations::follow::follow;
-use seedbed_service::operations::handle::{OperationHandle, Outcome};
+use seedbed_service::operations::handle::{OperationHandle, Outcome, with_warnings};
+use seedbed_service::plans::moves::left_by_move;
 
 pub use promotion::{promotable, without_move};
 use switchover::set_of;
@@ -112,7 +113,9 @@ pub async fn run(
         switchover::release(server, (instance, *uid), by).await?;
     }
     let shown = [("from", json!(active)), ("to", json!(standby)), ("kept", json!((!is_planned).then_some(kept.name)))];
-    Ok(Map::from_iter(shown.map(|(name, value)| (name.to_owned(), value))))
+    let mut result = with_warnings(left_by_move(server, std::slice::from_ref(instance), active));
+    result.extend(shown.map(|(name, value)| (name.to_owned(), value)));
+    Ok(result)
 }
 
 /// Claims an instance, and waits for the loop of claims. A member that sees a forced claim freezes the instance.
