@@ -5,9 +5,11 @@ use std::time::Duration;
 
 use seedbed::kinds::hold;
 use seedbed::model::Key;
+use seedbed_kinds::tables::level::ORDERING;
 use serde_json::{Value, json};
 
 use crate::lab::{Lab, Node, wait_for, with};
+use crate::maintenance::upgrade;
 
 const RELEASES: [&str; 5] = [FORMAT_0, "a5b9871b", "47866fb4", "6b3c8e9a", "0e951351"];
 /// The release without instances, volumes and backups.
@@ -141,6 +143,8 @@ fn opens_release(release: &str, (kind, end): (&str, &str), before: fn(&Lab), mor
         }
         assert_eq!(one.run_ok(&["profile", "get", "web", SECRET_VARIABLE, "--project", "shop"]), "hidden\n");
         if release != FORMAT_0 {
+            // A restore that is under way when the level rises has no order, and is refused.
+            wait_for("the level of orders", TIMEOUT, || upgrade(one)["level"].as_u64() >= Some(ORDERING.0));
             assert_eq!(one.run_ok(&["file", "pull", "c1/notes", "-"]), "after the snapshot");
             one.run_ok(&["restore", "c1", "first"]);
             assert_eq!(one.run_ok(&["file", "pull", "c1/notes", "-"]), "before the snapshot");
