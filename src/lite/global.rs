@@ -10,8 +10,8 @@ use crate::session::Session;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::options::OutputArgs;
-use seedbed_terminal::remote_hints;
 use seedbed_terminal::screen::ListOptions;
+use seedbed_terminal::{process, remote_hints};
 
 /// Options of every command.
 #[derive(Args, Clone, Debug)]
@@ -53,7 +53,9 @@ impl Global {
         let ended = Session::open(&self.state_dir, self.remote.or_environment(), screen).and_then(|session| {
             let runtime =
                 runtime.enable_all().build().map_err(|cause| Failure::because("start the runtime", &cause))?;
-            Ok(session.ended(runtime.block_on(command(&session))?))
+            let exit = session.ended(runtime.block_on(command(&session))?);
+            process::finish(exit);
+            Ok(exit)
         });
         match ended {
             Ok(_) if screen.list.is_some_and(|list| !list.is_used()) => screen.fail(&Failure::usage(
