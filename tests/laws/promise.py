@@ -23,7 +23,6 @@ class Promise:
     retired: set = field(default_factory=set)  # With `storage.keep_deleted`, what these lose is kept.
     returns: dict = field(default_factory=dict)  # The witnesses that a way back gives to each object.
     discarded: set = field(default_factory=set)  # The ids of the kept data that the operator has deleted.
-    has_automatic_failover: bool = False  # It has no plan or command that could announce its effects.
     remarks: list = field(default_factory=list)
 
     def keys(self, key):

@@ -42,8 +42,6 @@ def all_the_named(before, after, promise):
 
 
 def forwards_still_lead(before, after, promise):
-    if promise.has_automatic_failover:
-        return
     reached = {(forward, promise.follow(key)): key for forward, key, is_local in targets(before) if is_local}
     for forward, key, is_local in targets(after):
         if not is_local and (forward, key) in reached and not promise.mentions(reached[forward, key], "forward"):

@@ -96,7 +96,6 @@ def lose_member(world, only_daemon, ending, identity=None, member=None):
     if any(map(dead_end.has_obstacle, replicas.values())):
         return
     manual = [key for key, it in replicas.items() if it["mode"] != "auto"]
-    world.promise.has_automatic_failover = len(manual) < len(replicas)
     await_rounds(world, replicas)
     before = world.look()
     moves = expect_arrivals(world, {key: it["standby"] for key, it in replicas.items()})
