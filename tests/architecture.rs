@@ -99,7 +99,6 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
 /// Comparisons with the constant of a kind outside of `kinds/`, with why a new kind need not be added there. The list may only
 /// shrink.
 const KIND_COMPARISONS: &[(&str, usize, &str)] = &[
-    ("src/cli/command/noun/shape.rs", 1, "LXD creates an instance from a source, and deletes none that runs"),
     ("src/lite/command/drift/write/changes.rs", 1, "a source is not written into its own files"),
     ("src/remote/checks/renames.rs", 1, "LXD renames few networks"),
     ("src/remote/drift.rs", 1, "LXD shows the instances of an offline member as empty"),

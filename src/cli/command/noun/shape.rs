@@ -2,9 +2,8 @@
 
 use serde_json::Value;
 
-use seedbed_kinds::instance::Instance;
-use seedbed_kinds::{CellFormat, Column, Kind, Resource as _};
-use seedbed_model::read_bool;
+use seedbed_kinds::{CellFormat, Column, Kind};
+use seedbed_model::{PlacementPolicy, read_bool};
 use seedbed_terminal::screen::Table;
 
 /// The field that is the second word of `create`: the one that every object must have.
@@ -17,9 +16,9 @@ pub fn type_field(kind: &dyn Kind) -> Option<&'static str> {
     kind.variants().filter(|variants| variants.default.is_some()).map(|variants| variants.field)
 }
 
-/// An instance lives on one member, and can run.
+/// Whether the scheduler gives each object one member. Such an object is created from a source, and can run.
 pub fn is_instance(kind: &dyn Kind) -> bool {
-    kind.words().kind == Instance::KIND
+    kind.placement_policy() == PlacementPolicy::One
 }
 
 /// A list of objects as a table.
