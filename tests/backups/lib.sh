@@ -63,8 +63,10 @@ arm() {
 }
 reached() { within "$PATIENCE" test -e reached; }
 open_gate() { kill "$gate"; }
+# A job of the leader can start restic at any time, and that writes to the cache.
+drop_caches() { within "$PATIENCE" rm -rf node?/backup-cache; }
 # restic reads the index after it has taken its lock, and before it reads or writes any data.
-arm_index() { rm -rf node?/backup-cache && arm repository/index/*; }
+arm_index() { drop_caches && arm repository/index/*; }
 
 passed() {
     ! grep -r hush- all-said node*.log || fail "a secret was shown"

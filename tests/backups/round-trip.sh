@@ -113,7 +113,7 @@ await_clean
 
 section "a damaged repository fails the verification"
 find repository/data -type f -exec chmod u+w {} + -exec shred -n 1 --exact {} +
-rm -rf node?/backup-cache
+drop_caches
 expect 1 'verification of instance/law901-main has failed on node2' seedbed backup verify law901-main
 expect 0 'verification of instance/law901-main has been failing' seedbed status
 await_clean
