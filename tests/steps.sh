@@ -49,7 +49,7 @@ finish() {
     cat "$steps"/*.lane 2>/dev/null
     rm -f "$steps"/*.lane
     # The causes come last, because a log is often read, or kept, from its end.
-    awk '/^thread .* panicked at|: FAILED|^(FAIL|ERROR): / { left = seen[$0]++ ? 0 : 16 } /^$/ { left = 0 } left-- > 0' \
+    awk '/^thread .* panicked at|: FAILED|^(FAIL|FAILED|ERROR): / { left = seen[$0]++ ? 0 : 16 } /^$/ { left = 0 } left-- > 0' \
         "$steps"/*.log | grep -av '^note: run with' | cut -c 1-600 | tail -n 64
     skipped=$(grep -ah '^SKIPPED ' "$steps"/*.log | cut -d ' ' -f 2 | sort -u | wc -l)
     [ "$skipped" = 0 ] || echo "$skipped of the tests that count as passed were SKIPPED: see above."
