@@ -20,7 +20,7 @@ use seedbed_service::objects::records;
 use seedbed_service::plans::trial;
 use seedbed_service::{ServerCore, store_failed, typed};
 use seedbed_sync::controller::{
-    ControllerAnswer, ControllerCall, ControllerOrders, ControllerReport, LEASE, without_controller,
+    ControllerAnswer, ControllerCall, ControllerOrders, ControllerReport, LEASE, taken_over, without_controller,
 };
 use seedbed_sync::round::TriedSet;
 
@@ -98,11 +98,6 @@ impl ControllerLeases {
             }
         }
     }
-}
-
-fn taken_over(status: SourceStatus, holder: &str, now: Timestamp) -> SourceStatus {
-    let status = SourceStatus { reader: holder.to_owned(), ..status };
-    status.state(Default::default(), Reason::Progressing, "its controller has started", now)
 }
 
 fn orders(server: &ServerCore, name: &str) -> Result<ControllerOrders, ApiError> {

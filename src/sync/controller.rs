@@ -66,6 +66,12 @@ pub struct ControllerAnswer {
     pub orders: ControllerOrders,
 }
 
+/// The status of a source whose lease `holder` has just got.
+pub fn taken_over(status: SourceStatus, holder: &str, now: Timestamp) -> SourceStatus {
+    let status = SourceStatus { reader: holder.to_owned(), ..status };
+    status.state(SourceState::Reconciling, Reason::Progressing, "its controller has started", now)
+}
+
 /// The status of a source whose controller was last heard at `heard`.
 pub fn without_controller(status: SourceStatus, heard: Timestamp) -> SourceStatus {
     if status.reason == Reason::ReaderLost {

@@ -20,7 +20,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::trial::TrialVerdict;
 use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Key, ProjectName, Spec, Timestamp, decode};
-use seedbed_sync::controller::{ControllerOrders, ControllerReport, without_controller};
+use seedbed_sync::controller::{ControllerOrders, ControllerReport, taken_over, without_controller};
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 
 /// What a controller stores.
@@ -128,6 +128,14 @@ impl ControllerRecords {
     }
 
     async fn find_in(&self, list: &RecordList, name: &str) -> Result<Option<StoredController>, TargetError> {
+        let Some(mut controller) = self.as_stored(name).await? else { return Ok(None) };
+        let lease = self.lease(list, name).await?;
+        controller.report.status = current_status(controller.report.status, lease, list.time());
+        Ok(Some(controller))
+    }
+
+    /// The controller that has reported last, whether or not it still has the lease.
+    pub async fn as_stored(&self, name: &str) -> Result<Option<StoredController>, TargetError> {
         let Some(StatusRecord { mut spec, mut report }) = self.read(&self.status_key(name)).await? else {
             return Ok(None);
         };
@@ -136,10 +144,6 @@ impl ControllerRecords {
         report.status.requested = requests.requested;
         if requests.retried > report.status.handled {
             report.trial = None;
-        }
-        if let LeaseState::Ended { renewed } = self.lease(list, name).await? {
-            let heard = renewed.unwrap_or(report.status.since);
-            report.status = without_controller(report.status, heard);
         }
         Ok(Some(StoredController { name: name.to_owned(), spec, report }))
     }
@@ -249,6 +253,18 @@ impl ControllerRecords {
     }
 }
 
+/// A report counts only while its author has the lease. A new controller takes the lease before it writes its first report.
+fn current_status(reported: SourceStatus, lease: LeaseState, now: Timestamp) -> SourceStatus {
+    match lease {
+        LeaseState::Held { holder } if holder == reported.reader => reported,
+        LeaseState::Held { holder } => taken_over(reported, &holder, now),
+        LeaseState::Ended { renewed } => {
+            let heard = renewed.unwrap_or(reported.since);
+            without_controller(reported, heard)
+        }
+    }
+}
+
 fn status_prefix() -> String {
     format!("{LOCK_PREFIX}status-")
 }
@@ -259,4 +275,28 @@ fn requests_prefix() -> String {
 
 fn is_missing(error: &ClientError) -> bool {
     error.status() == Some(404)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn seen_under(lease: LeaseState) -> SourceStatus {
+        let reported = SourceStatus { reader: "first".to_owned(), ..SourceStatus::default() };
+        let reported = reported.state(SourceState::Ready, Reason::Applied, "applied", Timestamp(1000));
+        current_status(reported, lease, Timestamp(9000))
+    }
+
+    #[test]
+    fn a_report_counts_only_while_its_author_has_the_lease() {
+        let own = seen_under(LeaseState::Held { holder: "first".to_owned() });
+        assert_eq!(own.state, SourceState::Ready);
+
+        let ended = seen_under(LeaseState::Ended { renewed: None });
+        assert_eq!(ended.reason, Reason::ReaderLost);
+
+        let taken = seen_under(LeaseState::Held { holder: "second".to_owned() });
+        assert_eq!(taken.state, SourceState::Reconciling);
+        assert_eq!(taken.reader, "second");
+    }
 }

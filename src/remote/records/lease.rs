@@ -94,8 +94,7 @@ impl LockName {
         if until >= list.now {
             return Ok(LeaseState::Held { holder });
         }
-        let seconds = until.checked_sub(LEASE.as_secs()).and_then(|seconds| i64::try_from(seconds).ok());
-        Ok(LeaseState::Ended { renewed: seconds.map(|seconds| Timestamp(seconds.saturating_mul(1000))) })
+        Ok(LeaseState::Ended { renewed: until.checked_sub(LEASE.as_secs()).map(timestamp) })
     }
 
     /// The numbers of this lock, in ascending order.
@@ -280,9 +279,18 @@ impl RecordList {
         Ok(Self { keys: users(&answer.metadata()?).filter(records::is_record).collect(), now, read_at })
     }
 
+    /// The server's time when the list was read.
+    pub(super) fn time(&self) -> Timestamp {
+        timestamp(self.now)
+    }
+
     fn deadline(&self) -> Instant {
         self.read_at + LEASE.saturating_sub(MARGIN)
     }
+}
+
+fn timestamp(seconds: u64) -> Timestamp {
+    Timestamp(i64::try_from(seconds).unwrap_or(i64::MAX).saturating_mul(1000))
 }
 
 /// A lock that is gone or unreadable counts as released.

@@ -27,7 +27,7 @@ use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
 use seedbed_manifest::{Source, Variables};
 use seedbed_model::{Code, Config, Desired, Finding, Key, Revision, Timestamp};
 use seedbed_remote::ServerChange;
-use seedbed_sync::controller::{ControllerOrders, ControllerReport};
+use seedbed_sync::controller::{ControllerOrders, ControllerReport, taken_over};
 use seedbed_sync::forge::{CommitGate, ForgeRoute};
 use seedbed_sync::git::GitError;
 use seedbed_sync::round::{
@@ -182,9 +182,8 @@ impl<'a> WatchHost<'a> {
         } else {
             stored.tried = self.reports.borrow().as_ref().and_then(|report| report.tried.clone());
         }
-        let status = SourceStatus { reader: holder(), findings: Vec::new(), ..stored.status };
-        let status =
-            status.state(SourceState::Reconciling, Reason::Progressing, "its controller has started", self.now());
+        let status = SourceStatus { findings: Vec::new(), ..stored.status };
+        let status = taken_over(status, &holder(), self.now());
         self.orders = Some(orders);
         self.hints = Some(hints);
         self.admitted = stored.admitted;

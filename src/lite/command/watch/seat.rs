@@ -169,7 +169,7 @@ impl<'a> ControllerSeat<'a> {
 }
 
 async fn read_orders(records: &ControllerRecords, name: &str) -> Result<ControllerOrders, TargetError> {
-    let stored = records.find(name).await?.map(|controller| controller.report).unwrap_or_default();
+    let stored = records.as_stored(name).await?.map(|controller| controller.report).unwrap_or_default();
     let mut orders = ControllerOrders { stored, ..ControllerOrders::default() };
     records.requests(name).await?.add_to(&mut orders);
     Ok(orders)
