@@ -96,14 +96,20 @@ impl ControllerRecords {
         Ok(all)
     }
 
-    /// The sources that are suspended at this time, and have no status because no controller runs.
-    pub async fn suspended_without_status(&self, now: Timestamp) -> Result<Vec<StoredController>, TargetError> {
+    /// The sources that are suspended at this time, except those whose status the caller has read.
+    ///
+    /// A second look for the status would lose a source whose controller has started in between.
+    pub async fn suspended_without_status(
+        &self,
+        reported: &[StoredController],
+        now: Timestamp,
+    ) -> Result<Vec<StoredController>, TargetError> {
         let list = RecordList::read(&self.client, &self.home).await?;
         let prefix = requests_prefix();
         let mut all = Vec::new();
         for name in list.keys.iter().filter_map(|key| key.name.strip_prefix(&prefix)) {
             let suspended_until = self.requests(name).await?.suspended_until.filter(|until| *until > now);
-            if suspended_until.is_none() || list.keys.contains(&self.status_key(name)) {
+            if suspended_until.is_none() || reported.iter().any(|controller| controller.name == name) {
                 continue;
             }
             let message = format!("no controller is running; to resume it: seedbed source resume {name}");

@@ -63,7 +63,8 @@ impl<'a> SourceStore<'a> {
             Self::Cluster(session) => session,
             Self::Controllers(records) => {
                 let mut all = records.all().await.map_err(failure)?;
-                all.extend(suspended_without_status(records).await?);
+                let suspended = suspended_without_status(records, &all).await?;
+                all.extend(suspended);
                 all.sort_by(|left, right| left.name.cmp(&right.name));
                 return Ok(all.into_iter().map(StoredSource::from).collect());
             }
@@ -151,14 +152,17 @@ async fn controller(records: &ControllerRecords, name: &str) -> Result<StoredCon
     if let Some(reported) = records.find(name).await.map_err(failure)? {
         return Ok(reported);
     }
-    suspended_without_status(records).await?.into_iter().find(|source| source.name == name).ok_or_else(|| {
+    suspended_without_status(records, &[]).await?.into_iter().find(|source| source.name == name).ok_or_else(|| {
         Failure::new(Exit::Failed, format!("no controller of this server has reported a source `{name}`"))
             .hint("list the sources: seedbed source list")
     })
 }
 
-async fn suspended_without_status(records: &ControllerRecords) -> Result<Vec<StoredController>, Failure> {
-    records.suspended_without_status(DisplayTime::here().after(Duration::ZERO)).await.map_err(failure)
+async fn suspended_without_status(
+    records: &ControllerRecords,
+    reported: &[StoredController],
+) -> Result<Vec<StoredController>, Failure> {
+    records.suspended_without_status(reported, DisplayTime::here().after(Duration::ZERO)).await.map_err(failure)
 }
 
 async fn with_status(object: Value, session: &Session) -> Result<StoredSource, Failure> {
