@@ -119,6 +119,11 @@ impl ControllerRecords {
                 message,
                 ..SourceStatus::default()
             };
+            // A controller that has not reported yet may have read its requests before the suspension.
+            let status = match self.lease(&list, name).await? {
+                LeaseState::Held { holder } => taken_over(status, &holder, list.time()),
+                LeaseState::Ended { .. } => status,
+            };
             all.push(StoredController {
                 name: name.to_owned(),
                 spec: SourceSpec { suspended_until, ..SourceSpec::default() },
