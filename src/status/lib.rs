@@ -133,7 +133,7 @@ impl StatusView {
         members.sort();
         members.dedup();
         members.order_by(|member| natural_order(member.as_str()));
-        notices.retain(|it| keys.is_empty() || keys.iter().any(|key| it.stalls(key)));
+        notices.retain(|it| keys.is_empty() || keys.iter().any(|key| it.is_about(key)));
         let log_faults = reply.log_faults.clone();
         let conditions = if keys.is_empty() { reply.conditions.clone() } else { MemberConditions::new() };
         let (revision, offline, steps) = (reply.revision, reply.offline.clone(), Vec::new());

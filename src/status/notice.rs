@@ -58,6 +58,12 @@ impl StatusNotice {
         self.is_stalled_source() && matches!(self, Self::Source { name, .. } if *key == SourceKind::key(name))
     }
 
+    /// Whether it belongs into the status of the object with this key.
+    pub(crate) fn is_about(&self, key: &Key) -> bool {
+        let is_held = matches!(self, Self::Hold { key: held, .. } if held == key || held.unlocated() == *key || *held == key.unlocated());
+        is_held || self.stalls(key)
+    }
+
     /// The notices for these objects. Some may be over: only a reader has a clock.
     pub fn of(objects: &[Object], heard: &BTreeMap<MemberName, LastSeen>) -> Vec<Self> {
         let stuck = source_statuses(objects, heard).into_iter().filter_map(|(name, status)| {

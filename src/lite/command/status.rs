@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::source::{SourceKind, SourceStatus};
 use serde_json::{Value, json};
 
@@ -78,7 +79,7 @@ pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> 
 /// # Errors
 /// An error of the daemon, or an object that does not exist.
 pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
-    let read = with_source_records(keys);
+    let read = with_records(keys);
     let reply = with_controllers(session.target().read(&read).await.map_err(failure)?, keys, session).await?;
     let view = with_steps(&reply, keys, session).await;
     let unread = session.lxd().and_then(|lxd| lxd.with_last_read(|server| server.unread.clone())).unwrap_or_default();
@@ -97,10 +98,12 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     report(&Snapshot { states: states(&reply, &drift), view, total, drift, unconfirmed, copies }, session).await
 }
 
-/// The keys, and those of the records in which the sources among them have their status.
-fn with_source_records(keys: &[Key]) -> Vec<Key> {
+/// The keys with those of their holds, and of the records in which the sources among them have their status.
+fn with_records(keys: &[Key]) -> Vec<Key> {
     let sources = keys.iter().filter(|key| **key == SourceKind::key(&key.name));
-    keys.iter().cloned().chain(sources.map(|key| SourceStatus::key(&key.name))).collect()
+    let statuses = sources.map(|key| SourceStatus::key(&key.name));
+    let holds = keys.iter().map(|key| Hold::key(&hold::name_of(key)));
+    keys.iter().cloned().chain(statuses).chain(holds).collect()
 }
 
 /// The objects of an LXD or Incus with the sources of its controllers, as a Seedbed cluster has them.
@@ -287,7 +290,7 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     let is_for_programs = session.screen.format.is_for_programs();
     let is_terminal = std::io::stdout().is_terminal() && !is_for_programs;
     let skew = session.skew().await;
-    let read = with_source_records(keys);
+    let read = with_records(keys);
     let mut reply = with_controllers(session.target().read(&read).await.map_err(failure)?, keys, session).await?;
     let mut view = with_steps(&reply, keys, session).await;
     loop {
