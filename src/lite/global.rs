@@ -50,20 +50,23 @@ impl Global {
         if let Some(arguments) = self.remote.arguments() {
             remote_hints::declare(&arguments);
         }
-        let ended = Session::open(&self.state_dir, self.remote.or_environment(), screen).and_then(|session| {
-            let runtime =
-                runtime.enable_all().build().map_err(|cause| Failure::because("start the runtime", &cause))?;
-            let exit = session.ended(runtime.block_on(command(&session))?);
-            process::finish(exit);
-            Ok(exit)
-        });
-        match ended {
+        let session = match Session::open(&self.state_dir, self.remote.or_environment(), screen) {
+            Ok(session) => session,
+            Err(failure) => return screen.fail(&failure),
+        };
+        let runtime = match runtime.enable_all().build() {
+            Ok(runtime) => runtime,
+            Err(cause) => return screen.fail(&Failure::because("start the runtime", &cause)),
+        };
+        let exit = match runtime.block_on(command(&session)) {
             Ok(_) if screen.list.is_some_and(|list| !list.is_used()) => screen.fail(&Failure::usage(
                 "--columns, --sort and --filter are for lists, and this command does not print one",
             )),
-            Ok(exit) => exit,
+            Ok(exit) => session.ended(exit),
             Err(failure) => screen.fail(&failure),
-        }
+        };
+        process::finish(exit);
+        exit
     }
 }
 
