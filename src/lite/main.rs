@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-use seedbed_terminal::usage;
+use seedbed_terminal::{remote_hints, usage};
 
 use seedbed_lite::command::ManifestVerb;
 use seedbed_lite::global::Global;
@@ -42,6 +42,7 @@ enum LiteVerb {
 fn main() -> ExitCode {
     process::report_panics();
     program::declare_name(PROGRAM);
+    remote_hints::declare_commands(|word| ManifestVerb::has_subcommand(word) || ["explain", "schema"].contains(&word));
     let matches = usage::matches(
         &Vec::from_iter(std::env::args_os()),
         &|| with_list_options(help::explained(LiteCommandLine::command())),

@@ -1,4 +1,4 @@
-//! Adds the `--remote` of this process to the commands in its hints, so that they can be typed as printed.
+//! Gives the commands in hints the `--remote` and the program's name of this process, so that they can be typed as printed.
 //!
 //! Most hints are written by code that does not know how the user has named the server, or by the server itself. So a command is
 //! recognised by its form: `seedbed …` in backticks, at the start of a line, or after a colon, a semicolon or a word such as "see".
@@ -6,7 +6,10 @@
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
+use seedbed_model::program;
+
 static OPTIONS: OnceLock<String> = OnceLock::new();
+static OWN_COMMANDS: OnceLock<fn(&str) -> bool> = OnceLock::new();
 
 const PROGRAM: &str = "seedbed ";
 
@@ -42,20 +45,26 @@ pub fn declare(arguments: &[String]) {
     OPTIONS.get_or_init(|| arguments.iter().map(|argument| format!(" {}", shell_word(argument))).collect());
 }
 
+/// Declares which commands a program has that is not `seedbed`. Hints call the full program only for the others.
+pub fn declare_commands(has_command: fn(&str) -> bool) {
+    OWN_COMMANDS.get_or_init(|| has_command);
+}
+
 /// The text with `--remote` in each of its commands, for a process that talks to several servers.
 pub fn for_remote(text: &str, remote: &str) -> String {
     let options = format!(" --remote {}", shell_word(remote));
-    text.split_inclusive('\n').map(|line| in_line(line, &options)).collect()
+    text.split_inclusive('\n').map(|line| in_line(line, &options, &|_| None)).collect()
 }
 
 /// The text with the declared arguments in each of its commands. It must be advice: values and quoted files have to stay as they are.
 pub fn with_remote(text: &str) -> Cow<'_, str> {
-    match OPTIONS.get() {
-        Some(options) if text.contains(PROGRAM) => {
-            text.split_inclusive('\n').map(|line| in_line(line, options)).collect()
-        }
-        _ => Cow::Borrowed(text),
+    if !text.contains(PROGRAM) || (OPTIONS.get().is_none() && OWN_COMMANDS.get().is_none()) {
+        return Cow::Borrowed(text);
     }
+    let options = OPTIONS.get().map_or("", String::as_str);
+    let own_program =
+        |command: &str| OWN_COMMANDS.get().is_some_and(|has_command| has_command(command)).then(program::name);
+    text.split_inclusive('\n').map(|line| in_line(line, options, &own_program)).collect()
 }
 
 fn shell_word(word: &str) -> String {
@@ -67,7 +76,8 @@ fn shell_word(word: &str) -> String {
     }
 }
 
-fn in_line(line: &str, options: &str) -> String {
+/// `own_program` gives the name of this program for a command that it has.
+fn in_line(line: &str, options: &str, own_program: &dyn Fn(&str) -> Option<&'static str>) -> String {
     let (mut result, mut copied) = (String::new(), 0);
     for (start, _) in line.match_indices(PROGRAM) {
         if start < copied || !leads_to_command(&line[..start]) {
@@ -78,7 +88,13 @@ fn in_line(line: &str, options: &str) -> String {
         let begins_with =
             |words: &&str| arguments.strip_prefix(words).is_some_and(|it| it.is_empty() || it.starts_with(' '));
         let next_word = line[end..].trim_start_matches(['`', ' ']).split([' ', ',', '.', ';', '\n']).next();
-        let is_local = LOCAL.iter().any(begins_with) || next_word.is_some_and(|word| PLACES.contains(&word));
+        let is_elsewhere = next_word.is_some_and(|word| PLACES.contains(&word));
+        let command = arguments.split(' ').next().filter(|_| !is_elsewhere);
+        if let Some(name) = command.and_then(own_program) {
+            result.extend([&line[copied..start], name, " "]);
+            copied = start + PROGRAM.len();
+        }
+        let is_local = LOCAL.iter().any(begins_with) || is_elsewhere;
         if !is_local && !arguments.is_empty() && !arguments.contains("--remote") {
             result.extend([&line[copied..end], options]);
             copied = end;
@@ -153,7 +169,25 @@ mod tests {
             "check with `seedbed cluster list` there, or see seedbed status there. To take",
             "another seedbed daemon uses it; the cluster runs seedbed bc97785; see /usr/bin/seedbed status: seedbed ",
         ] {
-            assert_eq!(in_line(&marked.replace('^', ""), " --remote lxd"), marked.replace('^', " --remote lxd"));
+            let line = in_line(&marked.replace('^', ""), " --remote lxd", &|_| None);
+            assert_eq!(line, marked.replace('^', " --remote lxd"));
+        }
+    }
+
+    /// `~` marks where the name of the small program ends.
+    #[test]
+    fn the_small_program_names_itself_for_the_commands_that_it_has() {
+        let own_program = |command: &str| ["status", "remote"].contains(&command).then_some("seedbed-lite");
+        for marked in [
+            "see seedbed~ status^ · seedbed list^ · `seedbed~ status --watch^`",
+            "then: seedbed~ remote add NAME URL",
+            "next: seedbed~ status --remote other",
+            "on node2: seedbed status",
+            "see seedbed status there",
+            "start it with `seedbed daemon`; seedbed ",
+        ] {
+            let line = in_line(&marked.replace(['^', '~'], ""), " --remote lxd", &own_program);
+            assert_eq!(line, marked.replace('^', " --remote lxd").replace('~', "-lite"));
         }
     }
 
