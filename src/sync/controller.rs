@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::round::TriedSet;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
 use seedbed_model::{Generation, Timestamp};
 
 /// How long a controller may be silent before another one takes over, and its source stalls.
@@ -64,6 +64,15 @@ pub struct ControllerAnswer {
     pub holder: String,
     /// The state after the call.
     pub orders: ControllerOrders,
+}
+
+/// How to end a suspension that lasts until this time. A rollback sets no end.
+pub fn resume_hint(source: &str, until: Timestamp, now: Timestamp) -> String {
+    if SourceKind::is_distant(until, now) {
+        format!("after a rollback, revert its manifests before you resume it: seedbed source resume {source}")
+    } else {
+        format!("to resume it: seedbed source resume {source}")
+    }
 }
 
 /// The status of a source whose lease `holder` has just got.

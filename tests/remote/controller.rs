@@ -45,6 +45,7 @@ fn a_controller_follows_its_directory_repairs_drift_and_prunes() {
         eventually("the last good set is repaired", || cpu(server) == "2");
 
         server.seedbed(0, "hold profile/web --for 1h --reason testing");
+        assert_has(&server.seedbed(0, "status profile/web"), &["profile/web is held until", "testing"]);
         server.write("site/a.yaml", &(manifest(4) + "- {name: later}\n"));
         eventually("the third set", || server.has("/1.0/profiles/later"));
         assert_eq!(cpu(server), "2");
@@ -300,7 +301,9 @@ fn a_controller_that_was_stopped_does_not_undo_a_rollback() {
         assert_has(&server.seedbed(0, "rollback"), &["Source site is suspended", "seedbed source resume site"]);
         assert_has(&server.seedbed(0, "source list"), &["Suspended", "no controller is running"]);
         let mut watch = server.spawn("second.log", "watch site --source site");
-        eventually("its report", || server.seedbed(0, "source show site").contains("it changes nothing; to resume it"));
+        eventually("its report", || {
+            server.seedbed(0, "source show site").contains("it changes nothing; after a rollback, revert")
+        });
         assert_eq!(cpu(server), "1");
         kill_process(Pid::from_child(&watch.0), Signal::TERM).expect("a signal");
         watch.0.wait().expect("its end");
@@ -311,5 +314,67 @@ fn a_controller_that_was_stopped_does_not_undo_a_rollback() {
         assert_has(&server.seedbed(1, "source resume site"), &["no controller of this server has reported"]);
         let _watch = server.spawn("third.log", "watch site --source site");
         eventually("the second set again", || cpu(server) == "2");
+    });
+}
+
+#[test]
+fn a_rollback_waits_for_a_controller_that_has_its_lease_and_no_report_yet() {
+    with(|server| {
+        server.apply(&manifest(1), "--source site");
+        server.apply(&manifest(2), "--source site");
+        let set_lease = |until: u64| {
+            let record = serde_json::json!({"holder": "starting", "until": until});
+            server.sh(&format!("lxc profile set seedbed-lock-watch-site-1 user.seedbed.record='{record}'"));
+        };
+        server.sh("lxc profile create seedbed-lock-watch-site-1");
+        set_lease(4_000_000_000);
+
+        let mut rollback = server.spawn("rollback.log", "rollback");
+        eventually("the suspension", || server.read("rollback.log").contains("Source site is suspended"));
+        assert_has(&server.try_on(1, "seedbed --remote local source show site").1, &["its controller has started"]);
+        assert_eq!(cpu(server), "2");
+
+        set_lease(0);
+        assert!(rollback.0.wait().expect("its end").success());
+        assert_eq!(cpu(server), "1");
+    });
+}
+
+#[test]
+fn a_resumed_controller_reads_its_repository_before_it_repairs_and_never_repairs_from_a_set_that_was_rolled_back() {
+    with(|server| {
+        let commit = |text: &str| {
+            server.write("repo/site/a.yaml", text);
+            server.sh("git -C repo add .; git -C repo -c user.name=a -c user.email=a@example.org commit -qm change");
+        };
+        server.sh("git init -q repo; mkdir repo/site");
+        commit(&manifest(1));
+        let arguments = format!("watch site --source site --git file://{}", server.path("repo").display());
+        let _watch = server.spawn("watch.log", &arguments);
+        eventually("the first commit", || server.read("watch.log").contains("applied 1 object"));
+
+        server.seedbed(0, "source suspend site --for 1h");
+        server.sh("lxc profile set web limits.cpu=2");
+        commit(&manifest(2));
+        server.seedbed(0, "source resume site");
+        server.seedbed(0, "source sync site");
+        assert!(!server.read("watch.log").contains("2 -> 1"), "{}", server.read("watch.log"));
+
+        commit(&manifest(3));
+        server.seedbed(0, "source sync site");
+        server.seedbed(0, "rollback");
+        let after_rollback = cpu(server);
+        assert_ne!(after_rollback, "3");
+        commit("profils: []\n");
+        server.seedbed(0, "source resume site");
+        assert_has(&server.seedbed(1, "source sync site"), &["drift is not repaired"]);
+        // Only a second round shows that no repair was due after the first.
+        server.seedbed(1, "source sync site");
+        assert_eq!(cpu(server), after_rollback);
+
+        commit(&manifest(4));
+        server.seedbed(0, "source sync site");
+        server.sh("lxc profile set web limits.cpu=9");
+        eventually("a repair", || cpu(server) == "4");
     });
 }

@@ -20,7 +20,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::trial::TrialVerdict;
 use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Key, ProjectName, Spec, Timestamp, decode};
-use seedbed_sync::controller::{ControllerOrders, ControllerReport, taken_over, without_controller};
+use seedbed_sync::controller::{ControllerOrders, ControllerReport, resume_hint, taken_over, without_controller};
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 
 /// What a controller stores.
@@ -109,10 +109,11 @@ impl ControllerRecords {
         let mut all = Vec::new();
         for name in list.keys.iter().filter_map(|key| key.name.strip_prefix(&prefix)) {
             let suspended_until = self.requests(name).await?.suspended_until.filter(|until| *until > now);
-            if suspended_until.is_none() || reported.iter().any(|controller| controller.name == name) {
+            let Some(until) = suspended_until else { continue };
+            if reported.iter().any(|controller| controller.name == name) {
                 continue;
             }
-            let message = format!("no controller is running; to resume it: seedbed source resume {name}");
+            let message = format!("no controller is running; {}", resume_hint(name, until, now));
             let status = SourceStatus {
                 state: SourceState::Suspended,
                 reason: Reason::Suspended,
@@ -141,7 +142,12 @@ impl ControllerRecords {
     async fn find_in(&self, list: &RecordList, name: &str) -> Result<Option<StoredController>, TargetError> {
         let Some(mut controller) = self.as_stored(name).await? else { return Ok(None) };
         let lease = self.lease(list, name).await?;
-        controller.report.status = current_status(controller.report.status, lease, list.time());
+        let mut status = current_status(controller.report.status, lease, list.time());
+        let suspended_until = controller.spec.suspended_until.filter(|until| *until > list.time());
+        if let Some(until) = suspended_until.filter(|_| status.reason == Reason::ReaderLost) {
+            status.message.push_str(&format!("; it is also suspended; {}", resume_hint(name, until, list.time())));
+        }
+        controller.report.status = status;
         Ok(Some(controller))
     }
 

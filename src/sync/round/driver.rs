@@ -13,6 +13,7 @@ use super::source_set::SourceSet;
 use super::state::{RoundState, is_open};
 use super::take::{Round, RoundCause, RoundResult};
 use super::tried::TriedSet;
+use crate::controller::resume_hint;
 use crate::loader::SetRules;
 use crate::tracker::{TrackerCounters, Verdict};
 use crate::tree::Digest;
@@ -39,6 +40,8 @@ pub struct SyncLoop<H: LoopHost> {
     is_evaluated_in_force: bool,
     /// The set in force, and the backoff of its repairs.
     rounds: RoundState<SourceSet<H::Details>>,
+    /// Whether the feed has had no result since the loop of a client began. The set in force may be outdated until then.
+    awaits_first_read: bool,
     /// The files that the last set has named.
     stamps: FileStamps,
     /// The round that is due although the manifests are unchanged.
@@ -73,6 +76,7 @@ impl<H: LoopHost> SyncLoop<H> {
             evaluated: SourceStatus::default(),
             is_evaluated_in_force: false,
             rounds: RoundState::new(settings.interval),
+            awaits_first_read: false,
             stamps: FileStamps::default(),
             due: None,
             trial: None,
@@ -90,9 +94,14 @@ impl<H: LoopHost> SyncLoop<H> {
         self.feed.as_ref()?.counters()
     }
 
-    /// Runs until the host signals the end. A loop that runs again, also after a cancellation, still has its set in force.
+    /// Runs until the host signals the end. A loop that runs again, also after a cancellation, still has its set in force,
+    /// unless a rollback or another controller has replaced that.
     pub async fn run(&mut self) {
         let stored = self.host.stored();
+        if self.is_suspended_until_resumed() || stored.status.digest != self.status.digest {
+            self.forget_set();
+        }
+        self.awaits_first_read = self.is_client();
         self.status = with_forge_remark(stored.status.clone(), "");
         self.forge_remark.clear();
         self.admitted.clone_from(&stored.admitted);
@@ -129,6 +138,19 @@ impl<H: LoopHost> SyncLoop<H> {
             biased;
             () = self.take_turns() => {}
             never = reporter.run() => match never {},
+        }
+    }
+
+    /// Whether the source has the suspension that a rollback gives it.
+    fn is_suspended_until_resumed(&self) -> bool {
+        self.settings.spec.suspended_until.is_some_and(|until| SourceKind::is_distant(until, self.host.now()))
+    }
+
+    fn forget_set(&mut self) {
+        if self.rounds.in_force().is_some() {
+            self.rounds = RoundState::new(self.settings.interval);
+            self.is_evaluated_in_force = false;
+            self.host.observe(LoopEvent::LacksSet);
         }
     }
 
@@ -203,9 +225,8 @@ impl<H: LoopHost> SyncLoop<H> {
         let now = self.host.now();
         let Some(until) = self.settings.spec.suspended_until.filter(|until| *until > now) else { return true };
         let shown_end = seedbed_status::rfc3339(seedbed_model::Timestamp(until.0 - until.0.rem_euclid(1000)));
-        let end_clause = if SourceKind::is_distant(until, now) { String::new() } else { format!(" until {shown_end}") };
-        let message =
-            format!("it changes nothing{end_clause}; to resume it: seedbed source resume {}", self.settings.name);
+        let end_clause = if self.is_suspended_until_resumed() { String::new() } else { format!(" until {shown_end}") };
+        let message = format!("it changes nothing{end_clause}; {}", resume_hint(&self.settings.name, until, now));
         let status = SourceStatus { observed: self.settings.generation, ..self.status.clone() };
         self.write(status.state(SourceState::Suspended, Reason::Suspended, &message, now)).await;
         let end = Instant::now() + Duration::from_millis(until.since_ms(now));
@@ -258,6 +279,7 @@ impl<H: LoopHost> SyncLoop<H> {
         let event = feed.read(wake, &self.host, is_needed).await;
         let answered = feed.answered(self.host.requested());
         self.is_fetch_slow = false;
+        self.awaits_first_read &= matches!(event, FeedEvent::Pending);
         self.store_gate().await;
         match event {
             FeedEvent::Set(offered) => {
@@ -424,7 +446,7 @@ impl<H: LoopHost> SyncLoop<H> {
 
     /// Repairs drift from the set in force, without reading any manifest.
     async fn repair(&mut self) {
-        if !self.heals() || self.settings.spec.closed_until(self.host.now()).is_some() {
+        if !self.heals() || self.awaits_first_read || self.settings.spec.closed_until(self.host.now()).is_some() {
             return;
         }
         if self.status.last_success.is_some() && self.rounds.in_force().is_none() {

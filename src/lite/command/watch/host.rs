@@ -450,7 +450,7 @@ impl LoopHost for WatchHost<'_> {
             self.board.set_restored();
         }
         if status.reason == Reason::Suspended {
-            self.log.state(&format!("suspended; to resume it: seedbed source resume {}", self.subject.name));
+            self.log.state(&format!("suspended: {}", status.message));
         }
         self.board.set_status(status);
         let report = Some(ControllerReport {

@@ -33,12 +33,12 @@ impl WatchHost<'_> {
                 self.end_round(verdict, status);
             }
             LoopEvent::AtForge(remark) => self.log.line(remark),
+            LoopEvent::LacksSet => self.has_set = false,
             LoopEvent::Loaded(_)
             | LoopEvent::Healed { .. }
             | LoopEvent::DriftRemains
             | LoopEvent::RepairBegun
             | LoopEvent::RepairEnded(_)
-            | LoopEvent::LacksSet
             | LoopEvent::SlowFetch => {}
         }
     }
