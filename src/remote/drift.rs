@@ -19,7 +19,7 @@ use crate::{mapping, state};
 use seedbed_api::{DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, PendingItem, UnknownMember};
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{FILES, files::CONTENT};
-use seedbed_kinds::{self as kinds, Resource as _, exclusive, secrets};
+use seedbed_kinds::{self as kinds, Resource as _, directives, exclusive, secrets};
 use seedbed_model::{
     ApplyMode, ClusterState, CollectMap as _, Config, Declared, Key, MemberName, Object, Phase, Spec, decode, own_of,
     printable,
@@ -29,17 +29,26 @@ use seedbed_plan::masked_text;
 
 const SECRET: &str = "(secret)";
 
+/// A report, and what it cannot say.
+pub struct ServerDrift {
+    /// What differs.
+    pub report: DriftReport,
+    /// The secrets that are set, and whose declared value is unknown, each as its object and its field.
+    pub uncompared_secrets: Vec<(Key, String)>,
+}
+
 pub fn report(
     request: &DriftRequest,
     snapshot: &ServerSnapshot,
     (inventory, files): (&Inventory, &GuestFiles),
-) -> DriftReport {
+) -> ServerDrift {
     let (state, desired) =
         (state::of(snapshot), request.desired.clone().map(|it| state::declared::fitted(it, snapshot)));
     let unknown =
         snapshot.unknown.iter().map(|(member, why)| UnknownMember { member: member.clone(), why: why.clone() });
     let (format_version, revision) = (DRIFT_FORMAT.to_owned(), inventory.revision);
     let mut report = DriftReport { format_version, revision, unknown: unknown.collect(), ..DriftReport::default() };
+    let mut uncompared_secrets = Vec::new();
     let subjects: Vec<(Key, Option<&Declared>)> = match &desired {
         Some(desired) => {
             declarations(desired, &state).into_iter().flat_map(|it| located(it, &state, inventory)).collect()
@@ -78,6 +87,15 @@ pub fn report(
                 let values = restored(object, &digests, *declared);
                 let compared = DriftComparison { object, info: &snapshot.info, values, digests };
                 let mut items = compared.shared();
+                for (path, found) in compared.secrets() {
+                    match declared.and_then(|declared| literal_secret(key, declared, &path)) {
+                        Some(literal) if found == literal => {}
+                        Some(literal) => {
+                            items.push(item(key, path.join("."), [Some(literal.to_owned()), Some(shown(found))], true))
+                        }
+                        None => uncompared_secrets.push((key.clone(), path.join("."))),
+                    }
+                }
                 items.extend(compared.own(snapshot));
                 items.extend(compared.member(*declared, evacuation::origin(key, snapshot)));
                 items.extend(compared.undeclared(&state));
@@ -93,7 +111,13 @@ pub fn report(
             }
         }
     }
-    report
+    ServerDrift { report, uncompared_secrets }
+}
+
+/// A secret that the manifest of an instance or a profile has as text. References are not resolved to find drift.
+fn literal_secret<'a>(key: &Key, declared: &'a Declared, path: &[&str]) -> Option<&'a str> {
+    let text = digests::value_at(&declared.spec, path)?.as_str()?;
+    (directives::has(key, directives::SECRETS) && !secrets::is_reference(text)).then(|| secrets::unescaped(text))
 }
 
 /// A declaration without a member stands for its namesakes on all members.
@@ -158,6 +182,15 @@ impl DriftComparison<'_> {
             )
         };
         changed.chain(added).map(drifted).collect()
+    }
+
+    /// The declared secrets that the object has, with its values. They have no digests.
+    fn secrets(&self) -> Vec<(Vec<&str>, &Value)> {
+        let key = &self.object.key;
+        let fields = mapping::of(key).map(|api| api.fields).unwrap_or_default();
+        let declared = leaves(&self.digests.0).into_keys();
+        let secrets = declared.filter(|path| fields.contains(&path[0]) && digests::is_secret(key, &self.digests, path));
+        secrets.filter_map(|path| digests::value_at(&self.object.spec, &path).map(|found| (path, found))).collect()
     }
 
     fn own(&self, snapshot: &ServerSnapshot) -> Vec<DriftItem> {

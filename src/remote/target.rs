@@ -199,6 +199,18 @@ impl LxdTarget {
         Ok((reply, snapshot))
     }
 
+    /// The drift of the server, and the secrets of which that is unknown.
+    ///
+    /// # Errors
+    /// When the server or its inventory cannot be read.
+    pub async fn compare(&self, request: &DriftRequest) -> Result<drift::ServerDrift, TargetError> {
+        let snapshot = self.link.snapshot().await?;
+        let inventory = Inventory::of(&snapshot)?;
+        let applied = inventory.entries().filter_map(|(key, entry)| Some((key, entry.digests.as_ref()?))).collect();
+        let files = GuestFiles::read(&self.link.client, &snapshot, applied).await;
+        Ok(drift::report(request, &snapshot, (&inventory, &files)))
+    }
+
     async fn snapshot_for_plan(&self) -> Result<ServerSnapshot, TargetError> {
         // Both are taken, so that a failed or cancelled read is followed by a whole one.
         let (changed, last) = (self.stale.lock().take(), self.last.lock().take());
@@ -256,13 +268,7 @@ impl Target for LxdTarget {
     }
 
     fn drift<'a>(&'a self, request: &'a DriftRequest) -> TargetFuture<'a, DriftReport> {
-        Box::pin(async move {
-            let snapshot = self.link.snapshot().await?;
-            let inventory = Inventory::of(&snapshot)?;
-            let applied = inventory.entries().filter_map(|(key, entry)| Some((key, entry.digests.as_ref()?))).collect();
-            let files = GuestFiles::read(&self.link.client, &snapshot, applied).await;
-            Ok(drift::report(request, &snapshot, (&inventory, &files)))
-        })
+        Box::pin(async move { Ok(self.compare(request).await?.report) })
     }
 
     fn commit<'a>(&'a self, request: &'a ApplyRequest) -> TargetFuture<'a, ApplyReply> {

@@ -125,7 +125,7 @@ fn an_inventory_of_format_1_is_read_whole() {
     let server = snapshot(&[("profile/web", web)], Some(text));
     let inventory = Inventory::of(&server).expect("an inventory");
     assert_eq!(serde_json::from_str::<Value>(&inventory.text()).ok(), serde_json::from_str(text).ok());
-    assert_eq!(drift::report(&DriftRequest::default(), &server, (&inventory, &Default::default())).drift, []);
+    assert_eq!(drift::report(&DriftRequest::default(), &server, (&inventory, &Default::default())).report.drift, []);
     let manifest = "profiles: [{name: web}]";
     assert_eq!(plan(manifest, &server).barred[0].message, "profile/web belongs to the source `site`");
 }

@@ -12,7 +12,9 @@ use crate::site::{self, LocalSites, server};
 use crate::status_view::DisplayTime;
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
-use seedbed_model::Key;
+use seedbed_model::{Key, printable};
+use seedbed_remote::ServerDrift;
+use seedbed_sync::TargetError;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::{Input, plural};
@@ -75,7 +77,8 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     let set = declared(args, session).await?;
     let desired = set.as_ref().map(|set| set.input.loaded.desired.clone());
     let request = DriftRequest { desired, source: args.source.clone() };
-    let mut report: DriftReport = session.target().drift(&request).await.map_err(failure)?;
+    let ServerDrift { mut report, uncompared_secrets } = compare(&request, session).await.map_err(failure)?;
+    say_uncompared(&uncompared_secrets, session.screen);
     let messages = expectations.mark(&mut report.drift, DisplayTime::here().day());
     if let Some((set, target)) = set.as_ref().and_then(|set| Some((set, set.target.as_ref()?))) {
         messages.iter().for_each(|line| session.screen.say(line));
@@ -91,6 +94,23 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
         (None, false) => Exit::NotConverged,
         (None, true) => Exit::Done,
     })
+}
+
+/// A Seedbed cluster knows the secrets that were applied, and compares them all.
+async fn compare(request: &DriftRequest, session: &Session) -> Result<ServerDrift, TargetError> {
+    match session.lxd() {
+        Some(lxd) => lxd.compare(request).await,
+        None => Ok(ServerDrift { report: session.target().drift(request).await?, uncompared_secrets: Vec::new() }),
+    }
+}
+
+fn say_uncompared(secrets: &[(Key, String)], screen: Screen) {
+    let Some((key, field)) = secrets.first() else { return };
+    screen.say(&format!(
+        "note: the server has no digest of {}, such as {} of {key}. To find a changed one: seedbed plan PATH",
+        plural(secrets.len(), "secret"),
+        printable(field)
+    ));
 }
 
 /// What the manifests of the command declare, if it names any.

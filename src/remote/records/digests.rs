@@ -80,7 +80,7 @@ pub fn restored(object: &Object, digests: &Spec, declared: Option<&Declared>) ->
     })
 }
 
-fn value_at<'a>(spec: &'a Spec, path: &[&str]) -> Option<&'a Value> {
+pub fn value_at<'a>(spec: &'a Spec, path: &[&str]) -> Option<&'a Value> {
     path[1..].iter().try_fold(spec.0.get(path[0])?, |map, name| map.get(name))
 }
 
