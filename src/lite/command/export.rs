@@ -1,5 +1,6 @@
 //! `seedbed export`: prints the stored state as a manifest. A plan of that manifest changes nothing.
 
+mod passwords;
 mod repository;
 
 use std::collections::BTreeMap;
@@ -106,6 +107,7 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
         frame.comments.entry(key).or_default().push(remark);
     }
     left_out.iter().for_each(|line| session.screen.say(line));
+    passwords::warnings(&export.desired).iter().for_each(|line| session.screen.say(line));
     if session.screen.format.is_for_programs() && args.directory.is_none() {
         session.screen.write_value(&json!(export.desired))?;
         return Ok(exit);
