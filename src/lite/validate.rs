@@ -153,6 +153,11 @@ impl ValidateArgs {
         self.site.is_some() || self.paths.is_empty()
     }
 
+    /// Whether Seedbed applies the manifests, even if the server is an LXD or Incus.
+    pub(crate) fn is_for_managed_server(&self) -> bool {
+        self.has_sites() || self.dialect.remote_product().is_some()
+    }
+
     fn sets(&self) -> Vec<&[String]> {
         if self.each { self.paths.chunks(1).collect() } else { vec![&self.paths] }
     }

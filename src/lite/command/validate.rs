@@ -32,14 +32,12 @@ pub async fn run(
 }
 
 async fn check(files: &validate::ValidateArgs, against: &Against, session: &Session) -> Result<Exit, Failure> {
+    let compare = async |input: &mut Input| against.check(input, files.is_for_managed_server(), session).await;
     if files.has_sites() {
-        let compare = async |input: &mut Input| against.check(input, session).await;
         return validate::run_sites(files, session.screen, against.place(session).map(|_| compare)).await;
     }
     match against.place(session) {
-        Some(_) => {
-            validate::run_against(files, session.screen, async |input| against.check(input, session).await).await
-        }
+        Some(_) => validate::run_against(files, session.screen, compare).await,
         None => validate::run(files, session.screen),
     }
 }

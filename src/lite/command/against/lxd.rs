@@ -34,7 +34,22 @@ pub async fn query(client: &Client, info: &Info, input: &mut Input) -> Result<Co
         let listed = ListedKeys::read(client, info).await;
         keys::forget_listed(&mut input.loaded.findings, &input.loaded.desired, &listed);
     }
-    let comparison = compare(client, &server, input).await?;
+    compare_and_count(client, &server, input).await
+}
+
+/// The same for manifests that Seedbed applies, when the server shows no more than its extensions.
+pub async fn query_untrusted(
+    client: &Client,
+    info: &Info,
+    product: Product,
+    input: &mut Input,
+) -> Result<Comparison, ClientError> {
+    product::apply_product_rules(input, product);
+    compare_and_count(client, &Info { product: named(product), ..info.clone() }, input).await
+}
+
+async fn compare_and_count(client: &Client, server: &Info, input: &mut Input) -> Result<Comparison, ClientError> {
+    let comparison = compare(client, server, input).await?;
     // Errors of the product concern single objects, so the valid ones are counted by the places of all errors.
     let findings = [&input.loaded.findings[..], &comparison.findings].concat();
     input.loaded.counts.valid = product::valid(input.loaded.counts.objects, &findings);

@@ -42,17 +42,15 @@ impl Against {
         self.against.as_deref().or(session.remote.remote_url.as_deref())
     }
 
-    /// Adds the findings of the comparison. Does nothing without a server.
+    /// Adds the findings of the comparison. Does nothing without a server. `is_managed` says whether Seedbed applies the
+    /// manifests to an LXD or Incus, and not its `init --preseed`.
     ///
     /// # Errors
     /// When the cluster cannot be queried: with an exit code of its own, because the manifest may be right or wrong.
-    pub async fn check(&self, input: &mut Input, session: &Session) -> Result<(), Failure> {
+    pub async fn check(&self, input: &mut Input, is_managed: bool, session: &Session) -> Result<(), Failure> {
         let Some(place) = self.place(session) else { return Ok(()) };
         if let Some(lxd) = session.lxd().filter(|_| self.against.is_none()) {
-            session.adapt(input);
-            let comparison = query_target(lxd, input).await.map_err(|error| not_compared(place, error))?;
-            comparison.report(place, input, session);
-            return Ok(());
+            return check_with_target(lxd, place, input, session).await;
         }
         let client = if self.against.is_some() { connect(place, &session.remote)? } else { session.client.clone() };
         let client = client.with_timeout(TIMEOUT);
@@ -61,8 +59,17 @@ impl Against {
         if !is_ours && !info.is_trusted && session.remote.has_identity() {
             return Err(untrusted(place));
         }
-        let compared =
-            if is_ours { query_seedbed(&client, &info, input).await } else { lxd::query(&client, &info, input).await };
+        let compared = if is_ours {
+            query_seedbed(&client, &info, input).await
+        } else if let Some(product) = product::of(&info).filter(|_| is_managed) {
+            if info.is_trusted {
+                let lxd = LxdTarget::new(&client, info, product, session::holder());
+                return check_with_target(&lxd, place, input, session).await;
+            }
+            lxd::query_untrusted(&client, &info, product, input).await
+        } else {
+            lxd::query(&client, &info, input).await
+        };
         compared.map_err(|error| not_compared(place, error))?.report(place, input, session);
         Ok(())
     }
@@ -75,6 +82,13 @@ impl Comparison {
         locate(&mut self.findings, &input.sources);
         input.loaded.findings.extend(self.findings);
     }
+}
+
+async fn check_with_target(lxd: &LxdTarget, place: &str, input: &mut Input, session: &Session) -> Result<(), Failure> {
+    product::apply_api_rules(input, &lxd.info, lxd.product);
+    let comparison = query_target(lxd, input).await.map_err(|error| not_compared(place, error))?;
+    comparison.report(place, input, session);
+    Ok(())
 }
 
 /// Plans the manifests on an LXD or Incus, as `apply --remote` would.
