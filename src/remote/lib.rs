@@ -40,6 +40,7 @@ mod target;
 mod view;
 mod write;
 
+pub use checks::roots::lost_roots;
 pub use drift::ServerDrift;
 pub use events::{ServerChange, ServerEvents};
 pub use formation::MemberRemotes;

@@ -206,7 +206,7 @@ pub fn plan(
     }
     findings.extend(refusals::of_changes(&plan, desired, &state, snapshot));
     let planned_writes = writes(&plan);
-    findings.extend(obstacles::of_instances(&plan, &planned_writes, &state));
+    findings.extend(obstacles::of_instances(&plan, &planned_writes, &state, snapshot));
     findings.extend(parents::taken(&plan, &planned_writes, &state));
     findings.extend(product::changes::refused(&plan, desired, &state, &snapshot.info, &further.listed));
     findings.extend(product::keys::unknown(&plan, desired, &state, &snapshot.info, &further.listed));

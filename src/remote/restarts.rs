@@ -16,7 +16,7 @@ use seedbed_kinds::instance::{
 };
 use seedbed_kinds::profile::is_heritable;
 use seedbed_model::{ClusterState, Config, Desired, Key, Object, ReasonCode, decode};
-use seedbed_plan::{Action, Impact, Overlay, Plan, PlannedChange, effective};
+use seedbed_plan::{Action, FieldChange, Impact, Overlay, Plan, PlannedChange, effective};
 
 /// Names the restart of a running instance whose root moves to another pool.
 pub fn name_moves(plan: &mut Plan, state: &ClusterState) {
@@ -33,11 +33,17 @@ pub fn name_moves(plan: &mut Plan, state: &ClusterState) {
 pub fn name_needed(plan: &mut Plan, state: &ClusterState) {
     let restarted: BTreeSet<Key> =
         plan.changes.iter().filter(|it| !it.restarts.is_empty()).map(PlannedChange::stored_key).collect();
+    let is_stop =
+        |field: &FieldChange| field.path == STATE && field.after.as_deref() == Some(PowerState::Stopped.word());
+    let stops = plan.changes.iter().filter(|change| change.fields.iter().any(is_stop));
+    let stopped: BTreeSet<Key> = stops.map(PlannedChange::stored_key).collect();
     for change in plan.changes.iter_mut().filter(|change| change.action == Action::Update) {
         let paths: Vec<&str> = change.fields.iter().map(|field| field.path.as_str()).collect();
         let heirs = change.used_by.iter().filter(|_| is_heritable(&change.key));
-        let running =
-            heirs.chain([&change.key]).filter(|key| !restarted.contains(key)).filter_map(|key| state.get(key));
+        let running = heirs
+            .chain([&change.key])
+            .filter(|key| !restarted.contains(key) && !stopped.contains(key))
+            .filter_map(|key| state.get(key));
         let needing = running.filter(|it| needs_restart(it, (&change.key, &paths), is_read_at_start_on_lxd));
         change.restart_needed = needing.map(|instance| instance.key.clone()).collect();
     }

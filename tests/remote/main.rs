@@ -20,6 +20,7 @@ mod order;
 mod ovn;
 mod ownership;
 mod pitfalls;
+mod previews;
 mod releases;
 mod replaced_data;
 mod rollbacks;

@@ -7,7 +7,7 @@ pub mod sites;
 use std::path::Path;
 
 use clap::Args;
-use seedbed_plan::{BaseComparison, Mode, Plan, TrialLosses};
+use seedbed_plan::{Action, BaseComparison, Mode, Plan, TrialLosses};
 
 use crate::apply::{Invocation, resolved};
 use crate::overwrite;
@@ -16,7 +16,8 @@ use crate::validate::DialectName;
 use revision::CheckedOutRevision;
 use seedbed_manifest::sites::Site;
 use seedbed_manifest::{Dialect, Options};
-use seedbed_model::{Code, Desired, Finding, Severity};
+use seedbed_model::{ClusterState, Code, Desired, Finding, Key, Severity};
+use seedbed_remote::lost_roots;
 use seedbed_remote::product::apply_product_rules;
 use seedbed_sync::round::subjects;
 use seedbed_sync::{TargetError, reference_notes};
@@ -30,6 +31,9 @@ const EXCLUDED: [&str; 7] = ["out", "save", "target", "exclude", "take_over", "r
 
 /// How many errors of a base are shown.
 const ERRORS_MAX: usize = 10;
+
+/// The digits of the shortest hash that git prints.
+const SHORT_HASH: usize = 7;
 
 /// The options of a plan without a cluster.
 #[derive(Args, Debug)]
@@ -106,7 +110,17 @@ impl BaseArgs {
     ) -> Result<Option<Plan>, Failure> {
         let Some(base) = self.open(anchor_of(paths))? else { return Ok(None) };
         let earlier = self.load(&base, (paths, layers))?;
-        base.plan(invocation, earlier, self.other_product().is_some(), session).await.map(Some)
+        let mut plan = base.plan(invocation, earlier, self.other_product().is_some(), session).await?;
+        if self.is_for_preseed() && removes_something(&plan) {
+            let text = "this is the plan of an apply by Seedbed: `init --preseed` removes no key, device or object";
+            plan.notes.push(assumed(text.to_owned()));
+        }
+        Ok(Some(plan))
+    }
+
+    /// Whether the `init --preseed` of LXD or Incus applies the files.
+    fn is_for_preseed(&self) -> bool {
+        self.other_product().is_some() && self.dialect.and_then(DialectName::remote_product).is_none()
     }
 
     fn load(&self, base: &OpenedBase<'_>, (paths, layers): (&[String], &LayerArgs)) -> Result<EarlierSet, Failure> {
@@ -159,8 +173,12 @@ impl OpenedBase<'_> {
         let mode = if invocation.is_merge { Mode::Merge } else { Mode::Declarative };
         let sync_policy = &invocation.sync_policy;
         let mut plan = loop {
-            let errors = match (BaseComparison { base: &base, desired: &desired, mode, sync_policy, is_for_lxd }).plan()
-            {
+            let comparison = BaseComparison { base: &base, desired: &desired, mode, sync_policy, is_for_lxd };
+            let is_declared = |key: &Key| base.objects.contains_key(key) || desired.objects.contains_key(key);
+            let of_server = |plan: &Plan, state: &ClusterState| {
+                if is_for_lxd { lost_roots(plan, state, &is_declared) } else { Vec::new() }
+            };
+            let errors = match comparison.checked_plan(&of_server) {
                 Ok(plan) => break plan,
                 Err(errors) if base.objects.is_empty() => return Err(failure(TargetError::barred(errors))),
                 Err(errors) => errors,
@@ -189,6 +207,12 @@ fn without_remotes(input: &mut Input) {
     for declared in input.loaded.desired.objects.values_mut() {
         declared.spec.0.remove(seedbed_manifest::MEMBER_REMOTE);
     }
+}
+
+fn removes_something(plan: &Plan) -> bool {
+    plan.changes
+        .iter()
+        .any(|change| change.action == Action::Delete || change.fields.iter().any(|field| field.after.is_none()))
 }
 
 fn assumed(text: String) -> Finding {
@@ -238,13 +262,30 @@ fn revision_named(name: &str, anchor: &Path) -> Result<Option<CheckedOutRevision
         (Err(_), true) => Ok(None),
         (Ok(_), true) => Err(Failure::usage(format!("the base `{name}` is both a path and a git revision"))
             .hint(format!("write ./{name} for the path, or {name}~0 for the revision"))),
-        (Err(why), false) => {
-            Err(Failure::new(Exit::NoInput, format!("the base `{name}` is neither a path nor a git revision"))
-                .detail(why)
-                .hint(format!("for a branch that is not checked out: --base origin/{name}"))
-                .hint("a shallow clone lacks other branches: git fetch origin BRANCH, then use --base FETCH_HEAD"))
-        }
+        (Err(why), false) => Err(no_base(name, why)),
     }
+}
+
+/// `why` is what git has said.
+fn no_base(name: &str, why: String) -> Failure {
+    if name.is_empty() {
+        return Failure::new(Exit::NoInput, "the base is empty").hint("check the variable or the command after --base");
+    }
+    if why.contains("dubious ownership") {
+        return Failure::new(
+            Exit::NoInput,
+            format!("git refuses to read the base `{name}`: another user owns the checkout"),
+        )
+        .detail(why)
+        .hint("if you trust it, run this at its top: git config --global --add safe.directory \"$PWD\"");
+    }
+    let mut failure =
+        Failure::new(Exit::NoInput, format!("the base `{name}` is neither a path nor a git revision")).detail(why);
+    let is_hash = name.len() >= SHORT_HASH && name.chars().all(|letter| letter.is_ascii_hexdigit());
+    if !is_hash && !name.starts_with("origin/") {
+        failure = failure.hint(format!("for a branch that is not checked out: --base origin/{name}"));
+    }
+    failure.hint("a shallow clone lacks other commits: set `fetch-depth: 0` on GitHub, or `GIT_DEPTH: \"0\"` on GitLab")
 }
 
 /// The change that corrects a base has to get a plan too.

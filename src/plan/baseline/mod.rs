@@ -48,6 +48,14 @@ impl BaseComparison<'_> {
     /// # Errors
     /// Why no cluster would accept the base. The errors of the new set are in the plan.
     pub fn plan(&self) -> Result<Plan, Vec<Finding>> {
+        self.checked_plan(&|_, _| Vec::new())
+    }
+
+    /// The same with further errors, which `refusals` finds in the plan and the state that the base has left.
+    ///
+    /// # Errors
+    /// See [`Self::plan`].
+    pub fn checked_plan(&self, refusals: &dyn Fn(&Plan, &ClusterState) -> Vec<Finding>) -> Result<Plan, Vec<Finding>> {
         let hosts = self.hosts();
         let (assumptions, mut state) = Assumptions::of(self.base, self.desired, hosts);
         // A cluster has accepted the base, together with whatever else it holds.
@@ -62,6 +70,7 @@ impl BaseComparison<'_> {
         let unchecked = assumptions.unchecked(&wanted, &state, invented.with_subnets());
         state.objects.retain(|key, _| !assumptions.newly_declared.contains(key));
         let mut plan = self.with_deletions(&mut state, &unchecked).with_users(&state).with_cut_offs(&state);
+        plan.barred.extend(refusals(&plan, &state));
         invented.hide(&mut plan, &wanted, &state);
         plan.notes.extend(unknowns::undecided(&plan, (self.base, self.desired), &state));
         plan.notes.extend(unknowns::assumed(&plan, &assumptions, &unchecked));

@@ -1,8 +1,11 @@
-//! What a plan finds out before an instance is stopped for it: `obstacles`, `parents` and `renames` from the state, and
-//! `inquiry` with further requests.
+//! What a plan finds out before an instance is stopped for it: `inquiry` with further requests, and the others from the
+//! state.
 
 pub mod cautions;
+mod id_maps;
 pub mod inquiry;
 pub mod obstacles;
 pub mod parents;
+mod reached;
 pub mod renames;
+pub mod roots;

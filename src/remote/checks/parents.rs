@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::obstacles::whole;
+use super::reached::whole;
 use crate::mapping::instance::STATE;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{Instance, PowerState, power};

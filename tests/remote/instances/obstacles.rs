@@ -165,6 +165,57 @@ instances:
 }
 
 #[test]
+fn a_plan_refuses_the_mounts_that_the_server_refuses_for_their_id_maps() {
+    with(|server| {
+        server.import_image("tiny");
+        let member = if server.is_clustered() { "members: {node1: {}}," } else { "" };
+        let manifest = |volume: &str, first: &str, second: &str| {
+            let common = format!(
+                "image: tiny, restart: allow, {member} devices: {{d: {{type: disk, pool: data, source: home, path: /srv}}}}"
+            );
+            format!(
+                "{BASE}storage_volumes: [{{name: home, pool: data, {member} config: {{{volume}}}}}]
+instances: [{{name: first, {first}, {common}}}, {{name: second, {second}, {common}}}]"
+            )
+        };
+        let refused = |manifest: &str, words: &[&str]| {
+            server.write("site.yaml", manifest);
+            assert_has(&server.seedbed(1, "plan site.yaml"), words);
+        };
+        let server_refuses = |script: &str| {
+            let (code, answer) = server.try_on(1, script);
+            assert!(code != 0 && answer.contains("Idmaps of container"), "{answer}");
+        };
+        let plain = "state: running";
+        let privileged = "state: running, config: {security.privileged: 'true'}";
+        let isolated = "state: running, config: {security.idmap.isolated: 'true'}";
+        let stopped_privileged = privileged.replace("running", "stopped");
+
+        refused(&manifest("", plain, privileged), &["SB080", "instance/second could not mount", "security.shifted"]);
+        server.apply(&manifest("", plain, plain), "");
+        let pid = state(server, "second")["pid"].clone();
+        refused(&manifest("", plain, privileged), &["it is privileged, and the unprivileged instance/first"]);
+        refused(&manifest("", plain, isolated), &["it is isolated, and the unprivileged instance/first"]);
+        refused(&manifest("", privileged, privileged), &["it is privileged, and the unprivileged instance/first"]);
+        refused(&manifest("", "state: stopped", privileged), &["instance/second could not mount"]);
+        assert_eq!(state(server, "second")["pid"], pid);
+
+        server.apply(&manifest("", plain, &stopped_privileged), "");
+        server_refuses("lxc start second");
+        // The files already have the map of this container.
+        server.apply(&manifest("", "state: stopped", &stopped_privileged), "");
+        server.apply(&manifest("", plain, &stopped_privileged), "");
+
+        // The plan accepts both remedies of the error. Not every server can mount a shifted volume.
+        server.apply(&manifest("", &stopped_privileged, &stopped_privileged), "");
+        server.apply(&manifest("", privileged, privileged), "");
+        server.apply(&manifest("", "state: stopped", &stopped_privileged), "");
+        server.write("site.yaml", &manifest("security.shifted: 'true'", plain, privileged));
+        server.seedbed(2, "plan site.yaml");
+    });
+}
+
+#[test]
 fn a_hung_instance_is_pruned_and_a_volume_that_was_made_again_by_hand_is_not() {
     with(|server| {
         server.import_image("tiny");

@@ -1,0 +1,128 @@
+//! What the commands that change nothing say, beside what the server then does.
+
+use crate::server::{Server, assert_has, with};
+
+const POOLS: &str = "storage_pools: [{name: data, driver: dir}, {name: fast, driver: dir}]\n";
+
+fn dialect(server: &Server) -> &'static str {
+    if server.is_incus { "remote-incus" } else { "remote-lxd" }
+}
+
+#[test]
+fn a_plan_against_a_base_refuses_the_root_disks_that_a_plan_for_the_server_refuses() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |of_profile: &str, own: &str| {
+            format!(
+                "{POOLS}profiles: [{{name: default, devices: {{{of_profile}}}}}]
+instances: [{{name: app, image: tiny, restart: allow, devices: {{{own}}}}}]"
+            )
+        };
+        let [data, fast] = ["data", "fast"].map(|pool| format!("root: {{type: disk, path: /, pool: {pool}}}"));
+        let inherited = manifest(&data, "");
+        let own = manifest(&data, &data);
+        for (base, changed, code) in [
+            (&inherited, manifest(&fast, ""), 1),
+            (&inherited, manifest("", ""), 1),
+            (&inherited, manifest(&data, &fast), 1),
+            (&inherited, manifest("", &data), 2),
+            (&inherited, manifest(&fast, &data), 2),
+            (&own, manifest(&data, &fast), 2),
+        ] {
+            server.apply(base, "");
+            server.write("base.yaml", base);
+            server.write("site.yaml", &changed);
+            let on_server = server.seedbed(code, "plan site.yaml");
+            let (found, offline) =
+                server.try_on(1, &format!("seedbed plan site.yaml --base base.yaml --dialect {}", dialect(server)));
+            assert_eq!(found, code, "{changed}\n{offline}");
+            assert_eq!(offline.contains("SB080"), on_server.contains("SB080"), "{offline}\n{on_server}");
+        }
+    });
+}
+
+#[test]
+fn against_takes_the_sections_of_seedbed_from_a_site_and_from_a_remote_dialect() {
+    with(|server| {
+        server.import_image("tiny");
+        let product = if server.is_incus { "incus" } else { "lxd" };
+        let manifest = |key: &str| {
+            format!(
+                "{POOLS}profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}}}}}]
+instances: [{{name: app, image: tiny, config: {{{key}: 'true'}}}}]"
+            )
+        };
+        server.sh("mkdir site");
+        server.write(".seedbed.yaml", &format!("sites: [{{name: home, layers: [site], product: {product}}}]"));
+        let validate =
+            |arguments: &str| server.try_on(1, &format!("seedbed validate {arguments} --against $PWD/node1"));
+        for arguments in ["--site home".to_owned(), format!("site --dialect {}", dialect(server))] {
+            server.write("site/all.yaml", &manifest("boot.autostart"));
+            let (code, output) = validate(&arguments);
+            assert_eq!(code, 0, "{output}");
+            // Only the current release of the other product has this key.
+            let unknown = if server.is_incus { "security.devlxd" } else { "security.guestapi" };
+            server.write("site/all.yaml", &manifest(unknown));
+            let (code, output) = validate(&arguments);
+            assert!(code == 1 && output.contains(unknown), "{output}");
+        }
+        server.write("site/all.yaml", &manifest("boot.autostart"));
+        assert_has(&validate("site").1, &["SB174"]);
+    });
+}
+
+#[test]
+fn drift_compares_the_secrets_that_the_files_have_and_counts_the_others() {
+    with(|server| {
+        server.write("key", "hush-file");
+        let manifest = format!(
+            "profiles: [{{name: web, config: {{environment.API_TOKEN: hush-text, environment.KEY: 'file:{}'}}}}]",
+            server.path("key").display()
+        );
+        server.apply(&manifest, "");
+        assert_has(&server.seedbed(0, "drift"), &["no digest of 2 secrets", "seedbed plan PATH"]);
+        assert_has(&server.seedbed(0, "drift site.yaml"), &["no digest of 1 secret, such as config.environment.KEY"]);
+
+        server.sh("lxc profile set web environment.API_TOKEN=hush-manual");
+        for format in ["table", "json"] {
+            let output = server.seedbed(2, &format!("drift site.yaml --format {format}"));
+            assert!(output.contains("environment.API_TOKEN") && !output.contains("hush"), "{output}");
+        }
+    });
+}
+
+#[test]
+fn an_export_names_the_values_that_may_have_a_password() {
+    with(|server| {
+        assert!(!server.seedbed(0, "export").contains("for passwords"));
+        server
+            .sh("lxc profile set default user.database=postgres://app:hush@db/app environment.PW=hush user.note=plain");
+        server.sh("printf '#cloud-config\\npassword: hush\\n' | lxc profile set default cloud-init.user-data -");
+        let (code, warning) = server.try_on(1, "seedbed --remote local export >all.yaml");
+        assert_eq!(code, 0, "{warning}");
+        assert_has(
+            &warning,
+            &["check 3 values", "`user.database` of profile/default", "`environment.PW`", "user-data"],
+        );
+        assert!(!warning.contains("hush") && !warning.contains("user.note"), "{warning}");
+    });
+}
+
+#[test]
+fn an_instance_that_a_plan_stops_needs_no_restart() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |state: &str, privileged: bool| {
+            format!(
+                "{POOLS}profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}}}}}]
+instances: [{{name: app, image: tiny, state: {state}, config: {{security.privileged: '{privileged}'}}}}]"
+            )
+        };
+        server.apply(&manifest("running", false), "");
+        for (state, needs_restart) in [("running", true), ("stopped", false)] {
+            server.write("site.yaml", &manifest(state, true));
+            let plan = server.seedbed(2, "plan site.yaml");
+            assert_eq!(plan.contains("restart needed"), needs_restart, "{plan}");
+        }
+    });
+}
