@@ -23,6 +23,7 @@ class Promise:
     retired: set = field(default_factory=set)  # With `storage.keep_deleted`, what these lose is kept.
     returns: dict = field(default_factory=dict)  # The witnesses that a way back gives to each object.
     discarded: set = field(default_factory=set)  # The ids of the kept data that the operator has deleted.
+    failed_over: set = field(default_factory=set)  # These have moved by themselves, without a plan or a command.
     remarks: list = field(default_factory=list)
 
     def keys(self, key):

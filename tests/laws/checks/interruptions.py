@@ -45,7 +45,11 @@ def forwards_still_lead(before, after, promise):
     reached = {(forward, promise.follow(key)): key for forward, key, is_local in targets(before) if is_local}
     for forward, key, is_local in targets(after):
         if not is_local and (forward, key) in reached and not promise.mentions(reached[forward, key], "forward"):
-            yield broken(f"{key} is cut off from {forward}, and the plan did not say so")
+            followed = after.stored[forward].get("config", {}).get("target_instance", "").rpartition("/")[2]
+            if any(it == key or it.rpartition("/")[2] == followed for it in promise.failed_over):
+                yield broken(f"{key} is cut off from {forward} by an automatic failover, and nothing said so")
+            else:
+                yield broken(f"{key} is cut off from {forward}, and the plan did not say so")
 
 
 def targets(view):

@@ -96,6 +96,7 @@ def lose_member(world, only_daemon, ending, identity=None, member=None):
     if any(map(dead_end.has_obstacle, replicas.values())):
         return
     manual = [key for key, it in replicas.items() if it["mode"] != "auto"]
+    world.promise.failed_over = set(replicas) - set(manual)
     await_rounds(world, replicas)
     before = world.look()
     moves = expect_arrivals(world, {key: it["standby"] for key, it in replicas.items()})
