@@ -103,9 +103,10 @@ async fn release(remote: RemoteArgs, session: &Session) -> Result<(), Failure> {
     let lxd =
         session.lxd().ok_or_else(|| Failure::usage("name the LXD or Incus to release: seedbed remote release NAME"))?;
     lxd.release().await.map_err(failure)?;
-    session
-        .screen
-        .say(&format!("{} no longer has records of Seedbed. Its objects are unchanged.", lxd.info.display_name()));
+    session.screen.say(&format!(
+        "{} no longer has records of Seedbed, or a history to roll back. Its objects are unchanged.",
+        lxd.info.display_name()
+    ));
     Ok(())
 }
 

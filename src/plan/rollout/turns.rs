@@ -53,7 +53,10 @@ pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
 pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec, input: &PlanInput<'_>) {
     if directives::has(key, REBUILD) && problem.code == Code::ImpossibleChange && problem.path == [IMAGE] {
         let (image, name, project) = (declared.text(IMAGE), &key.name, key.project.option());
-        problem.help = vec!["to replace its root and keep its volumes, declare it with `rebuild: allow`".to_owned()];
+        problem.help = vec![
+            "if you mean that image, declare it with `rebuild: allow`, which replaces its root and keeps its volumes"
+                .to_owned(),
+        ];
         if input.state.get(key).is_some_and(|stored| is_protected(stored, &stored.spec, input.state)) {
             problem.help.push(format!("it is protected: {UNPROTECT}"));
         } else if !image.is_empty() && input.hosts == HostedBy::Seedbed {

@@ -152,7 +152,9 @@ impl SiteComparison<'_> {
         }
         let removed = self.earlier.removed(self.sites);
         for name in &removed {
-            let text = format!("The site {name} is no longer declared: its loop stalls, and its objects stay.");
+            let text = format!(
+                "The site {name} is no longer declared: its controller or source stalls, and its objects stay."
+            );
             screen.say(&text);
             summaries.push(format!("{text}\n"));
             exits.push(Exit::Changes);
