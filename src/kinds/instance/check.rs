@@ -17,9 +17,6 @@ use crate::{device, replication};
 use seedbed_host::{Cidr, RemoteImage};
 use seedbed_model::{ClusterState, Code, Config, Key};
 
-/// LXD's words for an instance without a root disk.
-pub const NO_ROOT: &str = "No root device could be found";
-
 /// All problems of an instance that are visible without the cluster.
 pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
     let fault = value::hostname_fault(&key.name);
@@ -84,7 +81,7 @@ pub fn obstacles(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<Problem
 fn of_devices(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<Problem> {
     let mut problems = volumes::check(key, &volumes::used(key, all, state), state);
     match all.roots().count() {
-        0 => problems.push(without_root(NO_ROOT)),
+        0 => problems.push(without_root("No root device could be found")),
         1 => {}
         _ => problems.push(without_root("It would have several root devices: give them one name")),
     }

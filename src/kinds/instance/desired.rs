@@ -152,7 +152,7 @@ pub fn doing(local: &Local<InstanceSpec>) -> String {
 fn root_in(local: &Local<InstanceSpec>, all: &Expanded) -> Result<DesiredVolume, HostError> {
     let root = all.roots().find_map(|root| Some((root.value("pool")?, root.value("size"))));
     let Some((pool, size)) = root else {
-        return Err(HostError::permanent(doing(local), ReasonCode::RootMissing, super::NO_ROOT)
+        return Err(HostError::permanent(doing(local), ReasonCode::RootMissing, "No root device could be found")
             .hinting("add one to its profile: root: {type: disk, path: /, pool: POOL}"));
     };
     let unreadable = |size: &str| invalid(local, "size", format!("`{size}` is not a size"));

@@ -80,7 +80,7 @@ use seedbed_model::{
 pub use super::follow_up::ReplacedInstance;
 pub use actuator::written_root;
 pub use actuator::{cloud_init_id, reserved_addresses};
-pub use check::{NO_ROOT, expanded, obstacles};
+pub use check::{expanded, obstacles};
 #[doc(hidden)]
 pub use complete::effective;
 pub use complete::{image_of, is_fingerprint};

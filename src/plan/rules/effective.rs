@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::references::{self, add_references};
 use crate::overlay::Overlay;
-use seedbed_kinds::instance::{Expanded, Instance, InstanceSpec, NO_ROOT, ROOT_ELSEWHERE, expanded, obstacles};
+use seedbed_kinds::instance::{Expanded, Instance, InstanceSpec, ROOT_ELSEWHERE, expanded, obstacles};
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
     Change, ClusterState, Code, Expect, Finding, Key, Object, PartialState, Phase, Put, ReadSet, Spec,
@@ -37,18 +37,6 @@ impl Violation {
             more => names.push(format!("{more} other instances")),
         }
         format!("{} could not start: {}", names.join(", "), self.obstacle)
-    }
-
-    /// The same with the remedy for a request, where the obstacle does not name it.
-    pub fn refusal(&self, is_visible: impl Fn(&Key) -> bool) -> String {
-        let text = self.text(is_visible);
-        if self.obstacle != NO_ROOT {
-            return text;
-        }
-        format!(
-            "{text}; one of its profiles needs the device `root: {{type: disk, path: /, pool: POOL}}`, or name a pool: \
-             seedbed launch IMAGE NAME --storage POOL"
-        )
     }
 
     /// The same as an error of a plan.

@@ -25,7 +25,7 @@ pub fn admit(store: &Store, write: &mut Write) -> Result<(), ApiError> {
     let is_visible =
         |key: &Key| changes.iter().any(|it| matches!(it, Change::Put(put) if put.key.project == key.project));
     let violations: Vec<String> =
-        effective::violations(&changes, &state).iter().map(|violation| violation.refusal(is_visible)).collect();
+        effective::violations(&changes, &state).iter().map(|it| it.text(is_visible)).collect();
     if !violations.is_empty() {
         return Err(ApiError::bad_request(violations.join("; ")));
     }

@@ -78,7 +78,6 @@ fn the_requirements_and_the_profiles_of_an_image_are_obeyed() {
         site.ok(0, "seedbed image copy images:old --alias bare", "");
         site.ok(0, "echo 'profiles: []' | lxc image edit bare", "");
         site.fails(0, "lxc init bare c4", "No root device could be found");
-        site.fails(0, "lxc init bare c4", "seedbed launch IMAGE NAME --storage POOL");
         site.ok(0, "lxc init bare c4 --storage data", "");
         site.ok(0, "lxc config show c4", "profiles: []");
     });
