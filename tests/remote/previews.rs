@@ -84,6 +84,11 @@ fn drift_compares_the_secrets_that_the_files_have_and_counts_the_others() {
         assert_has(&server.seedbed(0, "drift site.yaml"), &["no digest of 1 secret, such as config.environment.KEY"]);
 
         server.sh("lxc profile set web environment.API_TOKEN=hush-manual");
+        for arguments in ["status", "status profile/web", "status --problems"] {
+            let output = server.seedbed(0, arguments);
+            assert!(output.contains("no digest of 2 secrets") && !output.contains("hush"), "{output}");
+        }
+        assert!(!server.seedbed(0, "status profile/default").contains("no digest"));
         for format in ["table", "json"] {
             let output = server.seedbed(2, &format!("drift site.yaml --format {format}"));
             assert!(output.contains("environment.API_TOKEN") && !output.contains("hush"), "{output}");

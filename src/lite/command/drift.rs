@@ -9,10 +9,10 @@ use clap::Args;
 
 use crate::session::{Session, failure};
 use crate::site::{self, LocalSites, server};
-use crate::status_view::DisplayTime;
+use crate::status_view::{DisplayTime, uncompared_note};
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
-use seedbed_model::{Key, printable};
+use seedbed_model::Key;
 use seedbed_remote::ServerDrift;
 use seedbed_sync::TargetError;
 use seedbed_terminal::exit::Exit;
@@ -78,7 +78,9 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     let desired = set.as_ref().map(|set| set.input.loaded.desired.clone());
     let request = DriftRequest { desired, source: args.source.clone() };
     let ServerDrift { mut report, uncompared_secrets } = compare(&request, session).await.map_err(failure)?;
-    say_uncompared(&uncompared_secrets, session.screen);
+    if let Some(note) = uncompared_note(&uncompared_secrets) {
+        session.screen.say(&note);
+    }
     let messages = expectations.mark(&mut report.drift, DisplayTime::here().day());
     if let Some((set, target)) = set.as_ref().and_then(|set| Some((set, set.target.as_ref()?))) {
         messages.iter().for_each(|line| session.screen.say(line));
@@ -102,15 +104,6 @@ async fn compare(request: &DriftRequest, session: &Session) -> Result<ServerDrif
         Some(lxd) => lxd.compare(request).await,
         None => Ok(ServerDrift { report: session.target().drift(request).await?, uncompared_secrets: Vec::new() }),
     }
-}
-
-fn say_uncompared(secrets: &[(Key, String)], screen: Screen) {
-    let Some((key, field)) = secrets.first() else { return };
-    screen.say(&format!(
-        "note: the server has no digest of {}, such as {} of {key}. To find a changed one: seedbed plan PATH",
-        plural(secrets.len(), "secret"),
-        printable(field)
-    ));
 }
 
 /// What the manifests of the command declare, if it names any.

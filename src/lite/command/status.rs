@@ -11,10 +11,13 @@ use serde_json::{Value, json};
 
 use crate::session::{Session, failure};
 use crate::status_view::copies::DataCopies;
-use crate::status_view::{DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, drift_lines};
+use crate::status_view::{
+    DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, drift_lines, uncompared_note,
+};
 use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::{DriftItem, DriftReport, DriftRequest, ObjectsReply, ProblemsReply, paths};
 use seedbed_model::Key;
+use seedbed_remote::{LxdTarget, ServerDrift};
 use seedbed_status::problems;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -172,18 +175,28 @@ fn states(reply: &ObjectsReply, drift: &[DriftItem]) -> RowStates {
 /// The drift of these objects, or of all.
 async fn drift(view: &StatusView, keys: &[Key], session: &Session) -> Result<Vec<DriftItem>, Failure> {
     let mut items = match session.lxd() {
-        Some(_) => drift_of_lxd(session).await?,
+        Some(lxd) => drift_of_lxd(lxd, keys, session.screen).await?,
         None if view.outdated.is_some() => Vec::new(),
         None => manual_changes(session).await,
     };
-    items.retain(|item| keys.is_empty() || keys.contains(&item.key) || keys.contains(&item.key.unlocated()));
+    items.retain(|item| is_selected(&item.key, keys));
     Ok(items)
 }
 
-async fn drift_of_lxd(session: &Session) -> Result<Vec<DriftItem>, Failure> {
-    let report = session.target().drift(&DriftRequest::default()).await.map_err(failure)?;
+fn is_selected(key: &Key, keys: &[Key]) -> bool {
+    keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated())
+}
+
+/// Also says what could not be compared.
+async fn drift_of_lxd(lxd: &LxdTarget, keys: &[Key], screen: Screen) -> Result<Vec<DriftItem>, Failure> {
+    let ServerDrift { report, mut uncompared_secrets } =
+        lxd.compare(&DriftRequest::default()).await.map_err(failure)?;
     for unknown in report.unknown.iter().filter(|unknown| unknown.is_of_object()) {
-        session.screen.say(&format!("note: {}", unknown.why));
+        screen.say(&format!("note: {}", unknown.why));
+    }
+    uncompared_secrets.retain(|(key, _)| is_selected(key, keys));
+    if let Some(note) = uncompared_note(&uncompared_secrets) {
+        screen.say(&note);
     }
     Ok(report.drift)
 }

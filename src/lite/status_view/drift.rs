@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedbed_api::DriftItem;
-use seedbed_model::{Key, plural};
+use seedbed_model::{Key, plural, printable};
 
 /// How many objects are named, and how many fields of each.
 const OBJECTS_MAX: usize = 20;
@@ -26,4 +26,14 @@ pub fn drift_lines(drift: &[DriftItem]) -> Vec<String> {
     lines.extend((more > 0).then(|| format!("and {}", plural(more, "more object"))));
     lines.extend((!objects.is_empty()).then(|| "  To see the values: seedbed drift".to_owned()));
     lines
+}
+
+/// The note on the secrets of an LXD or Incus that may have drifted unseen, each given as its object and its field.
+pub fn uncompared_note(secrets: &[(Key, String)]) -> Option<String> {
+    let (key, field) = secrets.first()?;
+    Some(format!(
+        "note: the server has no digest of {}, such as {} of {key}. To find a changed one: seedbed plan PATH",
+        plural(secrets.len(), "secret"),
+        printable(field)
+    ))
 }
