@@ -75,6 +75,15 @@ pub fn resume_hint(source: &str, until: Timestamp, now: Timestamp) -> String {
     }
 }
 
+/// The status of a source that is suspended until this time. After a rollback, its last set is no longer in force.
+pub fn without_undone_set(status: SourceStatus, suspended_until: Option<Timestamp>, now: Timestamp) -> SourceStatus {
+    if suspended_until.is_some_and(|until| SourceKind::is_distant(until, now)) {
+        SourceStatus { digest: String::new(), commit: String::new(), ..status }
+    } else {
+        status
+    }
+}
+
 /// The status of a source whose lease `holder` has just got.
 pub fn taken_over(status: SourceStatus, holder: &str, now: Timestamp) -> SourceStatus {
     let status = SourceStatus { reader: holder.to_owned(), ..status };

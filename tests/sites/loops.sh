@@ -149,6 +149,7 @@ echo CPUS=5 >shop/shop.env
 commit more
 reports Ready Applied "$(head_commit)" 0 0
 expect 0 'seedbed source resume shop' seedbed rollback
+eventually '^Suspended Suspended None$' reported
 sleep 3
 same "$(cpus)" 4
 expect 0 resumed seedbed source resume shop

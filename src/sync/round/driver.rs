@@ -13,7 +13,7 @@ use super::source_set::SourceSet;
 use super::state::{RoundState, is_open};
 use super::take::{Round, RoundCause, RoundResult};
 use super::tried::TriedSet;
-use crate::controller::resume_hint;
+use crate::controller::{resume_hint, without_undone_set};
 use crate::loader::SetRules;
 use crate::tracker::{TrackerCounters, Verdict};
 use crate::tree::Digest;
@@ -228,6 +228,7 @@ impl<H: LoopHost> SyncLoop<H> {
         let end_clause = if self.is_suspended_until_resumed() { String::new() } else { format!(" until {shown_end}") };
         let message = format!("it changes nothing{end_clause}; {}", resume_hint(&self.settings.name, until, now));
         let status = SourceStatus { observed: self.settings.generation, ..self.status.clone() };
+        let status = without_undone_set(status, Some(until), now);
         self.write(status.state(SourceState::Suspended, Reason::Suspended, &message, now)).await;
         let end = Instant::now() + Duration::from_millis(until.since_ms(now));
         loop {

@@ -92,7 +92,9 @@ pub async fn one(source: &StoredSource, session: &Session) -> Result<(), Failure
             .push(format!("  rolls changes out in waves of {waves}; stops after more than {}", plural(max, "failure")));
     }
     match status.last_success {
-        Some(_) if status.digest.is_empty() => lines.push("  in force: what `apply --source` has applied".to_owned()),
+        Some(_) if status.digest.is_empty() => lines.push(
+            "  in force: what `apply --source` has applied, or what a rollback or a recovery has restored".to_owned(),
+        ),
         // Its first round has found all objects as declared.
         Some(at) if status.applied == Default::default() => {
             lines.push(format!("  in force: {}, {}", in_force(status), rfc3339(at)))
