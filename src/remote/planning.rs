@@ -229,6 +229,15 @@ pub fn plan(
     Ok((plan, state))
 }
 
+/// The digest of a plan as release 0e951351 and earlier ones saved it: their generations covered secrets.
+pub fn released_digest(plan: &Plan, snapshot: &ServerSnapshot) -> String {
+    let mut plan = plan.clone();
+    for change in plan.changes.iter_mut().filter(|change| change.precondition.is_some()) {
+        change.precondition = state::full_generation(&change.stored_key(), snapshot).or(change.precondition);
+    }
+    plan.digest()
+}
+
 /// The generations of a server cannot tell a saved plan that an object was replaced by an equal one. These ids can.
 fn name_deleted_data(plan: &mut Plan, state: &ClusterState) {
     for loss in plan.consequences.iter_mut().filter(|it| it.kind == ConsequenceKind::DataDeleted) {

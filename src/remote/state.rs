@@ -15,6 +15,7 @@ use sha2::{Digest as _, Sha256};
 use crate::mapping::{self, ApiKind, instance};
 use crate::snapshot::{ObjectAnswers, ServerSnapshot, is_on_all_members};
 use seedbed_kinds::instance::Instance;
+use seedbed_kinds::secrets::SecretValues;
 use seedbed_kinds::tables::key_table::{self, KeyScope};
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
@@ -89,6 +90,37 @@ fn object(api: &ApiKind, key: &Key, answers: &ObjectAnswers, snapshot: &ServerSn
 fn generation(content: &Value) -> Generation {
     let digest = Sha256::digest(content.to_string());
     Generation(digest.iter().take(6).fold(0, |number, byte| number << 8 | u64::from(*byte)) | 1)
+}
+
+/// The generation of an object with its secrets, which tells whether a write has changed anything.
+pub(crate) fn full_generation(key: &Key, snapshot: &ServerSnapshot) -> Option<Generation> {
+    Some(object(mapping::of(key)?, key, snapshot.objects.get(key)?, snapshot).generation)
+}
+
+/// Derives the generation of an object from all but the values of its secrets, which could be guessed from it.
+/// Plans, their digests and the status show it. `declarations` mark the secrets that no name gives away.
+pub(crate) fn exclude_secrets_from_generation(object: &mut Object, declarations: [Option<&Spec>; 2]) {
+    let mut spec = object.spec.clone();
+    let mut hidden = Vec::new();
+    for declaration in declarations {
+        hidden.extend(SecretValues::take(&object.key, &mut spec, declaration).names());
+    }
+    if hidden.is_empty() {
+        return;
+    }
+    hidden.sort_unstable();
+    let own: Vec<Value> = object
+        .placements
+        .iter()
+        .map(|(member, placement)| json!([member, placement.config, placement.phase]))
+        .collect();
+    object.generation = generation(&json!([spec, hidden, own, object.phase]));
+    for placement in object.placements.values_mut() {
+        placement.observed = object.generation;
+        if placement.phase == PlacementPhase::Created {
+            placement.applied_generation = object.generation;
+        }
+    }
 }
 
 fn placement(config: Config, status: &Value, generation: Generation) -> Placement {

@@ -177,6 +177,12 @@ impl LxdTarget {
         self.with_last_read(|snapshot| omissions::of_members(snapshot, is_selected)).unwrap_or_default()
     }
 
+    /// Whether the last plan is the one that was saved with this digest, by this release or an earlier one.
+    pub fn has_digest(&self, plan: &Plan, digest: &str) -> bool {
+        let is_released = |snapshot: &ServerSnapshot| planning::released_digest(plan, snapshot) == digest;
+        plan.digest == digest || self.with_last_read(is_released).unwrap_or(false)
+    }
+
     /// Reads from the answers that the last call has got.
     pub fn with_last_read<T>(&self, read: impl FnOnce(&ServerSnapshot) -> T) -> Option<T> {
         self.last.lock().as_ref().map(|last| read(&last.snapshot))

@@ -122,10 +122,11 @@ impl RemotePlan {
     ///
     /// # Errors
     /// When they differ.
-    pub fn check(&self, plan: &Plan) -> Result<(), Failure> {
+    pub fn check(&self, plan: &Plan, session: &Session) -> Result<(), Failure> {
         let why = || stale(Exit::Stale, "the server has changed since the plan was made".to_owned());
         let has_same_data = self.deleted.is_empty() || self.deleted == deleted_data(plan);
-        (plan.digest == self.digest && has_same_data).then_some(()).ok_or_else(why)
+        let has_same_digest = session.lxd().is_some_and(|lxd| lxd.has_digest(plan, &self.digest));
+        (has_same_digest && has_same_data).then_some(()).ok_or_else(why)
     }
 }
 

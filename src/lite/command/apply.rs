@@ -111,7 +111,7 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
         Subject::Saved(file) => (file.check(session).await?, file.title()),
         Subject::New(invocation) => (apply::plan(invocation, session).await?, invocation.title.as_str()),
     };
-    for_lxd.iter().try_for_each(|saved| saved.check(&plan))?;
+    for_lxd.iter().try_for_each(|saved| saved.check(&plan, session))?;
     // These warn that the objects must be handed over to the source, which this apply does.
     plan.notes.retain(|note| note.code != Code::NotAdopted);
     apply::show(&plan, title, screen)?;

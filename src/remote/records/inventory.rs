@@ -285,6 +285,11 @@ impl Inventory {
     pub fn state(&self, snapshot: &ServerSnapshot, desired: &Desired) -> ClusterState {
         let mut state = ClusterState { revision: self.revision, ..state::of(snapshot) };
         let declarations = declarations(desired, &state);
+        for (key, object) in &mut state.objects {
+            let recorded = self.get(key).and_then(|entry| entry.digests.as_ref());
+            let declared = declarations.get(key).or_else(|| declarations.get(&key.unlocated()));
+            state::exclude_secrets_from_generation(object, [recorded, declared.map(|declared| &declared.spec)]);
+        }
         for (key, entry) in self.entries() {
             entry.management.source.iter().for_each(|source| add_source(&mut state, source));
             let Some(object) = state.objects.get_mut(&key) else { continue };

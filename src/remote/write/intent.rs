@@ -3,13 +3,13 @@
 use serde_json::json;
 
 use super::steps::WriteStep;
-use crate::mapping;
 use crate::mapping::instance::STATE;
 use crate::records::digests::{digest, leaves};
 use crate::records::history::PastChange;
 use crate::records::inventory::{Inventory, started_at};
 use crate::records::journal::{DataIdentity, WriteIntent};
 use crate::snapshot::ServerSnapshot;
+use crate::{mapping, state};
 use seedbed_kinds::data::DataId;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_model::{Change, CollectMap as _, Declared, Desired, Key, Spec};
@@ -39,13 +39,14 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
     let is_copied = planned.earlier_key().is_some_and(|old| seedbed_kinds::is_local(&old)) || step.moves;
     let is_identified = held.uuid.is_some() || held.mark.is_some() || held.created_at.is_some_and(|at| at > 0);
     let is_deletable = DataId::applies_to(key) && management.as_ref().is_some_and(|it| it.may_delete);
+    let precondition = planned.precondition.filter(|_| planned.action != Action::Create);
     WriteIntent {
         change: PastChange::of(planned),
         is_repair: planned.earlier_key().is_none()
             && !step.moves
             && (planned.action != Action::Update || writes_known_values(step, declared, digests.as_ref()))
             && recorded.is_some_and(|it| it.digests == digests && Some(&it.management) == management.as_ref()),
-        generation: planned.precondition.filter(|_| planned.action != Action::Create),
+        generation: precondition.map(|shown| state::full_generation(&planned.stored_key(), before).unwrap_or(shown)),
         from: planned.earlier_key().map(|old| old.to_string()),
         root: match &step.change {
             Some(Change::Put(put)) if planned.is_rebuild() => Some(put.spec.text(IMAGE).to_owned()),
