@@ -80,19 +80,53 @@ fn drift_compares_the_secrets_that_the_files_have_and_counts_the_others() {
             server.path("key").display()
         );
         server.apply(&manifest, "");
-        assert_has(&server.seedbed(0, "drift"), &["no digest of 2 secrets", "seedbed plan PATH"]);
-        assert_has(&server.seedbed(0, "drift site.yaml"), &["no digest of 1 secret, such as config.environment.KEY"]);
+        assert_has(&server.seedbed(0, "drift"), &["2 secrets not compared", "seedbed plan PATH"]);
+        assert_has(&server.seedbed(0, "drift site.yaml"), &["1 secret not compared (config.environment.KEY of"]);
 
         server.sh("lxc profile set web environment.API_TOKEN=hush-manual");
         for arguments in ["status", "status profile/web", "status --problems"] {
             let output = server.seedbed(0, arguments);
-            assert!(output.contains("no digest of 2 secrets") && !output.contains("hush"), "{output}");
+            assert!(output.contains("2 secrets not compared") && !output.contains("hush"), "{output}");
         }
-        assert!(!server.seedbed(0, "status profile/default").contains("no digest"));
+        assert!(!server.seedbed(0, "status profile/default").contains("not compared"));
+        for command in ["status", "drift"] {
+            assert_has(&server.seedbed(0, &format!("{command} -f json -q")), &["uncompared_secrets", "API_TOKEN"]);
+        }
         for format in ["table", "json"] {
             let output = server.seedbed(2, &format!("drift site.yaml --format {format}"));
             assert!(output.contains("environment.API_TOKEN") && !output.contains("hush"), "{output}");
         }
+    });
+}
+
+#[test]
+fn no_number_in_a_plan_or_a_status_depends_on_the_value_of_a_secret() {
+    with(|server| {
+        server.write("key", "hush-file");
+        let manifest = |cpus: u32| {
+            let secrets =
+                format!("environment.API_TOKEN: hush-text, user.plain: 'file:{}'", server.path("key").display());
+            format!("profiles: [{{name: web, config: {{limits.cpu: '{cpus}', {secrets}}}}}]")
+        };
+        server.apply(&manifest(1), "");
+        server.write("site.yaml", &manifest(2));
+        let numbers_with = |settings: &str| {
+            server.sh(&format!("lxc profile set web {settings}"));
+            let read = |arguments: &str| -> serde_json::Value {
+                let (_, output) = server.try_on(1, &format!("seedbed --remote local {arguments} -f json 2>/dev/null"));
+                serde_json::from_str(&output).expect("a document")
+            };
+            let plan = read("plan site.yaml");
+            let status = read("status profile/web");
+            [&plan["digest"], &plan["changes"][0]["precondition"], &status["objects"][0]["generation"]].map(|number| {
+                assert!(!number.is_null(), "{plan}\n{status}");
+                number.clone()
+            })
+        };
+        let first = numbers_with("environment.API_TOKEN=one user.plain=one");
+        assert_eq!(numbers_with("environment.API_TOKEN=two user.plain=two"), first);
+        let changed = numbers_with("user.other=three");
+        assert!(changed.iter().zip(&first).all(|(after, before)| after != before), "{changed:?}");
     });
 }
 

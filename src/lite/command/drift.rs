@@ -9,7 +9,7 @@ use clap::Args;
 
 use crate::session::{Session, failure};
 use crate::site::{self, LocalSites, server};
-use crate::status_view::{DisplayTime, uncompared_note};
+use crate::status_view::{DisplayTime, add_uncompared, uncompared_note};
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
 use seedbed_model::Key;
@@ -86,7 +86,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
         messages.iter().for_each(|line| session.screen.say(line));
         return write::run(&args.write, (set, target), &report, session).await;
     }
-    show(&report, session.screen)?;
+    show(&report, &uncompared_secrets, session.screen)?;
     if !session.screen.format.is_for_programs() {
         summarize(&report, session.screen);
     }
@@ -139,8 +139,9 @@ async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Res
     Ok(Exit::Done)
 }
 
-fn show(report: &DriftReport, screen: Screen) -> Result<(), Failure> {
-    let value = serde_json::to_value(report).map_err(|cause| Failure::because("write the report", &cause))?;
+fn show(report: &DriftReport, uncompared_secrets: &[(Key, String)], screen: Screen) -> Result<(), Failure> {
+    let mut value = serde_json::to_value(report).map_err(|cause| Failure::because("write the report", &cause))?;
+    add_uncompared(uncompared_secrets, &mut value);
     if report.drift.is_empty() && !screen.format.is_for_programs() && screen.list.is_none() {
         return Ok(());
     }

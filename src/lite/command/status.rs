@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::session::{Session, failure};
 use crate::status_view::copies::DataCopies;
 use crate::status_view::{
-    DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, drift_lines, uncompared_note,
+    DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, add_uncompared, drift_lines, uncompared_note,
 };
 use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::{DriftItem, DriftReport, DriftRequest, ObjectsReply, ProblemsReply, paths};
@@ -51,9 +51,17 @@ struct Snapshot {
     states: RowStates,
     /// The number of objects, with the converged ones that the view may lack.
     total: usize,
-    drift: Vec<DriftItem>,
+    drift: FoundDrift,
     unconfirmed: Vec<UnconfirmedAccess>,
     copies: DataCopies,
+}
+
+/// The manual changes of the objects in a status.
+#[derive(Default)]
+struct FoundDrift {
+    items: Vec<DriftItem>,
+    /// The secrets whose change would go unseen, each as its object and its field.
+    uncompared_secrets: Vec<(Key, String)>,
 }
 
 /// Shows the status.
@@ -130,7 +138,7 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     let mut view = with_steps(&reply, &[], session).await;
     let total = total.max(view.rows.len());
     // Finding the drift of a Seedbed cluster takes a comparison of all its objects.
-    let drift = if session.lxd().is_some() { drift(&view, &[], session).await? } else { Vec::new() };
+    let drift = if session.lxd().is_some() { drift(&view, &[], session).await? } else { FoundDrift::default() };
     let states = states(&reply, &drift);
     view.rows.retain(|row| row.has_problem() || states.state(row) == RowState::Drifted);
     let unconfirmed = unconfirmed_access(&view, session).await;
@@ -168,37 +176,33 @@ async fn report(snapshot: &Snapshot, session: &Session) -> Result<Exit, Failure>
     Ok(conclude(snapshot, session))
 }
 
-fn states(reply: &ObjectsReply, drift: &[DriftItem]) -> RowStates {
-    RowStates::of(reply, drift.iter().map(|item| item.key.clone()).collect())
+fn states(reply: &ObjectsReply, drift: &FoundDrift) -> RowStates {
+    RowStates::of(reply, drift.items.iter().map(|item| item.key.clone()).collect())
 }
 
 /// The drift of these objects, or of all.
-async fn drift(view: &StatusView, keys: &[Key], session: &Session) -> Result<Vec<DriftItem>, Failure> {
-    let mut items = match session.lxd() {
-        Some(lxd) => drift_of_lxd(lxd, keys, session.screen).await?,
-        None if view.outdated.is_some() => Vec::new(),
-        None => manual_changes(session).await,
+/// Says what could not be compared.
+async fn drift(view: &StatusView, keys: &[Key], session: &Session) -> Result<FoundDrift, Failure> {
+    let mut found = match session.lxd() {
+        Some(lxd) => drift_of_lxd(lxd, session.screen).await?,
+        None if view.outdated.is_some() => FoundDrift::default(),
+        None => FoundDrift { items: manual_changes(session).await, uncompared_secrets: Vec::new() },
     };
-    items.retain(|item| is_selected(&item.key, keys));
-    Ok(items)
+    let is_selected = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
+    found.items.retain(|item| is_selected(&item.key));
+    found.uncompared_secrets.retain(|(key, _)| is_selected(key));
+    if let Some(note) = uncompared_note(&found.uncompared_secrets) {
+        session.screen.say(&note);
+    }
+    Ok(found)
 }
 
-fn is_selected(key: &Key, keys: &[Key]) -> bool {
-    keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated())
-}
-
-/// Also says what could not be compared.
-async fn drift_of_lxd(lxd: &LxdTarget, keys: &[Key], screen: Screen) -> Result<Vec<DriftItem>, Failure> {
-    let ServerDrift { report, mut uncompared_secrets } =
-        lxd.compare(&DriftRequest::default()).await.map_err(failure)?;
+async fn drift_of_lxd(lxd: &LxdTarget, screen: Screen) -> Result<FoundDrift, Failure> {
+    let ServerDrift { report, uncompared_secrets } = lxd.compare(&DriftRequest::default()).await.map_err(failure)?;
     for unknown in report.unknown.iter().filter(|unknown| unknown.is_of_object()) {
         screen.say(&format!("note: {}", unknown.why));
     }
-    uncompared_secrets.retain(|(key, _)| is_selected(key, keys));
-    if let Some(note) = uncompared_note(&uncompared_secrets) {
-        screen.say(&note);
-    }
-    Ok(report.drift)
+    Ok(FoundDrift { items: report.drift, uncompared_secrets })
 }
 
 /// The changes to the stored objects of a Seedbed cluster. Its members report the drift of their hosts by themselves.
@@ -210,16 +214,17 @@ async fn manual_changes(session: &Session) -> Vec<DriftItem> {
     report.ok().and_then(Result::ok).map(|report| report.drift).unwrap_or_default()
 }
 
-fn as_value(view: &StatusView, drift: &[DriftItem], display_time: &DisplayTime, session: &Session) -> Value {
+fn as_value(view: &StatusView, drift: &FoundDrift, display_time: &DisplayTime, session: &Session) -> Value {
     let mut value = view.json(display_time);
-    if session.lxd().is_some() || !drift.is_empty() {
-        value["drift"] = json!(drift);
+    if session.lxd().is_some() || !drift.items.is_empty() {
+        value["drift"] = json!(drift.items);
     }
+    add_uncompared(&drift.uncompared_secrets, &mut value);
     value
 }
 
-fn show_drift(drift: &[DriftItem], screen: Screen) -> Result<(), Failure> {
-    show_lines(&drift_lines(drift), screen)
+fn show_drift(drift: &FoundDrift, screen: Screen) -> Result<(), Failure> {
+    show_lines(&drift_lines(&drift.items), screen)
 }
 
 /// The lines are data below a table for people, and messages beside any other.

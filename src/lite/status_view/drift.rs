@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::{Value, json};
+
 use seedbed_api::DriftItem;
 use seedbed_model::{Key, plural, printable};
 
@@ -31,9 +33,17 @@ pub fn drift_lines(drift: &[DriftItem]) -> Vec<String> {
 /// The note on the secrets of an LXD or Incus that may have drifted unseen, each given as its object and its field.
 pub fn uncompared_note(secrets: &[(Key, String)]) -> Option<String> {
     let (key, field) = secrets.first()?;
+    let more = if secrets.len() > 1 { ", …" } else { "" };
     Some(format!(
-        "note: the server has no digest of {}, such as {} of {key}. To find a changed one: seedbed plan PATH",
+        "note: {} not compared ({} of {key}{more}). To find a changed secret: seedbed plan PATH",
         plural(secrets.len(), "secret"),
         printable(field)
     ))
+}
+
+/// Adds the same secrets to a JSON report, if there are any.
+pub fn add_uncompared(secrets: &[(Key, String)], report: &mut Value) {
+    if !secrets.is_empty() {
+        report["uncompared_secrets"] = secrets.iter().map(|(key, field)| json!({"key": key, "field": field})).collect();
+    }
 }
