@@ -21,6 +21,7 @@ use seedbed_service::plans::trial;
 use seedbed_service::{ServerCore, store_failed, typed};
 use seedbed_sync::controller::{
     ControllerAnswer, ControllerCall, ControllerOrders, ControllerReport, LEASE, taken_over, without_controller,
+    without_undone_set,
 };
 use seedbed_sync::round::TriedSet;
 
@@ -83,6 +84,9 @@ impl ControllerLeases {
         loop {
             sleep(CHECK_INTERVAL).await;
             let heard = self.0.lock().await;
+            if let Err(error) = forget_undone_set(&server, &name).await {
+                tracing::debug!(source = %name, error = %error.message, "its status may name a set that was rolled back");
+            }
             let Some(silence) = heard.get(&name).map(Instant::elapsed).filter(|silence| *silence >= LEASE) else {
                 continue;
             };
@@ -98,6 +102,18 @@ impl ControllerLeases {
             }
         }
     }
+}
+
+/// Corrects the status after a rollback, for a controller that is not running.
+async fn forget_undone_set(server: &ServerCore, name: &str) -> Result<(), ApiError> {
+    let spec: SourceSpec = typed(&find(&server.replica.store(), name)?)?;
+    let corrected =
+        |status: &SourceStatus| without_undone_set(status, name, spec.suspended_until, server.replica.now());
+    if corrected(&source_status(&server.replica.store(), name)?).is_some() {
+        set_source_status(server, name, &format!("source:{name}"), |status| corrected(&status).unwrap_or(status))
+            .await?;
+    }
+    Ok(())
 }
 
 fn orders(server: &ServerCore, name: &str) -> Result<ControllerOrders, ApiError> {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::round::TriedSet;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
-use seedbed_model::{Generation, Timestamp};
+use seedbed_model::{Generation, Revision, Timestamp};
 
 /// How long a controller may be silent before another one takes over, and its source stalls.
 pub const LEASE: Duration = Duration::from_secs(20);
@@ -76,12 +76,28 @@ pub fn resume_hint(source: &str, until: Timestamp, now: Timestamp) -> String {
 }
 
 /// The status of a source that is suspended until this time. After a rollback, its last set is no longer in force.
-pub fn without_undone_set(status: SourceStatus, suspended_until: Option<Timestamp>, now: Timestamp) -> SourceStatus {
-    if suspended_until.is_some_and(|until| SourceKind::is_distant(until, now)) {
-        SourceStatus { digest: String::new(), commit: String::new(), ..status }
-    } else {
-        status
+pub fn suspended(status: SourceStatus, source: &str, until: Timestamp, now: Timestamp) -> SourceStatus {
+    let hint = resume_hint(source, until, now);
+    if !SourceKind::is_distant(until, now) {
+        let end = seedbed_status::rfc3339(Timestamp(until.0 - until.0.rem_euclid(1000)));
+        let message = format!("it changes nothing until {end}; {hint}");
+        return status.state(SourceState::Suspended, Reason::Suspended, &message, now);
     }
+    let status = SourceStatus { digest: String::new(), commit: String::new(), applied: Revision::default(), ..status };
+    status.state(SourceState::Suspended, Reason::Suspended, &format!("it changes nothing; {hint}"), now)
+}
+
+/// The corrected status of a controller that has not noticed the suspension of a rollback, because it is not running.
+/// `None` if the status names no set that a rollback has undone.
+pub fn without_undone_set(
+    status: &SourceStatus,
+    source: &str,
+    suspended_until: Option<Timestamp>,
+    now: Timestamp,
+) -> Option<SourceStatus> {
+    let until = suspended_until.filter(|until| SourceKind::is_distant(*until, now) && !status.digest.is_empty())?;
+    let corrected = suspended(status.clone(), source, until, now);
+    Some(if status.reason == Reason::ReaderLost { without_controller(corrected, status.since) } else { corrected })
 }
 
 /// The status of a source whose lease `holder` has just got.

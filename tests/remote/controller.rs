@@ -368,7 +368,7 @@ fn a_resumed_controller_reads_its_repository_before_it_repairs_and_never_repairs
         commit("profils: []\n");
         server.seedbed(0, "source resume site");
         assert_has(&server.seedbed(1, "source sync site"), &["drift is not repaired"]);
-        assert_has(&server.seedbed(0, "source show site"), &["what a rollback or a recovery has restored"]);
+        assert_has(&server.seedbed(0, "source show site"), &["in force: nothing that it has read"]);
         // Only a second round shows that no repair was due after the first.
         server.seedbed(1, "source sync site");
         assert_eq!(cpu(server), after_rollback);

@@ -163,5 +163,16 @@ if [ "$loop" != source ]; then
     expect 4 'no controller has answered since' seedbed status
     start_loop
     reports Ready Applied "$(head_commit)" 0 0
+
+    section a rollback while the controller is stopped
+    echo CPUS=6 >shop/shop.env
+    commit most
+    reports Ready Applied "$(head_commit)" 0 0
+    kill "$controller" && wait "$controller"
+    expect 0 'seedbed source resume shop' seedbed rollback
+    eventually '^Stalled ReaderLost None$' reported
+    expect 0 resumed seedbed source resume shop
+    same "$(reported)" 'Stalled ReaderLost None'
+    ! seedbed source show shop | grep 'is in force' || fail "the message names the commit that was rolled back"
 fi
 echo "all scenarios passed in $SECONDS s"

@@ -20,7 +20,9 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::trial::TrialVerdict;
 use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Key, ProjectName, Spec, Timestamp, decode};
-use seedbed_sync::controller::{ControllerOrders, ControllerReport, resume_hint, taken_over, without_controller};
+use seedbed_sync::controller::{
+    ControllerOrders, ControllerReport, resume_hint, taken_over, without_controller, without_undone_set,
+};
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 
 /// What a controller stores.
@@ -183,6 +185,13 @@ impl ControllerRecords {
     pub async fn suspend(&self, name: &str, until: Option<Timestamp>) -> Result<(), TargetError> {
         let requests = ControllerRequests { suspended_until: until, ..self.requests(name).await? };
         self.set_requests(name, &requests).await
+    }
+
+    /// Corrects the status after a rollback, for a controller that is not running.
+    pub async fn forget_undone_set(&self, name: &str, now: Timestamp) -> Result<(), TargetError> {
+        let Some(StoredController { spec, report, .. }) = self.as_stored(name).await? else { return Ok(()) };
+        let Some(status) = without_undone_set(&report.status, name, spec.suspended_until, now) else { return Ok(()) };
+        self.report(name, &spec, &ControllerReport { status, ..report }).await
     }
 
     /// Stores the report of a controller. The values that a server quotes in its errors are left out.

@@ -13,7 +13,7 @@ use super::source_set::SourceSet;
 use super::state::{RoundState, is_open};
 use super::take::{Round, RoundCause, RoundResult};
 use super::tried::TriedSet;
-use crate::controller::{resume_hint, without_undone_set};
+use crate::controller::suspended;
 use crate::loader::SetRules;
 use crate::tracker::{TrackerCounters, Verdict};
 use crate::tree::Digest;
@@ -224,12 +224,8 @@ impl<H: LoopHost> SyncLoop<H> {
     async fn wait_while_suspended(&mut self) -> bool {
         let now = self.host.now();
         let Some(until) = self.settings.spec.suspended_until.filter(|until| *until > now) else { return true };
-        let shown_end = seedbed_status::rfc3339(seedbed_model::Timestamp(until.0 - until.0.rem_euclid(1000)));
-        let end_clause = if self.is_suspended_until_resumed() { String::new() } else { format!(" until {shown_end}") };
-        let message = format!("it changes nothing{end_clause}; {}", resume_hint(&self.settings.name, until, now));
         let status = SourceStatus { observed: self.settings.generation, ..self.status.clone() };
-        let status = without_undone_set(status, Some(until), now);
-        self.write(status.state(SourceState::Suspended, Reason::Suspended, &message, now)).await;
+        self.write(suspended(status, &self.settings.name, until, now)).await;
         let end = Instant::now() + Duration::from_millis(until.since_ms(now));
         loop {
             tokio::select! {

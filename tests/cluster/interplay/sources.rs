@@ -22,7 +22,7 @@ fn a_rollback_suspends_the_source_until_it_is_resumed() {
         sync(lab, 0, "profiles: [{name: web, config: {user.v: two}}]\n", &[]);
         lab.sh(0, &format!("seedbed apply --revision {first}"), &["seedbed source resume site"]);
         lab.until("seedbed source list -f csv | grep Suspended");
-        lab.sh(0, "seedbed source show site", &["what a rollback or a recovery has restored"]);
+        lab.sh(0, "seedbed source show site", &["in force: nothing that it has read"]);
         lab.sh(0, "seedbed profile get web user.v; seedbed source resume site", &["one"]);
         lab.until("seedbed profile get web user.v | grep two");
         lab.until("seedbed source show site | grep -E 'in force: [0-9a-f]{12} at'");

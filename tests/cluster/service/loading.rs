@@ -170,11 +170,11 @@ fn a_source_does_not_call_its_set_in_force_after_a_person_has_applied_another_in
         ] {
             lab.sh(0, apply, &[]);
             lab.sh(4, "seedbed status", &["`apply --source`", "seedbed source sync site"]);
-            lab.sh(0, "seedbed source show site", &["in force: what `apply --source` has applied"]);
+            lab.sh(0, "seedbed source show site", &["in force: nothing that it has read"]);
             // The end of another failure restores the status from before the apply.
             lab.sh(0, "mv site away", &[]);
             lab.until("seedbed source show site | grep 'is not there'");
-            lab.sh(0, "seedbed source show site; mv away site", &["in force: what `apply --source` has applied"]);
+            lab.sh(0, "seedbed source show site; mv away site", &["in force: nothing that it has read"]);
             lab.until("seedbed source list | grep 'apply --source'");
             lab.sh(0, "seedbed profile get web user.size", &["large"]);
             lab.sh(0, &format!("{SYNC}; seedbed status; seedbed profile get web user.size"), &["small"]);

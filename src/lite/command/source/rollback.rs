@@ -15,13 +15,15 @@ pub async fn suspend_controllers(plan: &Plan, session: &Session) -> Result<(), F
     let owners = lxd.owners_in(plan).await.map_err(failure)?;
     let records = lxd.controllers().await.map_err(failure)?;
     let store = SourceStore::of(session).await?;
-    let until = SourceKind::distant_end(session.skew().await.display_time().after(std::time::Duration::ZERO));
+    let now = session.skew().await.display_time().after(std::time::Duration::ZERO);
+    let until = SourceKind::distant_end(now);
     for name in owners {
         records.suspend(&name, Some(until)).await.map_err(failure)?;
         session
             .screen
             .say(&format!("Source {name} is suspended; revert its manifests, then: seedbed source resume {name}"));
         await_suspension(&name, &store, session).await?;
+        records.forget_undone_set(&name, now).await.map_err(failure)?;
     }
     Ok(())
 }

@@ -93,7 +93,8 @@ pub async fn one(source: &StoredSource, session: &Session) -> Result<(), Failure
     }
     match status.last_success {
         Some(_) if status.digest.is_empty() => lines.push(
-            "  in force: what `apply --source` has applied, or what a rollback or a recovery has restored".to_owned(),
+            "  in force: nothing that it has read; a rollback, a recovery or `apply --source` has replaced that"
+                .to_owned(),
         ),
         // Its first round has found all objects as declared.
         Some(at) if status.applied == Default::default() => {

@@ -11,7 +11,6 @@ use seedbed_api::paths;
 use seedbed_kinds::source::{Reason, SourceSpec, SourceStatus};
 use seedbed_model::{Timestamp, decode};
 use seedbed_remote::{ControllerRecords, StoredController};
-use seedbed_sync::controller::without_undone_set;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -43,20 +42,11 @@ pub fn path(name: &str) -> String {
     format!("{SOURCES}/{}", paths::escape(name))
 }
 
-impl StoredSource {
-    /// A controller that has stopped before a rollback has not corrected its status.
-    fn new(name: String, object: Value, spec: SourceSpec, status: SourceStatus) -> Self {
-        let now = DisplayTime::here().after(Duration::ZERO);
-        let status = without_undone_set(status, spec.suspended_until, now);
-        Self { name, object, spec, status }
-    }
-}
-
 impl From<StoredController> for StoredSource {
     fn from(StoredController { name, spec, report }: StoredController) -> Self {
         let mut object = json!(spec);
         object["name"] = json!(name);
-        Self::new(name, object, spec, report.status)
+        Self { name, object, spec, status: report.status }
     }
 }
 
@@ -182,5 +172,5 @@ async fn with_status(object: Value, session: &Session) -> Result<StoredSource, F
     let mut fields = object.as_object().cloned().unwrap_or_default();
     fields.retain(|field, _| !matches!(field.as_str(), "name" | "used_by"));
     let spec = decode::value(&Value::Object(fields)).unwrap_or_default();
-    Ok(StoredSource::new(name, object, spec, status))
+    Ok(StoredSource { name, object, spec, status })
 }
