@@ -150,6 +150,7 @@ commit more
 reports Ready Applied "$(head_commit)" 0 0
 expect 0 'seedbed source resume shop' seedbed rollback
 eventually '^Suspended Suspended None$' reported
+expect 0 ', 1 suspended' seedbed status --problems
 sleep 3
 same "$(cpus)" 4
 expect 0 resumed seedbed source resume shop

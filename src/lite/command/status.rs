@@ -140,7 +140,10 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     // Finding the drift of a Seedbed cluster takes a comparison of all its objects.
     let drift = if session.lxd().is_some() { drift(&view, &[], session).await? } else { FoundDrift::default() };
     let states = states(&reply, &drift);
-    view.rows.retain(|row| row.has_problem() || states.state(row) == RowState::Drifted);
+    view.rows.retain(|row| {
+        let state = states.state(row);
+        row.has_problem() || matches!(state, RowState::Drifted | RowState::Source(_)) && !state.is_well()
+    });
     let unconfirmed = unconfirmed_access(&view, session).await;
     let copies = DataCopies::of(&reply.objects, session).await;
     let snapshot = Snapshot { view, states, total, drift, unconfirmed, copies };
