@@ -4,7 +4,7 @@ pub mod copies;
 mod drift;
 mod render;
 
-pub use drift::{add_uncompared, drift_lines, uncompared_note};
+pub use drift::{add_uncompared, drift_lines, say_uncompared};
 pub use render::{COLUMNS_MAX, RenderStatus, share};
 pub use seedbed_status::{
     DisplayTime, Row, RowState, RowStates, Skew, State, StatusNotice, StatusView, rfc3339, spoken,

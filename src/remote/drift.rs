@@ -2,6 +2,8 @@
 //!
 //! An object that was never applied is compared with its manifest, so the first report needs no write.
 
+mod secret_comparison;
+
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
@@ -14,12 +16,12 @@ use crate::records::inventory::{Inventory, declarations};
 use crate::snapshot::ServerSnapshot;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::state::server_keys::default_of;
-use crate::state::service::{CHANGED, known_text};
+use crate::state::service::{CHANGED, is_written_once, known_text};
 use crate::{mapping, state};
 use seedbed_api::{DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, PendingItem, UnknownMember};
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{FILES, files::CONTENT};
-use seedbed_kinds::{self as kinds, Resource as _, directives, exclusive, secrets};
+use seedbed_kinds::{self as kinds, Resource as _, exclusive, secrets};
 use seedbed_model::{
     ApplyMode, ClusterState, CollectMap as _, Config, Declared, Key, MemberName, Object, Phase, Spec, decode, own_of,
     printable,
@@ -27,14 +29,18 @@ use seedbed_model::{
 use seedbed_plan::as_stored;
 use seedbed_plan::masked_text;
 
+use secret_comparison::{SecretComparison, SecretFindings};
+
+pub use secret_comparison::{UncomparedReason, UncomparedSecret};
+
 const SECRET: &str = "(secret)";
 
 /// A report, and what it cannot say.
 pub struct ServerDrift {
     /// What differs.
     pub report: DriftReport,
-    /// The secrets that are set, and whose declared value is unknown, each as its object and its field.
-    pub uncompared_secrets: Vec<(Key, String)>,
+    /// The secrets that are set, and may have changed unseen.
+    pub uncompared_secrets: Vec<UncomparedSecret>,
 }
 
 pub fn report(
@@ -87,15 +93,11 @@ pub fn report(
                 let values = restored(object, &digests, *declared);
                 let compared = DriftComparison { object, info: &snapshot.info, values, digests };
                 let mut items = compared.shared();
-                for (path, found) in compared.secrets() {
-                    match declared.and_then(|declared| literal_secret(key, declared, &path)) {
-                        Some(literal) if found == literal => {}
-                        Some(literal) => {
-                            items.push(item(key, path.join("."), [Some(literal.to_owned()), Some(shown(found))], true))
-                        }
-                        None => uncompared_secrets.push((key.clone(), path.join("."))),
-                    }
-                }
+                let secrets =
+                    SecretComparison { object, declaration: &compared.digests, declared: *declared, inventory };
+                let SecretFindings { changed, uncompared } = secrets.findings(files);
+                items.extend(changed.into_iter().map(|field| changed_secret(key, field)));
+                uncompared_secrets.extend(uncompared);
                 items.extend(compared.own(snapshot));
                 items.extend(compared.member(*declared, evacuation::origin(key, snapshot)));
                 items.extend(compared.undeclared(&state));
@@ -114,10 +116,8 @@ pub fn report(
     ServerDrift { report, uncompared_secrets }
 }
 
-/// A secret that the manifest of an instance or a profile has as text. References are not resolved to find drift.
-fn literal_secret<'a>(key: &Key, declared: &'a Declared, path: &[&str]) -> Option<&'a str> {
-    let text = digests::value_at(&declared.spec, path)?.as_str()?;
-    (directives::has(key, directives::SECRETS) && !secrets::is_reference(text)).then(|| secrets::unescaped(text))
+fn changed_secret(key: &Key, field: String) -> DriftItem {
+    DriftItem { secret: true, ..item(key, field, [None, None], false) }
 }
 
 /// A declaration without a member stands for its namesakes on all members.
@@ -184,15 +184,6 @@ impl DriftComparison<'_> {
         changed.chain(added).map(drifted).collect()
     }
 
-    /// The declared secrets that the object has, with its values. They have no digests.
-    fn secrets(&self) -> Vec<(Vec<&str>, &Value)> {
-        let key = &self.object.key;
-        let fields = mapping::of(key).map(|api| api.fields).unwrap_or_default();
-        let declared = leaves(&self.digests.0).into_keys();
-        let secrets = declared.filter(|path| fields.contains(&path[0]) && digests::is_secret(key, &self.digests, path));
-        secrets.filter_map(|path| digests::value_at(&self.object.spec, &path).map(|found| (path, found))).collect()
-    }
-
     fn own(&self, snapshot: &ServerSnapshot) -> Vec<DriftItem> {
         let (key, mut items) = (&self.object.key, Vec::new());
         for (member, placement) in self.object.placements.iter().filter(|(it, _)| !snapshot.unknown.contains_key(*it)) {
@@ -249,12 +240,11 @@ impl DriftComparison<'_> {
         items
     }
 
-    /// The files that are missing or have another text. The text of a secret is not known.
+    /// The files that are missing or have another `content`.
     fn files(&self, found: &GuestFiles) -> Vec<DriftItem> {
         let key = &self.object.key;
         let drifted = |(path, written): (&String, &Value)| {
-            let is_compared =
-                written.get(CONTENT).is_some() && written["apply"] != digest("apply", &json!("if-not-present"));
+            let is_compared = written.get(CONTENT).is_some() && !is_written_once(written);
             let now = match found.get(key, path)? {
                 GuestFile::Missing => None,
                 GuestFile::Regular { text, .. } if is_compared && known_text(text, written).is_none() => Some(CHANGED),
@@ -287,7 +277,7 @@ impl DriftComparison<'_> {
         let is = |value: &Value| digest(name, value) == wanted;
         let is_subnet = kinds::of(&self.object.key).is_some_and(|kind| kind.handling().subnets.contains(&name));
         let is_same = match found {
-            // The value of a secret is not known, but its absence is.
+            // Only the absence of a secret counts here. Its value has a keyed digest.
             Some(_) if wanted.is_empty() || digests::is_hidden(&self.object.key, name) => true,
             Some(found) => is(found) || (is_subnet && is(&json!("auto")) && found != "none"),
             None if self.object.key == Key::server() => default_of(name, self.info).is_some_and(|it| is(&json!(it))),

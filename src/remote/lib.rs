@@ -41,7 +41,7 @@ mod view;
 mod write;
 
 pub use checks::roots::lost_roots;
-pub use drift::ServerDrift;
+pub use drift::{ServerDrift, UncomparedReason, UncomparedSecret};
 pub use events::{ServerChange, ServerEvents};
 pub use formation::MemberRemotes;
 pub use formation::pins::ClusterPins;

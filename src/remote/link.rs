@@ -8,8 +8,11 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 
 use crate::info::Info;
+use crate::records::applied_secrets::SecretsInPlace;
 use crate::records::lease::{LockName, ServerLock};
+use crate::records::secret_digests::DigestKey;
 use crate::records::storage::store;
+use crate::records::undo::HistoryKey;
 use crate::snapshot::access::{ClientAccess, hides_keys, pools_of};
 use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::{KnownProfiles, ReadExtent, ServerSnapshot};
@@ -36,9 +39,16 @@ pub struct LastRead {
     pub at: Option<Instant>,
     /// The objects that its plan changes.
     pub planned: Vec<Key>,
+    /// The declared secrets that its plan has found, if that is empty.
+    pub secrets: SecretsInPlace,
 }
 
 impl LastRead {
+    /// A read that serves no plan or commit.
+    pub fn of(snapshot: ServerSnapshot) -> Self {
+        Self { snapshot, at: None, planned: Vec::new(), secrets: SecretsInPlace::default() }
+    }
+
     pub fn is_recent(&self) -> bool {
         self.at.is_some_and(|at| at.elapsed() < REUSE_MAX)
     }
@@ -50,7 +60,7 @@ pub struct ServerLink {
     pub server: String,
     /// This process, for the history and for those who wait for its lock.
     pub holder: String,
-    /// The file with the key for the undo records.
+    /// The file with the key for the undo records and the digests of secrets.
     pub history_key: Option<PathBuf>,
     /// Unknown until it is first needed.
     access: Mutex<Option<ClientAccess>>,
@@ -99,6 +109,11 @@ impl ServerLink {
                 "this client is restricted, and has no project on {server} for Seedbed's records: give it one with `features.profiles`"
             ))
         })
+    }
+
+    /// The key for the digests of secrets that an apply writes. It creates `history.key` if that is missing.
+    pub fn lasting_digest_key(&self) -> Option<DigestKey> {
+        self.history_key.as_deref().and_then(HistoryKey::read_or_create).map(|key| key.digest_key)
     }
 
     /// Writes the text of the inventory. The caller has the lock.
@@ -166,7 +181,8 @@ impl ServerLink {
         self.home().await?;
         let (client, access) = (self.client.with_timeout(READ_LIMIT), self.access.lock().clone().unwrap_or_default());
         let read = ServerSnapshot::read_with((&client, access), ReadExtent::Everything, known).await;
-        let snapshot = read.map_err(|error| self.unknown(&error))?;
+        let mut snapshot = read.map_err(|error| self.unknown(&error))?;
+        snapshot.digest_key = self.history_key.as_deref().and_then(HistoryKey::read).map(|key| key.digest_key);
         let is_hidden = snapshot.objects.get(&Key::server()).is_none_or(|it| hides_keys(&client, &it.shared));
         if is_hidden && !snapshot.access.is_restricted()
             || !snapshot.objects.contains_key(&Project::key(ProjectName::DEFAULT))

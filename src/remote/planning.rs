@@ -233,7 +233,8 @@ pub fn plan(
 pub fn released_digest(plan: &Plan, snapshot: &ServerSnapshot) -> String {
     let mut plan = plan.clone();
     for change in plan.changes.iter_mut().filter(|change| change.precondition.is_some()) {
-        change.precondition = state::full_generation(&change.stored_key(), snapshot).or(change.precondition);
+        let stored = state::object_in(&change.stored_key(), snapshot);
+        change.precondition = stored.map(|object| object.generation).or(change.precondition);
     }
     plan.digest()
 }

@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use crate::info::Info;
 use crate::mapping::{self, ApiKind, bucket_key, certificate, image, items};
+use crate::records::secret_digests::DigestKey;
 use crate::{paths, records};
 use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError};
@@ -81,6 +82,8 @@ pub struct ServerSnapshot {
     /// Whether the server is moving instances for an evacuation, or for the restore of a member.
     pub(crate) is_relocating: bool,
     pub(crate) access: ClientAccess,
+    /// The reader's key for the digests of secrets in the inventory.
+    pub(crate) digest_key: Option<DigestKey>,
 }
 
 /// The answers about one object.

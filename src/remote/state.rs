@@ -92,21 +92,21 @@ fn generation(content: &Value) -> Generation {
     Generation(digest.iter().take(6).fold(0, |number, byte| number << 8 | u64::from(*byte)) | 1)
 }
 
-/// The generation of an object with its secrets, which tells whether a write has changed anything.
-pub(crate) fn full_generation(key: &Key, snapshot: &ServerSnapshot) -> Option<Generation> {
-    Some(object(mapping::of(key)?, key, snapshot.objects.get(key)?, snapshot).generation)
+/// One object of [`of`]. Its generation covers its secrets, so it is neither shown nor stored.
+pub(crate) fn object_in(key: &Key, snapshot: &ServerSnapshot) -> Option<Object> {
+    Some(object(mapping::of(key)?, key, snapshot.objects.get(key)?, snapshot))
 }
 
-/// Derives the generation of an object from all but the values of its secrets, which could be guessed from it.
-/// Plans, their digests and the status show it. `declarations` mark the secrets that no name gives away.
-pub(crate) fn exclude_secrets_from_generation(object: &mut Object, declarations: [Option<&Spec>; 2]) {
+/// Derives a generation from all but the values of an object's secrets, which could be guessed from it.
+/// `declarations` mark the secrets that no name gives away. No member-specific key is a secret.
+pub(crate) fn generation_without_secrets(object: &Object, declarations: [Option<&Spec>; 2]) -> Generation {
     let mut spec = object.spec.clone();
     let mut hidden = Vec::new();
     for declaration in declarations {
         hidden.extend(SecretValues::take(&object.key, &mut spec, declaration).names());
     }
     if hidden.is_empty() {
-        return;
+        return object.generation;
     }
     hidden.sort_unstable();
     let own: Vec<Value> = object
@@ -114,7 +114,16 @@ pub(crate) fn exclude_secrets_from_generation(object: &mut Object, declarations:
         .iter()
         .map(|(member, placement)| json!([member, placement.config, placement.phase]))
         .collect();
-    object.generation = generation(&json!([spec, hidden, own, object.phase]));
+    generation(&json!([spec, hidden, own, object.phase]))
+}
+
+/// Gives an object the generation that plans, their digests and the status show.
+pub(crate) fn exclude_secrets_from_generation(object: &mut Object, declarations: [Option<&Spec>; 2]) {
+    let shown = generation_without_secrets(object, declarations);
+    if shown == object.generation {
+        return;
+    }
+    object.generation = shown;
     for placement in object.placements.values_mut() {
         placement.observed = object.generation;
         if placement.phase == PlacementPhase::Created {

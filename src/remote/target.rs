@@ -12,13 +12,14 @@ use crate::events::ServerEvents;
 use crate::formation::{self, MemberRemotes, WholePlan};
 use crate::info::Info;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
+use crate::records::applied_secrets::SecretsInPlace;
 use crate::records::controller::ControllerRecords;
 use crate::records::inventory::Inventory;
 use crate::records::lease::{LockName, ServerLock, remove_records};
 use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::stale_profiles::StaleProfiles;
 use crate::snapshot::{ServerSnapshot, unmanaged};
-use crate::write::commit::{commit, is_untidy, tidy};
+use crate::write::commit::{commit, tidy, tidy_inventory};
 use crate::write::control::ApplyControl;
 use crate::{drift, omissions, planning, refusals, view};
 use seedbed_api::{ApplyReply, ApplyRequest, DriftReport, DriftRequest, ObjectsReply, PlanRequest};
@@ -57,7 +58,7 @@ impl LxdTarget {
         }
     }
 
-    /// Names the file whose key encrypts what `apply --revision` needs. The first apply creates it.
+    /// Names the file whose key encrypts what `apply --revision` needs, and makes the digests of secrets. The first apply creates it.
     #[must_use]
     pub fn with_history_key(mut self, file: Option<PathBuf>) -> Self {
         self.link.history_key = file;
@@ -85,18 +86,18 @@ impl LxdTarget {
         self.control.interrupt().await;
     }
 
-    /// Stands in for the commit of the last plan, if that is empty: closes the journal of a killed apply, and forgets the failures
-    /// that the request has overcome. Usually there are none, and nothing is sent.
+    /// Stands in for the commit of the last plan, if that is empty: closes the journal of a killed apply, forgets the failures
+    /// that the request has overcome, and records the missing digests of secrets. Usually there are none, and nothing is sent.
     ///
     /// # Errors
     /// When the server cannot be read, or refuses the inventory.
     pub async fn tidy(&self, request: &PlanRequest) -> Result<(), TargetError> {
-        let is_due =
-            |last: &mut LastRead| Inventory::of(&last.snapshot).is_ok_and(|it| is_untidy(&it, request, &last.snapshot));
-        if self.last.lock().take_if(is_due).is_none() {
-            return Ok(());
-        }
-        tidy(&self.link, &self.control, request).await
+        let is_due = |last: &mut LastRead| {
+            let tidied = tidy_inventory(&self.link, request, &last.secrets, &last.snapshot);
+            tidied.is_ok_and(|inventory| inventory.is_some())
+        };
+        let Some(last) = self.last.lock().take_if(is_due) else { return Ok(()) };
+        tidy(&self.link, &self.control, request, last).await
     }
 
     /// Removes the inventory and the locks. The objects stay.
@@ -201,7 +202,7 @@ impl LxdTarget {
             return Err(refusals::unknown_member(member, "read the whole server", &snapshot));
         }
         let reply = view::reply(&snapshot, &Inventory::of(&snapshot)?, &[]);
-        *self.last.lock() = Some(LastRead { snapshot: snapshot.clone(), at: None, planned: Vec::new() });
+        *self.last.lock() = Some(LastRead::of(snapshot.clone()));
         Ok((reply, snapshot))
     }
 
@@ -226,8 +227,8 @@ impl LxdTarget {
         }
     }
 
-    fn keep(&self, snapshot: ServerSnapshot, planned: Vec<Key>) {
-        *self.last.lock() = Some(LastRead { snapshot, at: Some(Instant::now()), planned });
+    fn keep(&self, read: LastRead) {
+        *self.last.lock() = Some(LastRead { at: Some(Instant::now()), ..read });
     }
 
     async fn objects(&self, keys: &[Key]) -> Result<ObjectsReply, TargetError> {
@@ -237,7 +238,7 @@ impl LxdTarget {
             None => self.link.snapshot().await?,
         };
         let reply = Inventory::of(&snapshot).map(|inventory| view::with_failures(&snapshot, &inventory, keys));
-        *self.last.lock() = Some(LastRead { snapshot, at: None, planned: Vec::new() });
+        *self.last.lock() = Some(LastRead::of(snapshot));
         reply
     }
 }
@@ -268,7 +269,9 @@ impl Target for LxdTarget {
             if secrets == SecretsInPlan::Shown {
                 plan.reveal(&state);
             }
-            self.keep(snapshot, planning::keys(&plan));
+            let secrets =
+                if plan.is_empty() { SecretsInPlace::of(&request, &state) } else { SecretsInPlace::default() };
+            self.keep(LastRead { planned: planning::keys(&plan), secrets, ..LastRead::of(snapshot) });
             Ok(plan)
         })
     }
@@ -287,7 +290,7 @@ impl Target for LxdTarget {
             };
             let done = commit((link, control), rest.as_ref().unwrap_or(request), last.filter(|_| rest.is_none())).await;
             let (reply, snapshot) = if rest.is_some() { done.map_err(formation::after_forming) } else { done }?;
-            self.keep(snapshot, Vec::new());
+            self.keep(LastRead::of(snapshot));
             Ok(reply)
         })
     }

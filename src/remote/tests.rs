@@ -19,6 +19,7 @@ use crate::write::requests::write;
 use crate::{drift, planning};
 use seedbed_api::{DriftRequest, PlanRequest};
 use seedbed_client::Client;
+use seedbed_kinds::tables::key_table::{self, KeyScope};
 use seedbed_manifest::{Options, Source, load};
 use seedbed_model::{Key, Secret};
 use seedbed_plan::Plan;
@@ -193,4 +194,13 @@ fn a_plan_shows_each_rule_that_changes_whole() {
         assert_eq!(line.trim_start().starts_with('+'), is_added, "{text}");
         assert!(line.contains("action=allow") && line.contains("description=\"the password server\""), "{text}");
     }
+}
+
+/// A generation covers the member-specific keys as they are.
+#[test]
+fn no_member_specific_key_is_a_secret() {
+    let keys = key_table::entities().flat_map(key_table::keys_of);
+    let own: Vec<&str> = keys.filter(|info| info.scope != KeyScope::Global).map(|info| info.key).collect();
+    assert!(own.contains(&"source") && own.contains(&"core.https_address"));
+    assert_eq!(own.into_iter().find(|key| key_table::is_secret_key(key)), None);
 }

@@ -24,6 +24,7 @@ mod previews;
 mod releases;
 mod replaced_data;
 mod rollbacks;
+mod secret_digests;
 mod server;
 mod service;
 mod unit;

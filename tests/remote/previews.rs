@@ -72,34 +72,6 @@ instances: [{{name: app, image: tiny, config: {{{key}: 'true'}}}}]"
 }
 
 #[test]
-fn drift_compares_the_secrets_that_the_files_have_and_counts_the_others() {
-    with(|server| {
-        server.write("key", "hush-file");
-        let manifest = format!(
-            "profiles: [{{name: web, config: {{environment.API_TOKEN: hush-text, environment.KEY: 'file:{}'}}}}]",
-            server.path("key").display()
-        );
-        server.apply(&manifest, "");
-        assert_has(&server.seedbed(0, "drift"), &["2 secrets not compared", "seedbed plan PATH"]);
-        assert_has(&server.seedbed(0, "drift site.yaml"), &["1 secret not compared (config.environment.KEY of"]);
-
-        server.sh("lxc profile set web environment.API_TOKEN=hush-manual");
-        for arguments in ["status", "status profile/web", "status --problems"] {
-            let output = server.seedbed(0, arguments);
-            assert!(output.contains("2 secrets not compared") && !output.contains("hush"), "{output}");
-        }
-        assert!(!server.seedbed(0, "status profile/default").contains("not compared"));
-        for command in ["status", "drift"] {
-            assert_has(&server.seedbed(0, &format!("{command} -f json -q")), &["uncompared_secrets", "API_TOKEN"]);
-        }
-        for format in ["table", "json"] {
-            let output = server.seedbed(2, &format!("drift site.yaml --format {format}"));
-            assert!(output.contains("environment.API_TOKEN") && !output.contains("hush"), "{output}");
-        }
-    });
-}
-
-#[test]
 fn no_number_in_a_plan_or_a_status_depends_on_the_value_of_a_secret() {
     with(|server| {
         server.write("key", "hush-file");

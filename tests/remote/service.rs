@@ -42,7 +42,12 @@ fn files_are_written_repaired_and_deleted() {
         assert_has(&shown, &["files./etc/app/conf"]);
         shown += &server.apply(&site("good2", ""), "");
         assert_eq!(inside("stat -c %a /etc/app/key; cat /etc/app/conf"), "600\ngood2");
-        server.seedbed(0, "drift");
+        server.seedbed(0, "drift --require-secrets");
+        inside("echo hush-guest >/etc/app/key");
+        shown += &server.seedbed(2, "drift");
+        assert_has(&shown, &["files./etc/app/key.secret"]);
+        shown += &server.apply(&site("good2", ""), "");
+        server.seedbed(0, "drift --require-secrets");
         server.write(
             "renamed.yaml",
             &site("good2", "").replace("svc-web\n  count: 2", "svc-web\n  renamed_from: svc-web-1"),

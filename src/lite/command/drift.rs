@@ -9,11 +9,11 @@ use clap::Args;
 
 use crate::session::{Session, failure};
 use crate::site::{self, LocalSites, server};
-use crate::status_view::{DisplayTime, add_uncompared, uncompared_note};
+use crate::status_view::{DisplayTime, add_uncompared, say_uncompared};
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
 use seedbed_model::Key;
-use seedbed_remote::ServerDrift;
+use seedbed_remote::{ServerDrift, UncomparedSecret};
 use seedbed_sync::TargetError;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -39,6 +39,9 @@ pub struct DriftArgs {
     /// A file of expected drift, one entry a line: KEY FIELD [until=2026-12-31] REASON; `*` is any field
     #[arg(long, value_name = "FILE")]
     expect: Option<std::path::PathBuf>,
+    /// Exit with 4 if this client cannot compare a secret of an LXD or Incus, as without the history.key of its apply
+    #[arg(long, conflicts_with_all = ["adopt", "put_back", "write"])]
+    require_secrets: bool,
     /// Accept the manual changes of this object, until a manifest declares it again
     #[arg(long = "accept", visible_alias = "adopt", value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
     adopt: Option<Key>,
@@ -78,9 +81,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     let desired = set.as_ref().map(|set| set.input.loaded.desired.clone());
     let request = DriftRequest { desired, source: args.source.clone() };
     let ServerDrift { mut report, uncompared_secrets } = compare(&request, session).await.map_err(failure)?;
-    if let Some(note) = uncompared_note(&uncompared_secrets) {
-        session.screen.say(&note);
-    }
+    say_uncompared(&uncompared_secrets, session.screen);
     let messages = expectations.mark(&mut report.drift, DisplayTime::here().day());
     if let Some((set, target)) = set.as_ref().and_then(|set| Some((set, set.target.as_ref()?))) {
         messages.iter().for_each(|line| session.screen.say(line));
@@ -88,10 +89,12 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     }
     show(&report, &uncompared_secrets, session.screen)?;
     if !session.screen.format.is_for_programs() {
-        summarize(&report, session.screen);
+        summarize(&report, uncompared_secrets.len(), session.screen);
     }
     messages.iter().for_each(|line| session.screen.say(line));
-    Ok(match (report.unexpected().next(), report.unknown.is_empty()) {
+    let lacks_secrets =
+        args.require_secrets && uncompared_secrets.iter().any(|secret| secret.reason.can_be_corrected());
+    Ok(match (report.unexpected().next(), report.unknown.is_empty() && !lacks_secrets) {
         (Some(_), _) => Exit::Changes,
         (None, false) => Exit::NotConverged,
         (None, true) => Exit::Done,
@@ -139,7 +142,7 @@ async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Res
     Ok(Exit::Done)
 }
 
-fn show(report: &DriftReport, uncompared_secrets: &[(Key, String)], screen: Screen) -> Result<(), Failure> {
+fn show(report: &DriftReport, uncompared_secrets: &[UncomparedSecret], screen: Screen) -> Result<(), Failure> {
     let mut value = serde_json::to_value(report).map_err(|cause| Failure::because("write the report", &cause))?;
     add_uncompared(uncompared_secrets, &mut value);
     if report.drift.is_empty() && !screen.format.is_for_programs() && screen.list.is_none() {
@@ -176,7 +179,7 @@ fn say_unsettled(report: &DriftReport, screen: Screen) {
     }
 }
 
-fn summarize(report: &DriftReport, screen: Screen) {
+fn summarize(report: &DriftReport, uncompared_secrets: usize, screen: Screen) {
     say_unsettled(report, screen);
     if report.drift.iter().filter_map(|item| item.declared.as_deref()).any(|value| value.starts_with("sha256:")) {
         screen.say(
@@ -189,6 +192,10 @@ fn summarize(report: &DriftReport, screen: Screen) {
     screen.say(&match objects {
         0 if !report.unknown.is_empty() => {
             format!("Drift is unknown at revision {}{known}: not everything could be compared", report.revision)
+        }
+        0 if uncompared_secrets > 0 => {
+            let secrets = plural(uncompared_secrets, "secret");
+            format!("No drift at revision {}{known}, except perhaps in {secrets}", report.revision)
         }
         0 => format!("No drift at revision {}{known}", report.revision),
         _ => format!(

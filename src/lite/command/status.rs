@@ -12,12 +12,12 @@ use serde_json::{Value, json};
 use crate::session::{Session, failure};
 use crate::status_view::copies::DataCopies;
 use crate::status_view::{
-    DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, add_uncompared, drift_lines, uncompared_note,
+    DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, add_uncompared, drift_lines, say_uncompared,
 };
 use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::{DriftItem, DriftReport, DriftRequest, ObjectsReply, ProblemsReply, paths};
 use seedbed_model::Key;
-use seedbed_remote::{LxdTarget, ServerDrift};
+use seedbed_remote::{LxdTarget, ServerDrift, UncomparedSecret};
 use seedbed_status::problems;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -60,8 +60,8 @@ struct Snapshot {
 #[derive(Default)]
 struct FoundDrift {
     items: Vec<DriftItem>,
-    /// The secrets whose change would go unseen, each as its object and its field.
-    uncompared_secrets: Vec<(Key, String)>,
+    /// The secrets whose change would go unseen.
+    uncompared_secrets: Vec<UncomparedSecret>,
 }
 
 /// Shows the status.
@@ -193,10 +193,8 @@ async fn drift(view: &StatusView, keys: &[Key], session: &Session) -> Result<Fou
     };
     let is_selected = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
     found.items.retain(|item| is_selected(&item.key));
-    found.uncompared_secrets.retain(|(key, _)| is_selected(key));
-    if let Some(note) = uncompared_note(&found.uncompared_secrets) {
-        session.screen.say(&note);
-    }
+    found.uncompared_secrets.retain(|secret| is_selected(&secret.key));
+    say_uncompared(&found.uncompared_secrets, session.screen);
     Ok(found)
 }
 

@@ -6,6 +6,8 @@ use serde_json::{Value, json};
 
 use seedbed_api::DriftItem;
 use seedbed_model::{Key, plural, printable};
+use seedbed_remote::{UncomparedReason, UncomparedSecret};
+use seedbed_terminal::screen::Screen;
 
 /// How many objects are named, and how many fields of each.
 const OBJECTS_MAX: usize = 20;
@@ -30,20 +32,35 @@ pub fn drift_lines(drift: &[DriftItem]) -> Vec<String> {
     lines
 }
 
-/// The note on the secrets of an LXD or Incus that may have drifted unseen, each given as its object and its field.
-pub fn uncompared_note(secrets: &[(Key, String)]) -> Option<String> {
-    let (key, field) = secrets.first()?;
-    let more = if secrets.len() > 1 { ", …" } else { "" };
-    Some(format!(
-        "note: {} not compared ({} of {key}{more}). To find a changed secret: seedbed plan PATH",
-        plural(secrets.len(), "secret"),
-        printable(field)
-    ))
+/// Names the secrets of an LXD or Incus that may have drifted unseen. `-q` hides only what no user can correct.
+pub fn say_uncompared(secrets: &[UncomparedSecret], screen: Screen) {
+    let mut by_reason: BTreeMap<UncomparedReason, Vec<&UncomparedSecret>> = BTreeMap::new();
+    for secret in secrets {
+        by_reason.entry(secret.reason).or_default().push(secret);
+    }
+    for (reason, group) in by_reason {
+        let Some(first) = group.first() else { continue };
+        let more = if group.len() > 1 { ", …" } else { "" };
+        let field = printable(&first.field);
+        let subject = format!("{} not compared ({field} of {}{more})", plural(group.len(), "secret"), first.key);
+        let cause = match reason {
+            UncomparedReason::NoDigest => "the server has no digest yet. To record it: seedbed apply PATH",
+            UncomparedReason::OtherKey => {
+                "this client lacks the history.key of the last apply. Copy that file, or run: seedbed plan PATH"
+            }
+            UncomparedReason::HiddenByServer => "the server does not show its value",
+        };
+        if reason.can_be_corrected() {
+            Screen { is_quiet: false, ..screen }.say(&format!("warning: {subject}: {cause}"));
+        } else {
+            screen.say(&format!("note: {subject}: {cause}"));
+        }
+    }
 }
 
 /// Adds the same secrets to a JSON report, if there are any.
-pub fn add_uncompared(secrets: &[(Key, String)], report: &mut Value) {
+pub fn add_uncompared(secrets: &[UncomparedSecret], report: &mut Value) {
     if !secrets.is_empty() {
-        report["uncompared_secrets"] = secrets.iter().map(|(key, field)| json!({"key": key, "field": field})).collect();
+        report["uncompared_secrets"] = json!(secrets);
     }
 }

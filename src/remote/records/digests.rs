@@ -1,8 +1,9 @@
 //! Declarations with digests in place of values.
 //!
 //! The three-way merge needs the names of the keys, and whether their values are the same. Digests give both, and show a reader of
-//! the default project no values from other projects. A secret has no digest, because it could be guessed from one. The exception
-//! is a password that the server may hide: nothing else tells whether it has changed, so it gets a password hash.
+//! the default project no values from other projects. A secret could be guessed from such a digest, so it gets a
+//! [keyed one](super::secret_digests) instead. A password that the server may hide gets a password hash too: nothing else tells
+//! every client whether it has changed.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;

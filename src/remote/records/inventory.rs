@@ -6,9 +6,12 @@ use seedbed_kinds::data::Predecessor;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::digests;
 use super::history::{self, PastApply};
 use super::journal::{ApplyFailure, ApplyJournal, DataIdentity, OpenWork, WriteIntent};
-use super::{digests, settle};
+use super::object_version::VersionComparison;
+use super::secret_digests::{DigestKey, SecretDigests};
+use super::settle::{self, IntentOutcome};
 use crate::mapping::{self, instance};
 use crate::snapshot::ServerSnapshot;
 use crate::state::{self, HIDDEN};
@@ -18,7 +21,7 @@ use seedbed_kinds::instance::service::file_record::FileRecord;
 use seedbed_kinds::instance::{PowerState, power};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::source::SourceKind;
-use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{
     ClusterState, CollectMap as _, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object,
     Placement, ReasonCode, Revision, Spec, decode,
@@ -63,6 +66,9 @@ pub struct Inventory {
     /// The salt of password hashes: the fingerprint of the server's certificate.
     #[serde(skip)]
     salt: String,
+    /// This client's key for the digests of secrets.
+    #[serde(skip)]
+    pub digest_key: Option<DigestKey>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,6 +77,9 @@ pub struct InventoryEntry {
     /// The last declaration, see [`digests`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digests: Option<Spec>,
+    /// The secrets of that declaration.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub secrets: Option<SecretDigests>,
     #[serde(skip_serializing_if = "Management::is_default")]
     pub management: Management,
     /// What tells the object from a later one of the same name, where the server has something like it.
@@ -115,7 +124,8 @@ impl Inventory {
                 format!("cannot read the profile {} of {server}: {cause}; {remedy}", super::INVENTORY),
             )
         })?;
-        let mut inventory = Self { format: FORMAT, salt: snapshot.info.fingerprint.clone(), ..read };
+        let salt = snapshot.info.fingerprint.clone();
+        let mut inventory = Self { format: FORMAT, salt, digest_key: snapshot.digest_key.clone(), ..read };
         for (key, mut entry) in std::mem::take(&mut inventory.objects) {
             inventory.objects.insert(state::declared::current_key(key, entry.digests.as_mut(), snapshot), entry);
         }
@@ -195,7 +205,7 @@ impl Inventory {
         let held = self.objects.remove(intent.from.as_ref().unwrap_or(&key));
         if let Some(mut management) = intent.management.clone() {
             // What was deleted by hand and is created again is another object.
-            let mut entry = held.filter(|_| intent.generation.is_some()).unwrap_or_default();
+            let mut entry = held.filter(|_| intent.before.exists()).unwrap_or_default();
             if intent.is_copied || intent.identity.is_some() {
                 let DataIdentity { uuid, created_at, mark } = intent.identity.clone().unwrap_or_default();
                 (entry.uuid, entry.created_at, entry.mark) = (uuid, created_at, mark);
@@ -206,6 +216,7 @@ impl Inventory {
             entry.earlier_keys.extend(intent.earlier_key().filter(has_files).map(|old| old.to_string()));
             entry.earlier_keys.remove(&key);
             entry.origin = entry.origin.or(origin);
+            entry.secrets.clone_from(&intent.secrets);
             self.objects.insert(key.clone(), InventoryEntry { digests: intent.digests.clone(), management, ..entry });
         }
         self.outdated.extend(intent.outdated.clone());
@@ -228,8 +239,10 @@ impl Inventory {
                 open.keys.push(key);
             }
             // A failure says nothing about an object that has changed since.
-            let generation = |key: &str| Some(state.get(&key.parse().ok()?)?.generation);
-            self.failures.retain(|key, failure| failure.generation == generation(key));
+            self.failures.retain(|key, failure| {
+                let object = key.parse().ok().and_then(|key| state.get(&key));
+                failure.after.compare(object, self.digest_key.as_ref()) != VersionComparison::Changed
+            });
         }
         if let Some(ApplyJournal { apply, .. }) = self.journal.take() {
             (open.by, open.is_unfinished) = (Some(apply.by.clone()), apply.is_unfinished);
@@ -247,24 +260,41 @@ impl Inventory {
         open
     }
 
-    /// Returns whether the server has taken any part of the change.
+    /// Returns whether the server is known to have taken any part of the change.
     fn settle_intent(&mut self, key: &Key, mut intent: WriteIntent, state: &ClusterState) -> bool {
         let stored = intent.earlier_key().filter(|old| state.get(old).is_some()).unwrap_or_else(|| key.clone());
         let held = self.get(intent.earlier_key().as_ref().unwrap_or(key)).and_then(|entry| entry.digests.clone());
-        let (object, is_written) = (state.get(&stored), settle::is_written(key, &intent, state));
+        let object = state.get(&stored);
+        let outcome = settle::outcome(key, &intent, state, self.digest_key.as_ref());
+        let is_written = outcome == IntentOutcome::Written;
         if is_written {
             if let Some((object, digests)) = object.zip(intent.digests.as_mut()) {
-                let held = held.filter(|_| intent.generation.is_some()).unwrap_or_default();
+                let held = held.filter(|_| intent.before.exists()).unwrap_or_default();
                 settle::keep_unwritten(digests, &held, (object, intent.root.as_deref()));
             }
             self.fulfil(key, &intent);
         } else if let Some(held) = self.objects.get_mut(&stored.to_string()).and_then(|it| it.digests.as_mut()) {
             intent.digests.iter().for_each(|intended| settle::doubt_passwords(held, intended));
         }
+        if outcome == IntentOutcome::SecretInDoubt {
+            self.doubt_secrets(key, &intent);
+        }
         if let Some((object, passing)) = object.zip(intent.passing.as_ref()) {
             settle::keep_stored(self.entry(&stored).digests.get_or_insert_default(), passing, object);
         }
         is_written
+    }
+
+    /// Allows for both values of a secret: it stays hidden, has no digest, and a rollback restores the earlier one.
+    fn doubt_secrets(&mut self, key: &Key, intent: &WriteIntent) {
+        let entry = self.entry(key);
+        entry.secrets = None;
+        let marked = intent.digests.iter().flat_map(secrets::marked).map(str::to_owned);
+        secrets::mark(entry.digests.get_or_insert_default(), marked);
+        self.outdated.extend(intent.outdated.clone());
+        if let Some(journal) = &mut self.journal {
+            journal.apply.add(&intent.change, intent.is_repair);
+        }
     }
 
     /// Binds the entries to the objects that a server has now.

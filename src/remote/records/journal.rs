@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::history::{PastApply, PastChange};
+use super::object_version::ObjectVersion;
+use super::secret_digests::SecretDigests;
 use seedbed_api::PlanRequest;
-use seedbed_model::{Generation, Key, Management, Spec, Timestamp};
+use seedbed_model::{Key, Management, Spec, Timestamp};
 
 /// An apply that has not ended.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,8 +28,15 @@ pub struct WriteIntent {
     pub management: Option<Management>,
     /// The declaration afterwards, with its secret marks.
     pub digests: Option<Spec>,
-    /// The generation before; `None` for a new object.
-    pub generation: Option<Generation>,
+    /// The secrets of that declaration.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub secrets: Option<SecretDigests>,
+    /// The object before, unless it is new.
+    #[serde(flatten)]
+    pub before: ObjectVersion,
+    /// Whether it gives one of the stored secrets another value.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub changes_secret: bool,
     /// The text of the key before, if that is another.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
@@ -97,8 +106,9 @@ pub struct ApplyFailure {
     pub message: String,
     /// The source in whose name it was made.
     pub source: Option<String>,
-    /// The generation of the object afterwards; `None` if there is no object.
-    pub generation: Option<Generation>,
+    /// The object afterwards, if there is one.
+    #[serde(flatten)]
+    pub after: ObjectVersion,
 }
 
 impl ApplyFailure {
@@ -108,6 +118,6 @@ impl ApplyFailure {
         let is_declared = || key.parse().is_ok_and(|key| request.desired.declares(&key));
         self.source == request.sync_policy.source
             && request.selection.is_everything()
-            && (self.source.is_some() || self.generation.is_none() || is_declared())
+            && (self.source.is_some() || !self.after.exists() || is_declared())
     }
 }

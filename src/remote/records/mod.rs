@@ -1,6 +1,7 @@
 //! Seedbed's own records on a server. Each is one key of a profile that no instance uses: a key on the objects of users would reach
 //! their guests and their copies. They are in the default project, or in one of those to which the client is restricted.
 
+pub mod applied_secrets;
 pub mod controller;
 mod data_ids;
 pub mod digests;
@@ -9,7 +10,9 @@ pub mod history;
 pub mod inventory;
 pub mod journal;
 pub mod lease;
+pub mod object_version;
 mod parts;
+pub mod secret_digests;
 mod settle;
 pub mod storage;
 pub mod undo;

@@ -4,19 +4,34 @@
 use serde_json::{Value, json};
 
 use super::journal::WriteIntent;
+use super::object_version::VersionComparison;
+use super::secret_digests::DigestKey;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::secrets;
 use seedbed_kinds::tables::treatment::is_hidden_server_key;
 use seedbed_model::{ClusterState, Key, Object, Spec};
 
 /// Whether the server has taken any part of a change.
-pub fn is_written(key: &Key, intent: &WriteIntent, state: &ClusterState) -> bool {
-    match (state.get(key), intent.earlier_key()) {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IntentOutcome {
+    Written,
+    Unwritten,
+    /// It may have taken the new value of a secret, and nothing else. Only the key of that apply could tell.
+    SecretInDoubt,
+}
+
+pub fn outcome(key: &Key, intent: &WriteIntent, state: &ClusterState, digest_key: Option<&DigestKey>) -> IntentOutcome {
+    let is_written = match (state.get(key), intent.earlier_key()) {
         (object, _) if intent.management.is_none() => object.is_none(),
         (Some(_), Some(old)) => state.get(&old).is_none(),
-        (Some(object), None) => Some(object.generation) != intent.generation,
+        (Some(object), None) => match intent.before.compare(Some(object), digest_key) {
+            VersionComparison::SecretsUnknown if intent.changes_secret => return IntentOutcome::SecretInDoubt,
+            VersionComparison::SecretsUnknown | VersionComparison::Same => false,
+            VersionComparison::Changed => true,
+        },
         (None, _) => false,
-    }
+    };
+    if is_written { IntentOutcome::Written } else { IntentOutcome::Unwritten }
 }
 
 /// Adds to a new declaration what the object still has of the `held` one. `root` is the image that a rebuild replaces.

@@ -17,6 +17,7 @@ use ring::rand::{SystemRandom, generate};
 use seedbed_model::{ClusterState, Revision, decode};
 use serde::{Deserialize, Serialize};
 
+use super::secret_digests::DigestKey;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_plan::Plan;
 
@@ -43,12 +44,16 @@ pub struct UndoRecord {
     pub commands: FileCommands,
 }
 
-pub struct HistoryKey(LessSafeKey);
+pub struct HistoryKey {
+    cipher: LessSafeKey,
+    pub digest_key: DigestKey,
+}
 
 impl HistoryKey {
     pub fn read(file: &Path) -> Option<Self> {
         let bytes = HEXLOWER.decode(fs::read_to_string(file).ok()?.trim().as_bytes()).ok()?;
-        Some(Self(LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &bytes).ok()?)))
+        let cipher = LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &bytes).ok()?);
+        Some(Self { cipher, digest_key: DigestKey::derived_from(&bytes) })
     }
 
     /// Creates the file first if it is missing.
@@ -74,7 +79,7 @@ impl HistoryKey {
         packer.write_all(&serde_json::to_vec(record).ok()?).ok()?;
         let (mut bytes, nonce) =
             (packer.finish().ok()?, generate::<[u8; NONCE_LEN]>(&SystemRandom::new()).ok()?.expose());
-        self.0.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), label(revision), &mut bytes).ok()?;
+        self.cipher.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), label(revision), &mut bytes).ok()?;
         Some(BASE64.encode(&[&nonce, bytes.as_slice()].concat())).filter(|text| text.len() <= UNDO_BYTES_MAX)
     }
 
@@ -82,9 +87,15 @@ impl HistoryKey {
     pub fn decrypt(&self, revision: Revision, text: &str) -> Option<UndoRecord> {
         let mut bytes = BASE64.decode(text.as_bytes()).ok()?;
         let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
-        let packed = self.0.open_in_place(Nonce::assume_unique_for_key(*nonce), label(revision), rest).ok()?;
+        let packed = self.cipher.open_in_place(Nonce::assume_unique_for_key(*nonce), label(revision), rest).ok()?;
         decode::text(&io::read_to_string(DeflateDecoder::new(&*packed)).ok()?).ok()
     }
+}
+
+/// A key for the digests of one apply, of a client that cannot keep a key.
+pub fn transient_digest_key() -> Option<DigestKey> {
+    let material = generate::<[u8; 32]>(&SystemRandom::new()).ok()?;
+    Some(DigestKey::derived_from(&material.expose()))
 }
 
 /// Binds a record to its apply.

@@ -68,6 +68,11 @@ pub fn written<'a>(recorded: Option<&'a Spec>, path: &str) -> Option<&'a Value> 
     recorded?.0.get(FILES)?.get(path)
 }
 
+/// Whether these are the digests of a file with `apply: if-not-present`.
+pub fn is_written_once(written: &Value) -> bool {
+    written["apply"] == digest("apply", &json!("if-not-present"))
+}
+
 /// The text, if it is the `content` that these digests were made of.
 pub fn known_text<'a>(text: &'a [u8], written: &Value) -> Option<&'a str> {
     str::from_utf8(text).ok().filter(|text| written[CONTENT] == digest(CONTENT, &json!(text)))

@@ -6,16 +6,17 @@ use super::calls::CallSubject;
 use super::control::ApplyControl;
 use super::executor::execute;
 use super::masking::without_values;
-use super::order;
 use super::progress::ApplyProgress;
 use super::run::{self, ApplySetting};
 use super::steps::{self, WriteStep};
 use super::trial::ClientTrial;
+use super::{intent, order};
 use crate::checks::inquiry;
 use crate::extensions::listed;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
 use crate::mapping::VOLUME_MARK;
 use crate::planning::FurtherInput;
+use crate::records::applied_secrets::SecretsInPlace;
 use crate::records::earlier_files;
 use crate::records::history::{ApplyEnding, PastApply};
 use crate::records::inventory::{Inventory, ServiceRecord};
@@ -92,7 +93,8 @@ async fn roll_back(
         }
         if let Some(source) = &failed.sync_policy.source {
             let message = format!("it was rolled back: {}", without_values(&cause.message, None));
-            let failure = ApplyFailure { at: after.at, message, source: Some(source.clone()), generation: None };
+            let failure =
+                ApplyFailure { at: after.at, message, source: Some(source.clone()), ..ApplyFailure::default() };
             inventory.failures.insert(SourceKind::key(source).to_string(), failure);
         }
         reply.notes.retain(|it| it.code == Code::NoRollback);
@@ -113,19 +115,40 @@ async fn roll_back(
     }
 }
 
-/// Whether the inventory has something that an apply of this request would close, even without a change.
-pub fn is_untidy(inventory: &Inventory, request: &PlanRequest, snapshot: &ServerSnapshot) -> bool {
-    !inventory.open.is_empty()
-        || !inventory.missing_marks(&request.desired, snapshot).is_empty()
-        || inventory.failures.iter().any(|(key, failure)| failure.is_superseded(key, request))
+/// The inventory as an apply without changes leaves it; `None` if that has nothing to close or to record.
+pub fn tidy_inventory(
+    link: &ServerLink,
+    request: &PlanRequest,
+    secrets: &SecretsInPlace,
+    snapshot: &ServerSnapshot,
+) -> Result<Option<Inventory>, TargetError> {
+    let mut inventory = Inventory::of(snapshot)?;
+    if !secrets.is_empty() {
+        inventory.digest_key = link.lasting_digest_key();
+    }
+    let has_new_digests = inventory.record_secrets(secrets);
+    let superseded = inventory.failures.extract_if(.., |key, failure| failure.is_superseded(key, request)).count();
+    let is_due = has_new_digests
+        || superseded > 0
+        || !inventory.open.is_empty()
+        || !inventory.missing_marks(&request.desired, snapshot).is_empty();
+    Ok(is_due.then_some(inventory))
 }
 
-/// Closes that, unless another apply is at work: that one closes the journal itself.
-pub async fn tidy(link: &ServerLink, control: &ApplyControl, request: &PlanRequest) -> Result<(), TargetError> {
+/// Stores that inventory, unless another apply is at work: that one closes the journal itself.
+pub async fn tidy(
+    link: &ServerLink,
+    control: &ApplyControl,
+    request: &PlanRequest,
+    planned: LastRead,
+) -> Result<(), TargetError> {
     let Ok(lock) = tokio::time::timeout(TIDYING_WAIT_MAX, lock(link, control)).await else { return Ok(()) };
     let work = async {
         let snapshot = at_rest(link.snapshot().await?, link, control).await?;
-        store_tidied((link, control), request, snapshot).await.map(drop)
+        // An apply since the plan may have written other secrets.
+        let is_current = snapshot.inventory == planned.snapshot.inventory;
+        let secrets = if is_current { planned.secrets } else { SecretsInPlace::default() };
+        store_tidied((link, control), request, &secrets, snapshot).await.map(drop)
     };
     lock?.during(work).await
 }
@@ -153,11 +176,10 @@ pub async fn at_rest(
 async fn store_tidied(
     (link, control): (&ServerLink, &ApplyControl),
     request: &PlanRequest,
+    secrets: &SecretsInPlace,
     mut snapshot: ServerSnapshot,
 ) -> Result<ServerSnapshot, TargetError> {
-    let mut inventory = Inventory::of(&snapshot)?;
-    if is_untidy(&inventory, request, &snapshot) {
-        inventory.failures.retain(|key, failure| !failure.is_superseded(key, request));
+    if let Some(mut inventory) = tidy_inventory(link, request, secrets, &snapshot)? {
         bind((link, control), request, &mut inventory, &mut snapshot).await;
         link.store(snapshot.inventory.insert(inventory.text())).await?;
     }
@@ -218,13 +240,19 @@ async fn locked(
     let (mut plan, state) = planning::plan(&request, &snapshot, &further)?;
     plan.barred.extend(inquiry::of_plan(link, &snapshot.info, &plan, &state).await?);
     check(&plan, apply)?;
+    let secrets = SecretsInPlace::of(&request, &state);
     if plan.is_empty() {
-        let snapshot = store_tidied((link, control), &request, snapshot).await?;
+        let snapshot = store_tidied((link, control), &request, &secrets, snapshot).await?;
         return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
     }
     let mut steps = order::of(&plan, &state, &snapshot.info).map_err(TargetError::barred)?;
     steps::add_image_files(&mut steps, &request.desired);
-    let (mut prior, inventory) = (undo::prior_objects(&plan, &state), further.inventory(&snapshot)?);
+    let mut prior = undo::prior_objects(&plan, &state);
+    let mut inventory = further.inventory(&snapshot)?;
+    inventory.digest_key = link.lasting_digest_key();
+    inventory.record_secrets(&secrets);
+    // The journal needs digests even if no later command can compare them.
+    inventory.digest_key = inventory.digest_key.or_else(undo::transient_digest_key);
     let moved = plan.moved_paths(&state);
     drop(state);
     if plan.changes.iter().any(|it| effective::is_instance(&it.key)) {
@@ -308,7 +336,8 @@ async fn write_steps(
             let object = state.get(key).or_else(|| state.get(&step.planned.stored_key()));
             let (message, source) =
                 (without_values(&error.message, step.change.as_ref()), request.sync_policy.source.clone());
-            let failure = ApplyFailure { at, message, source, generation: object.map(|it| it.generation) };
+            let version = object.map(|object| intent::version_of(object, step, &inventory));
+            let failure = ApplyFailure { at, message, source, after: version.unwrap_or_default() };
             inventory.failures.insert(object.map_or(key, |it| &it.key).to_string(), failure);
         }
     }

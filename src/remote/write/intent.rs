@@ -8,11 +8,15 @@ use crate::records::digests::{digest, leaves};
 use crate::records::history::PastChange;
 use crate::records::inventory::{Inventory, started_at};
 use crate::records::journal::{DataIdentity, WriteIntent};
+use crate::records::object_version::ObjectVersion;
+use crate::records::secret_digests::{ObjectSecrets, SecretDigests, secrets_in};
 use crate::snapshot::ServerSnapshot;
+use crate::state::HIDDEN;
+use crate::state::service::CHANGED;
 use crate::{mapping, state};
 use seedbed_kinds::data::DataId;
 use seedbed_kinds::directives::IMAGE;
-use seedbed_model::{Change, CollectMap as _, Declared, Desired, Key, Spec};
+use seedbed_model::{Change, CollectMap as _, Declared, Desired, Key, Object, Spec};
 use seedbed_plan::Action;
 
 /// The intent for the change that a step belongs to.
@@ -40,13 +44,31 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
     let is_identified = held.uuid.is_some() || held.mark.is_some() || held.created_at.is_some_and(|at| at > 0);
     let is_deletable = DataId::applies_to(key) && management.as_ref().is_some_and(|it| it.may_delete);
     let precondition = planned.precondition.filter(|_| planned.action != Action::Create);
+    let stored = precondition.and_then(|_| state::object_in(&planned.stored_key(), before));
+    let version = match &stored {
+        Some(object) => version_of(object, step, inventory),
+        None => ObjectVersion { generation: precondition, stored_secrets: None },
+    };
+    let written = written_secrets(step, recorded.and_then(|entry| entry.digests.as_ref()));
+    let digest_key = inventory.digest_key.as_ref();
+    let changes_secret = version.stored_secrets.as_ref().is_some_and(|stored| {
+        written.iter().any(|(name, value)| stored.matches(digest_key, name, value.reveal()) == Some(false))
+    });
+    let secrets = match &step.change {
+        Some(Change::Put(put)) if put.applied.is_some() => {
+            digest_key.and_then(|digest_key| SecretDigests::of(digest_key, key, &written))
+        }
+        Some(Change::Put(_)) | None => held.secrets,
+        Some(_) => None,
+    };
     WriteIntent {
         change: PastChange::of(planned),
         is_repair: planned.earlier_key().is_none()
             && !step.moves
             && (planned.action != Action::Update || writes_known_values(step, declared, digests.as_ref()))
             && recorded.is_some_and(|it| it.digests == digests && Some(&it.management) == management.as_ref()),
-        generation: precondition.map(|shown| state::full_generation(&planned.stored_key(), before).unwrap_or(shown)),
+        before: version,
+        changes_secret,
         from: planned.earlier_key().map(|old| old.to_string()),
         root: match &step.change {
             Some(Change::Put(put)) if planned.is_rebuild() => Some(put.spec.text(IMAGE).to_owned()),
@@ -58,10 +80,29 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         is_copied,
         management,
         digests,
+        secrets,
     }
 }
 
-/// Whether the `digests` prove that each value which a step writes was declared before. Secrets and merged values have no digests.
+/// The version of the object of a step. Its secrets are those of the last declaration, and of the one that the step writes.
+pub fn version_of(object: &Object, step: &WriteStep<'_>, inventory: &Inventory) -> ObjectVersion {
+    let recorded = inventory.get(&object.key).and_then(|entry| entry.digests.as_ref());
+    let declared = match &step.change {
+        Some(Change::Put(put)) => put.applied.as_ref(),
+        _ => None,
+    };
+    ObjectVersion::of(object, [recorded, declared], inventory.digest_key.as_ref())
+}
+
+/// The secrets that the object of a step has afterwards, as far as their values are known.
+fn written_secrets(step: &WriteStep<'_>, recorded: Option<&Spec>) -> ObjectSecrets {
+    let Some(Change::Put(put)) = &step.change else { return ObjectSecrets::new() };
+    let mut secrets = secrets_in(&step.planned.key, &put.spec, [recorded, put.applied.as_ref()]);
+    secrets.retain(|_, value| ![HIDDEN, CHANGED].contains(&value.reveal()));
+    secrets
+}
+
+/// Whether the `digests` prove that each value which a step writes was declared before. Secrets and merged values are not among them.
 fn writes_known_values(step: &WriteStep<'_>, declared: Option<&Declared>, digests: Option<&Spec>) -> bool {
     let fields = &step.planned.fields;
     let Some(declared) = declared else { return fields.iter().all(|it| it.path == STATE) };

@@ -93,7 +93,7 @@ pub async fn one(source: &StoredSource, session: &Session) -> Result<(), Failure
     }
     match status.last_success {
         Some(_) if status.digest.is_empty() => lines.push(
-            "  in force: nothing that it has read; a rollback, a recovery or `apply --source` has replaced that"
+            "  in force: nothing that it has read; a rollback, a recovery or `apply --source` has overridden that"
                 .to_owned(),
         ),
         // Its first round has found all objects as declared.

@@ -1,0 +1,181 @@
+//! Keyed digests find a changed secret, and no record on the server lets a reader test a guess.
+
+use serde_json::Value;
+
+use crate::server::{Server, assert_has, eventually, with};
+
+const RECORD: &str = "seedbed-inventory user.seedbed.record";
+
+const BASE: &str = "storage_pools: [{name: data, driver: dir}]
+profiles:
+- {name: default, devices: {root: {type: disk, path: /, pool: data}}}";
+
+/// A profile with one secret as text, and one that only its reference marks.
+fn profile(server: &Server, token: &str) -> String {
+    let reference = format!("'file:{}'", server.path("key").display());
+    format!("{{name: web, config: {{environment.API_TOKEN: {token}, user.plain: {reference}}}}}")
+}
+
+/// Runs `seedbed` as a client with another configuration directory, and so without the first one's `history.key`.
+#[track_caller]
+fn as_other_client(server: &Server, code: i32, arguments: &str) -> String {
+    let (found, output) = server.try_on(1, &format!("SEEDBED_CONF=$PWD/other seedbed --remote local {arguments}"));
+    assert_eq!(found, code, "seedbed {arguments}\n{output}");
+    output
+}
+
+fn inventory(server: &Server) -> Value {
+    serde_json::from_str(&server.sh(&format!("lxc profile get {RECORD}"))).expect("an inventory")
+}
+
+fn store_inventory(server: &Server, inventory: &Value) {
+    server.write("record.json", &inventory.to_string());
+    server.sh(&format!("lxc profile set {RECORD}=\"$(cat record.json)\""));
+}
+
+#[test]
+fn a_secret_that_was_changed_by_hand_is_drift() {
+    with(|server| {
+        server.write("key", "hush-file");
+        let manifest = |token: &str| format!("profiles: [{}]", profile(server, token));
+        server.apply(&manifest("hush-first"), "");
+        assert_eq!(server.seedbed(0, "drift --require-secrets").trim(), "No drift at revision 1");
+
+        for name in ["environment.API_TOKEN", "user.plain"] {
+            server.sh(&format!("lxc profile set web {name}=hush-manual"));
+            for (code, arguments) in [(2, "drift -q"), (2, "drift site.yaml"), (2, "drift -f json"), (0, "status")] {
+                let output = server.seedbed(code, arguments);
+                assert!(output.contains(name) && !output.contains("hush"), "{output}");
+            }
+            assert_has(&server.seedbed(0, "status --problems"), &["Drifted"]);
+            server.apply(&manifest("hush-first"), "");
+            server.seedbed(0, "drift --require-secrets");
+        }
+
+        // A change in the files is no drift, and a rollback restores the digest with the value.
+        server.write("site.yaml", &manifest("hush-second"));
+        server.seedbed(0, "drift site.yaml --require-secrets");
+        server.apply(&manifest("hush-second"), "");
+        server.seedbed(0, "rollback");
+        assert_eq!(server.sh("lxc profile get web environment.API_TOKEN").trim(), "hush-first");
+        server.seedbed(0, "drift --require-secrets");
+
+        // The files get the value that was set by hand, so the apply has nothing to write.
+        server.sh("lxc profile set web environment.API_TOKEN=hush-third");
+        server.seedbed(2, "drift");
+        assert_has(&server.apply(&manifest("hush-third"), ""), &["nothing to change"]);
+        server.seedbed(0, "drift --require-secrets");
+        assert!(!inventory(server).to_string().contains("hush"));
+    });
+}
+
+#[test]
+fn a_client_warns_of_the_secrets_that_it_cannot_compare() {
+    with(|server| {
+        server.write("key", "hush-file");
+        server.apply(&format!("profiles: [{}]", profile(server, "hush-text")), "");
+        for command in ["status -q", "drift -q"] {
+            assert_has(&as_other_client(server, 0, command), &["warning: 2 secrets not compared", "history.key"]);
+            assert_has(
+                &as_other_client(server, 0, &format!("{command} -f json")),
+                &["uncompared_secrets", "other-key"],
+            );
+        }
+        assert!(!as_other_client(server, 0, "status profile/default").contains("not compared"));
+        assert_has(&as_other_client(server, 4, "drift --require-secrets"), &["except perhaps in 2 secrets"]);
+        server.sh("test ! -e other/history.key; lxc profile set web environment.API_TOKEN=hush-manual");
+        let output = as_other_client(server, 2, "drift site.yaml");
+        assert_has(&output, &["environment.API_TOKEN", "1 secret not compared (config.user.plain of"]);
+        assert!(!output.contains("hush"), "{output}");
+
+        // The digests are those of the last client that has applied the files.
+        as_other_client(server, 0, "apply site.yaml");
+        as_other_client(server, 0, "drift --require-secrets");
+        server.seedbed(4, "drift --require-secrets");
+
+        // Earlier releases record no digests of secrets.
+        let mut record = inventory(server);
+        record["objects"]["profile/web"].as_object_mut().expect("an entry").remove("secrets").expect("digests");
+        store_inventory(server, &record);
+        assert_has(&server.seedbed(4, "drift --require-secrets"), &["no digest yet", "seedbed apply PATH"]);
+        assert_has(&server.seedbed(0, "apply site.yaml"), &["nothing to change"]);
+        server.seedbed(0, "drift --require-secrets");
+        assert_eq!(inventory(server)["revision"], record["revision"]);
+    });
+}
+
+#[test]
+fn the_record_of_a_failure_does_not_depend_on_the_value_of_a_secret() {
+    with(|server| {
+        server.import_image("tiny");
+        server.write("key", "hush-file");
+        let manifest = |devices: &str| {
+            let config = format!("{{user.token: hush-text, user.plain: 'file:{}'}}", server.path("key").display());
+            format!("{BASE}\ninstances: [{{name: app, image: tiny, config: {config}, devices: {{{devices}}}}}]")
+        };
+        server.apply(&manifest(""), "");
+        server.write("site.yaml", &manifest("lost: {type: disk, source: /no/such/place, path: /srv}"));
+        let generation_with = |settings: &str| {
+            server.sh(&format!("lxc config set app {settings}"));
+            server.seedbed(1, "apply site.yaml");
+            inventory(server)["failures"]["instance/app"]["generation"].as_u64().expect("a generation")
+        };
+        let first = generation_with("user.token=one user.plain=one");
+        assert_eq!(generation_with("user.token=two user.plain=two"), first);
+        assert_ne!(generation_with("user.other=three"), first);
+
+        assert_has(&server.seedbed(4, "status"), &["the last apply has failed"]);
+        assert_has(&as_other_client(server, 4, "status"), &["the last apply has failed"]);
+        server.sh("lxc config set app user.other=four");
+        server.seedbed(0, "status");
+        as_other_client(server, 0, "status");
+    });
+}
+
+#[test]
+fn a_killed_apply_that_changes_only_a_secret_is_settled_with_its_key_and_without() {
+    with(|server| {
+        server.import_image("tiny");
+        server.write("key", "hush-file");
+        let wait = "touch reached; while [ -e hold ]; do sleep 0.1; done";
+        server.write("gate", &format!("#!/bin/sh\ncd {}; {wait}\n", server.path("").display()));
+        server.sh("chmod +x gate; touch hold");
+        let manifest = |token: &str, state: &str| {
+            let config = format!("{{raw.lxc: lxc.hook.pre-start={}}}", server.path("gate").display());
+            let instance = format!("{{name: gated, image: tiny, state: {state}, config: {config}}}");
+            format!("{BASE}\n- {}\ninstances: [{instance}]", profile(server, token))
+        };
+        server.apply(&manifest("hush-first", "stopped"), "");
+        let status: Value = serde_json::from_str(&server.seedbed(0, "status profile/web -f json")).expect("a status");
+
+        server.write("site.yaml", &manifest("hush-second", "running"));
+        let mut apply = server.spawn("apply.log", "apply site.yaml");
+        eventually("the start of the instance", || server.path("reached").exists());
+        let killed = inventory(server);
+        server.sh("rm hold");
+        assert!(apply.0.wait().expect("its end").success(), "{}", server.read("apply.log"));
+        server.sh("lxc stop --force gated");
+        store_inventory(server, &killed);
+        let generation = &killed["journal"]["intents"]["profile/web"]["generation"];
+        assert!(generation.is_u64() && *generation == status["objects"][0]["generation"], "{killed}\n{status}");
+
+        // The server has taken the secret.
+        assert_has(&server.seedbed(0, "history"), &["unfinished: 1 "]);
+        server.seedbed(0, "drift --require-secrets");
+        // Another client allows for both values.
+        assert_has(&as_other_client(server, 0, "history"), &["unfinished: 1 "]);
+        as_other_client(server, 4, "drift --require-secrets");
+
+        // The server has not taken it.
+        server.sh("lxc profile set web environment.API_TOKEN=hush-first");
+        assert!(!server.seedbed(0, "history").contains("unfinished"));
+        server.seedbed(0, "drift --require-secrets");
+        for status in [server.seedbed(4, "status"), as_other_client(server, 4, "status")] {
+            assert!(status.lines().any(|line| line.contains("profile/web") && line.contains("killed")), "{status}");
+        }
+
+        as_other_client(server, 0, "apply site.yaml");
+        as_other_client(server, 0, "drift --require-secrets");
+        assert_eq!(server.sh("lxc profile get web environment.API_TOKEN").trim(), "hush-second");
+    });
+}
