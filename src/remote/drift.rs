@@ -12,7 +12,7 @@ use crate::info::Info;
 use crate::maintenance::evacuation;
 use crate::mapping::instance::STATE;
 use crate::records::digests::{self, digest, leaves, restored};
-use crate::records::inventory::{Inventory, declarations};
+use crate::records::inventory::{Inventory, InventoryEntry, declarations};
 use crate::snapshot::ServerSnapshot;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::state::server_keys::default_of;
@@ -89,9 +89,12 @@ pub fn report(
                 let here = snapshot.here();
                 let of_manifest =
                     || Some(inventory.digests(key, &declaration(&as_stored((*declared)?, object, &here), &here)));
-                let digests = entry.and_then(|entry| entry.digests.clone()).or_else(of_manifest).unwrap_or_default();
+                let digests = entry.and_then(InventoryEntry::last_applied).or_else(of_manifest).unwrap_or_default();
+                let before_merge = entry.filter(|entry| entry.merged.is_some()).map(|entry| entry.digests.as_ref());
+                let whole_devices =
+                    before_merge.unwrap_or(Some(&digests)).and_then(|all| all.0.get("devices")).cloned();
                 let values = restored(object, &digests, *declared);
-                let compared = DriftComparison { object, info: &snapshot.info, values, digests };
+                let compared = DriftComparison { object, info: &snapshot.info, values, digests, whole_devices };
                 let mut items = compared.shared();
                 let secrets =
                     SecretComparison { object, declaration: &compared.digests, declared: *declared, inventory };
@@ -151,6 +154,8 @@ struct DriftComparison<'a> {
     digests: Spec,
     /// The same with the values that are known.
     values: Spec,
+    /// The devices of the declaration. A merge names only some keys of a device.
+    whole_devices: Option<Value>,
 }
 
 impl DriftComparison<'_> {
@@ -168,7 +173,7 @@ impl DriftComparison<'_> {
         });
         // A device is declared as a whole, so a key that was added to it is drift too.
         let is_in_declared_device = |path: &[&str]| match path {
-            ["devices", name, _] => self.digests.0.get("devices").is_some_and(|all| all.get(name).is_some()),
+            ["devices", name, _] => self.whole_devices.as_ref().is_some_and(|all| all.get(name).is_some()),
             _ => false,
         };
         let added = found.iter().filter(|(path, _)| is_in_declared_device(path) && !digests.contains_key(*path));

@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 
 use crate::info::Info;
-use crate::records::applied_secrets::SecretsInPlace;
 use crate::records::lease::{LockName, ServerLock};
 use crate::records::secret_digests::DigestKey;
 use crate::records::storage::store;
 use crate::records::undo::HistoryKey;
+use crate::records::values_in_place::ValuesInPlace;
 use crate::snapshot::access::{ClientAccess, hides_keys, pools_of};
 use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::{KnownProfiles, ReadExtent, ServerSnapshot};
@@ -39,14 +39,14 @@ pub struct LastRead {
     pub at: Option<Instant>,
     /// The objects that its plan changes.
     pub planned: Vec<Key>,
-    /// The declared secrets that its plan has found, if that is empty.
-    pub secrets: SecretsInPlace,
+    /// The declared values that its plan has found, if that is empty.
+    pub in_place: ValuesInPlace,
 }
 
 impl LastRead {
     /// A read that serves no plan or commit.
     pub fn of(snapshot: ServerSnapshot) -> Self {
-        Self { snapshot, at: None, planned: Vec::new(), secrets: SecretsInPlace::default() }
+        Self { snapshot, at: None, planned: Vec::new(), in_place: ValuesInPlace::default() }
     }
 
     pub fn is_recent(&self) -> bool {

@@ -12,10 +12,10 @@ use crate::events::ServerEvents;
 use crate::formation::{self, MemberRemotes, WholePlan};
 use crate::info::Info;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
-use crate::records::applied_secrets::SecretsInPlace;
 use crate::records::controller::ControllerRecords;
 use crate::records::inventory::Inventory;
 use crate::records::lease::{LockName, ServerLock, remove_records};
+use crate::records::values_in_place::ValuesInPlace;
 use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::stale_profiles::StaleProfiles;
 use crate::snapshot::{ServerSnapshot, unmanaged};
@@ -87,13 +87,13 @@ impl LxdTarget {
     }
 
     /// Stands in for the commit of the last plan, if that is empty: closes the journal of a killed apply, forgets the failures
-    /// that the request has overcome, and records the missing digests of secrets. Usually there are none, and nothing is sent.
+    /// that the request has overcome, and records the missing digests. Usually there are none, and nothing is sent.
     ///
     /// # Errors
     /// When the server cannot be read, or refuses the inventory.
     pub async fn tidy(&self, request: &PlanRequest) -> Result<(), TargetError> {
         let is_due = |last: &mut LastRead| {
-            let tidied = tidy_inventory(&self.link, request, &last.secrets, &last.snapshot);
+            let tidied = tidy_inventory(&self.link, request, &last.in_place, &last.snapshot);
             tidied.is_ok_and(|inventory| inventory.is_some())
         };
         let Some(last) = self.last.lock().take_if(is_due) else { return Ok(()) };
@@ -213,7 +213,9 @@ impl LxdTarget {
     pub async fn compare(&self, request: &DriftRequest) -> Result<drift::ServerDrift, TargetError> {
         let snapshot = self.link.snapshot().await?;
         let inventory = Inventory::of(&snapshot)?;
-        let applied = inventory.entries().filter_map(|(key, entry)| Some((key, entry.digests.as_ref()?))).collect();
+        let applied: Vec<(Key, Spec)> =
+            inventory.entries().filter_map(|(key, entry)| Some((key, entry.last_applied()?))).collect();
+        let applied = applied.iter().map(|(key, digests)| (key.clone(), digests)).collect();
         let files = GuestFiles::read(&self.link.client, &snapshot, applied).await;
         Ok(drift::report(request, &snapshot, (&inventory, &files)))
     }
@@ -269,9 +271,9 @@ impl Target for LxdTarget {
             if secrets == SecretsInPlan::Shown {
                 plan.reveal(&state);
             }
-            let secrets =
-                if plan.is_empty() { SecretsInPlace::of(&request, &state) } else { SecretsInPlace::default() };
-            self.keep(LastRead { planned: planning::keys(&plan), secrets, ..LastRead::of(snapshot) });
+            let in_place = plan.is_empty().then(|| ValuesInPlace::of(&request, &plan, &state, snapshot.at));
+            let planned = planning::keys(&plan);
+            self.keep(LastRead { planned, in_place: in_place.unwrap_or_default(), ..LastRead::of(snapshot) });
             Ok(plan)
         })
     }

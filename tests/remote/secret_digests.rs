@@ -52,6 +52,8 @@ fn a_secret_that_was_changed_by_hand_is_drift() {
             server.seedbed(0, "drift --require-secrets");
         }
 
+        assert_has(&server.seedbed(0, "history -f json"), &["\"is_repair\": true"]);
+
         // A change in the files is no drift, and a rollback restores the digest with the value.
         server.write("site.yaml", &manifest("hush-second"));
         server.seedbed(0, "drift site.yaml --require-secrets");
@@ -92,6 +94,13 @@ fn a_client_warns_of_the_secrets_that_it_cannot_compare() {
         as_other_client(server, 0, "apply site.yaml");
         as_other_client(server, 0, "drift --require-secrets");
         server.seedbed(4, "drift --require-secrets");
+        assert_has(&server.seedbed(0, "apply site.yaml"), &["nothing to change", "one history.key"]);
+
+        // A client that cannot keep a key leaves no digests.
+        server.sh("lxc profile set web user.plain=hush-manual");
+        server.sh("SEEDBED_CONF=$PWD/key/below seedbed --remote local apply site.yaml");
+        assert_has(&server.seedbed(4, "drift --require-secrets"), &["no digest yet"]);
+        server.seedbed(0, "apply site.yaml");
 
         // Earlier releases record no digests of secrets.
         let mut record = inventory(server);
@@ -101,6 +110,59 @@ fn a_client_warns_of_the_secrets_that_it_cannot_compare() {
         assert_has(&server.seedbed(0, "apply site.yaml"), &["nothing to change"]);
         server.seedbed(0, "drift --require-secrets");
         assert_eq!(inventory(server)["revision"], record["revision"]);
+    });
+}
+
+#[test]
+fn an_apply_accepts_the_stored_value_of_a_secret_that_is_listed_without_one() {
+    with(|server| {
+        let manifest = "profiles: [{name: web, secrets: [user.licence]}, {name: other}]";
+        server.sh("lxc profile create web; lxc profile set web user.licence=hush-first");
+        server.apply(manifest, "");
+        server.sh("lxc profile set web user.licence=hush-manual");
+        server.seedbed(0, "apply site.yaml --only profile/other");
+        server.seedbed(2, "drift");
+        server.apply(manifest, "");
+        server.seedbed(0, "drift --require-secrets");
+    });
+}
+
+#[test]
+fn drift_is_compared_with_the_values_of_the_last_merge() {
+    with(|server| {
+        let manifest = |policy: &str, config: &str, disk: &str| {
+            format!("profiles: [{{name: web, {policy} config: {{{config}}}, devices: {{d: {{type: disk, {disk}}}}}}}]")
+        };
+        for (policy, option) in [("", "--merge"), ("apply: merge,", "")] {
+            server
+                .sh("lxc profile create web; lxc profile device add web own disk source=/srv path=/own readonly=true");
+            let first = "user.a: one, user.b: one, user.password: hush-1";
+            server.apply(&manifest("", first, "source: /srv, path: /srv"), "");
+            let merged =
+                manifest(policy, "user.a: two, user.token: hush-2, user.password: hush-2", "source: /srv, path: /mnt")
+                    .replace("devices: {", "devices: {own: {type: disk, source: /srv, path: /own}, ");
+            server.apply(&merged, option);
+            server.seedbed(0, "drift --require-secrets");
+            for name in ["user.a", "user.token", "user.password"] {
+                server.sh(&format!("lxc profile set web {name}=one"));
+                server.seedbed(0, &format!("apply site.yaml {option} --exclude profile/web"));
+                for arguments in ["drift", "drift site.yaml"] {
+                    let output = server.seedbed(2, arguments);
+                    assert!(output.contains(name) && !output.contains("hush"), "{output}");
+                }
+                server.apply(&merged, option);
+                server.seedbed(0, "drift --require-secrets");
+            }
+            server.sh("lxc profile set web user.b=two");
+            assert_has(&server.seedbed(2, "drift"), &["user.b"]);
+
+            // A declaration ends the merge, and leaves its other keys to whoever changes them.
+            server.apply(&manifest("apply: override,", first, "source: /srv, path: /srv"), "");
+            server.sh("lxc profile set web user.token=hush-manual");
+            server.seedbed(0, "drift --require-secrets");
+            server.sh("lxc profile delete web");
+            server.seedbed(0, "remote release");
+        }
     });
 }
 

@@ -2,6 +2,7 @@
 //! nothing, unless it is told to adopt a change, to put it back, or to write it into the files.
 
 mod expect;
+mod merged;
 mod repairs;
 mod write;
 
@@ -42,10 +43,10 @@ pub struct DriftArgs {
     /// Exit with 4 if this client cannot compare a secret of an LXD or Incus, as without the history.key of its apply
     #[arg(long, conflicts_with_all = ["adopt", "put_back", "write"])]
     require_secrets: bool,
-    /// Accept the manual changes of this object, until a manifest declares it again
+    /// Accept the manual changes of this object, until a manifest declares it again; not on LXD or Incus
     #[arg(long = "accept", visible_alias = "adopt", value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
     adopt: Option<Key>,
-    /// Apply the last declaration of this object again
+    /// Apply the last declaration of this object again; not on LXD or Incus
     #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "expect"])]
     put_back: Option<Key>,
     #[command(flatten)]
@@ -59,6 +60,25 @@ struct DeclaredSet {
     arguments: Vec<String>,
     /// The layer to edit, with `--write`.
     target: Option<TargetLayer>,
+}
+
+/// What may have drifted unseen.
+struct Uncompared {
+    /// Only on an LXD or Incus.
+    secrets: Vec<UncomparedSecret>,
+    /// Only on a Seedbed cluster.
+    objects: Vec<Key>,
+}
+
+impl Uncompared {
+    /// The end of the sentence "No drift".
+    fn reservation(&self) -> String {
+        match (self.secrets.len(), self.objects.len()) {
+            (0, 0) => String::new(),
+            (0, objects) => format!(", except perhaps in {}", plural(objects, "object")),
+            (secrets, _) => format!(", except perhaps in {}", plural(secrets, "secret")),
+        }
+    }
 }
 
 /// Shows drift. There is an exit code for drift, and one for members without an answer.
@@ -81,19 +101,21 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     let desired = set.as_ref().map(|set| set.input.loaded.desired.clone());
     let request = DriftRequest { desired, source: args.source.clone() };
     let ServerDrift { mut report, uncompared_secrets } = compare(&request, session).await.map_err(failure)?;
-    say_uncompared(&uncompared_secrets, session.screen);
+    let uncompared = Uncompared { secrets: uncompared_secrets, objects: merged::uncompared(&request, session).await? };
+    say_uncompared(&uncompared.secrets, session.screen);
+    merged::warn(&uncompared.objects, session.screen);
     let messages = expectations.mark(&mut report.drift, DisplayTime::here().day());
     if let Some((set, target)) = set.as_ref().and_then(|set| Some((set, set.target.as_ref()?))) {
         messages.iter().for_each(|line| session.screen.say(line));
         return write::run(&args.write, (set, target), &report, session).await;
     }
-    show(&report, &uncompared_secrets, session.screen)?;
+    show(&report, &uncompared, session.screen)?;
     if !session.screen.format.is_for_programs() {
-        summarize(&report, uncompared_secrets.len(), session.screen);
+        summarize(&report, &uncompared, session.screen);
     }
     messages.iter().for_each(|line| session.screen.say(line));
     let lacks_secrets =
-        args.require_secrets && uncompared_secrets.iter().any(|secret| secret.reason.can_be_corrected());
+        args.require_secrets && uncompared.secrets.iter().any(|secret| secret.reason.can_be_corrected());
     Ok(match (report.unexpected().next(), report.unknown.is_empty() && !lacks_secrets) {
         (Some(_), _) => Exit::Changes,
         (None, false) => Exit::NotConverged,
@@ -142,9 +164,12 @@ async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Res
     Ok(Exit::Done)
 }
 
-fn show(report: &DriftReport, uncompared_secrets: &[UncomparedSecret], screen: Screen) -> Result<(), Failure> {
+fn show(report: &DriftReport, uncompared: &Uncompared, screen: Screen) -> Result<(), Failure> {
     let mut value = serde_json::to_value(report).map_err(|cause| Failure::because("write the report", &cause))?;
-    add_uncompared(uncompared_secrets, &mut value);
+    add_uncompared(&uncompared.secrets, &mut value);
+    if !uncompared.objects.is_empty() {
+        value["uncompared_objects"] = serde_json::json!(uncompared.objects);
+    }
     if report.drift.is_empty() && !screen.format.is_for_programs() && screen.list.is_none() {
         return Ok(());
     }
@@ -179,7 +204,7 @@ fn say_unsettled(report: &DriftReport, screen: Screen) {
     }
 }
 
-fn summarize(report: &DriftReport, uncompared_secrets: usize, screen: Screen) {
+fn summarize(report: &DriftReport, uncompared: &Uncompared, screen: Screen) {
     say_unsettled(report, screen);
     if report.drift.iter().filter_map(|item| item.declared.as_deref()).any(|value| value.starts_with("sha256:")) {
         screen.say(
@@ -193,11 +218,7 @@ fn summarize(report: &DriftReport, uncompared_secrets: usize, screen: Screen) {
         0 if !report.unknown.is_empty() => {
             format!("Drift is unknown at revision {}{known}: not everything could be compared", report.revision)
         }
-        0 if uncompared_secrets > 0 => {
-            let secrets = plural(uncompared_secrets, "secret");
-            format!("No drift at revision {}{known}, except perhaps in {secrets}", report.revision)
-        }
-        0 => format!("No drift at revision {}{known}", report.revision),
+        0 => format!("No drift at revision {}{known}{}", report.revision, uncompared.reservation()),
         _ => format!(
             "{} drifted at revision {}{known}. Nothing was changed.",
             plural(objects, "object"),

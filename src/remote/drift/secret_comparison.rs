@@ -5,6 +5,7 @@ use serde::Serialize;
 use crate::mapping;
 use crate::records::digests::{self, leaves};
 use crate::records::inventory::Inventory;
+use crate::records::secret_digests::name_at;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::state::HIDDEN;
 use crate::state::service::is_written_once;
@@ -103,7 +104,7 @@ impl SecretComparison<'_> {
         if found == HIDDEN {
             return Err(UncomparedReason::HiddenByServer);
         }
-        let name = path.strip_prefix(&["config"]).unwrap_or(path).join(".");
+        let name = name_at(path);
         let recorded = self.inventory.get(&self.object.key).and_then(|entry| entry.secrets.as_ref());
         let by_digest = recorded.and_then(|digests| digests.matches(self.inventory.digest_key.as_ref(), &name, found));
         if let Some(is_same) = by_digest.or_else(|| self.literal(path).map(|literal| literal == found)) {

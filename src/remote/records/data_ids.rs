@@ -38,6 +38,7 @@ impl Inventory {
             let InventoryEntry { digests, management, .. } = own_earlier.cloned().unwrap_or_default();
             let renamed = InventoryEntry {
                 digests: digests.or_else(|| secrets::only_marks(entry.digests.as_ref())),
+                merged: None,
                 management: Management { protect: entry.management.protect, ..management },
                 earlier_keys: entry
                     .earlier_keys

@@ -77,7 +77,10 @@ pub struct InventoryEntry {
     /// The last declaration, see [`digests`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digests: Option<Spec>,
-    /// The secrets of that declaration.
+    /// The digests of the values that the last apply has set, if that was a merge. Only drift is compared with them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub merged: Option<Spec>,
+    /// The secrets of both.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secrets: Option<SecretDigests>,
     #[serde(skip_serializing_if = "Management::is_default")]
@@ -216,6 +219,7 @@ impl Inventory {
             entry.earlier_keys.extend(intent.earlier_key().filter(has_files).map(|old| old.to_string()));
             entry.earlier_keys.remove(&key);
             entry.origin = entry.origin.or(origin);
+            entry.merged.clone_from(&intent.merged);
             entry.secrets.clone_from(&intent.secrets);
             self.objects.insert(key.clone(), InventoryEntry { digests: intent.digests.clone(), management, ..entry });
         }
@@ -376,9 +380,12 @@ impl Inventory {
 
 /// The declarations by the keys of their objects: a project without the feature declares those of the default project.
 pub fn declarations<'a>(desired: &'a Desired, state: &ClusterState) -> BTreeMap<Key, &'a Declared> {
-    let features =
-        |project: &seedbed_model::ProjectName| Some(state.get(&Project::key(project.as_str()))?.spec.config());
-    desired.objects.iter().map(|(key, declared)| (kinds::effective_key(key, features), declared)).collect_map()
+    desired.objects.iter().map(|(key, declared)| (effective_key(key, state), declared)).collect_map()
+}
+
+/// The key of the object that a declared key stands for.
+pub fn effective_key(key: &Key, state: &ClusterState) -> Key {
+    kinds::effective_key(key, |project| Some(state.get(&Project::key(project.as_str()))?.spec.config()))
 }
 
 /// On a server, a source is only the name of an owner. It needs no grants, because it acts with the rights of its user.

@@ -1,7 +1,6 @@
 //! Seedbed's own records on a server. Each is one key of a profile that no instance uses: a key on the objects of users would reach
 //! their guests and their copies. They are in the default project, or in one of those to which the client is restricted.
 
-pub mod applied_secrets;
 pub mod controller;
 mod data_ids;
 pub mod digests;
@@ -16,6 +15,7 @@ pub mod secret_digests;
 mod settle;
 pub mod storage;
 pub mod undo;
+pub mod values_in_place;
 pub mod volume_marks;
 
 use serde_json::{Value, json};

@@ -17,18 +17,22 @@ const DIGEST_BYTES: usize = 8;
 
 /// The key of the digests.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DigestKey(Secret);
+pub struct DigestKey {
+    secret: Secret,
+    /// Whether it ends with this process, so that no later command can use its digests.
+    pub is_transient: bool,
+}
 
 impl DigestKey {
     /// Derives it from random bytes that may have another use too.
     pub fn derived_from(material: &[u8]) -> Self {
         let key = hmac::Key::new(hmac::HMAC_SHA256, material);
         let derived = hmac::sign(&key, b"seedbed: digests of secrets");
-        Self(Secret::new(HEXLOWER.encode(derived.as_ref())))
+        Self { secret: Secret::new(HEXLOWER.encode(derived.as_ref())), is_transient: false }
     }
 
     fn sign(&self, message: &Value) -> String {
-        let key = hmac::Key::new(hmac::HMAC_SHA256, self.0.reveal().as_bytes());
+        let key = hmac::Key::new(hmac::HMAC_SHA256, self.secret.reveal().as_bytes());
         let tag = hmac::sign(&key, message.to_string().as_bytes());
         HEXLOWER.encode(&tag.as_ref()[..DIGEST_BYTES])
     }
@@ -57,6 +61,21 @@ pub fn secrets_in(key: &Key, spec: &Spec, declarations: [Option<&Spec>; 2]) -> O
         Some((name, Secret::new(value.as_str().unwrap_or_default())))
     };
     names.into_iter().filter_map(with_value).collect_map()
+}
+
+/// The secrets in `stored` that a declaration gives the same value, or lists without a value, which keeps the stored one.
+/// `earlier` is the last declaration.
+pub fn declared_secrets(key: &Key, stored: &Spec, declared: &Spec, earlier: Option<&Spec>) -> ObjectSecrets {
+    let with_values = secrets_in(key, declared, [earlier, None]);
+    let is_listed = |name: &str| secrets::marked(declared).any(|listed| listed == name);
+    let mut found = secrets_in(key, stored, [earlier, Some(declared)]);
+    found.retain(|name, value| with_values.get(name).map_or_else(|| is_listed(name), |wanted| wanted == value));
+    found
+}
+
+/// The name of the secret at a path of a spec.
+pub fn name_at(path: &[&str]) -> String {
+    path.strip_prefix(&["config"]).unwrap_or(path).join(".")
 }
 
 /// The digests of some secrets of one object.
@@ -100,7 +119,7 @@ impl SecretDigests {
         key.sign(&json!([self.salt, name, value]))
     }
 
-    fn is_made_with(&self, key: &DigestKey) -> bool {
+    pub fn is_made_with(&self, key: &DigestKey) -> bool {
         self.key_id == key.id()
     }
 

@@ -95,7 +95,9 @@ impl HistoryKey {
 /// A key for the digests of one apply, of a client that cannot keep a key.
 pub fn transient_digest_key() -> Option<DigestKey> {
     let material = generate::<[u8; 32]>(&SystemRandom::new()).ok()?;
-    Some(DigestKey::derived_from(&material.expose()))
+    let mut key = DigestKey::derived_from(&material.expose());
+    key.is_transient = true;
+    Some(key)
 }
 
 /// Binds a record to its apply.

@@ -16,13 +16,13 @@ use crate::extensions::listed;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
 use crate::mapping::VOLUME_MARK;
 use crate::planning::FurtherInput;
-use crate::records::applied_secrets::SecretsInPlace;
 use crate::records::earlier_files;
 use crate::records::history::{ApplyEnding, PastApply};
 use crate::records::inventory::{Inventory, ServiceRecord};
 use crate::records::journal::{ApplyFailure, ApplyJournal};
 use crate::records::lease::{LockName, ServerLock};
 use crate::records::undo::{self, HistoryKey};
+use crate::records::values_in_place::{RecordedValues, ValuesInPlace};
 use crate::snapshot::ServerSnapshot;
 use crate::{planning, state};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
@@ -115,24 +115,51 @@ async fn roll_back(
     }
 }
 
+/// An inventory with the digests of the values in place.
+pub struct UpdatedInventory {
+    inventory: Inventory,
+    recorded: RecordedValues,
+}
+
+impl UpdatedInventory {
+    fn of(link: &ServerLink, in_place: &ValuesInPlace, snapshot: &ServerSnapshot) -> Result<Self, TargetError> {
+        let mut inventory = Inventory::of(snapshot)?;
+        if in_place.has_secrets() {
+            inventory.digest_key = link.lasting_digest_key();
+        }
+        let recorded = inventory.record(in_place);
+        Ok(Self { inventory, recorded })
+    }
+
+    async fn store(
+        &self,
+        (link, control): (&ServerLink, &ApplyControl),
+        snapshot: &mut ServerSnapshot,
+    ) -> Result<(), TargetError> {
+        if self.recorded.has_replaced_key {
+            control.report(
+                "warning: the client of an earlier apply can no longer compare these secrets: give all clients one history.key",
+            );
+        }
+        link.store(snapshot.inventory.insert(self.inventory.text())).await
+    }
+}
+
 /// The inventory as an apply without changes leaves it; `None` if that has nothing to close or to record.
 pub fn tidy_inventory(
     link: &ServerLink,
     request: &PlanRequest,
-    secrets: &SecretsInPlace,
+    in_place: &ValuesInPlace,
     snapshot: &ServerSnapshot,
-) -> Result<Option<Inventory>, TargetError> {
-    let mut inventory = Inventory::of(snapshot)?;
-    if !secrets.is_empty() {
-        inventory.digest_key = link.lasting_digest_key();
-    }
-    let has_new_digests = inventory.record_secrets(secrets);
+) -> Result<Option<UpdatedInventory>, TargetError> {
+    let mut updated = UpdatedInventory::of(link, in_place, snapshot)?;
+    let inventory = &mut updated.inventory;
     let superseded = inventory.failures.extract_if(.., |key, failure| failure.is_superseded(key, request)).count();
-    let is_due = has_new_digests
+    let is_due = updated.recorded.has_changed
         || superseded > 0
         || !inventory.open.is_empty()
         || !inventory.missing_marks(&request.desired, snapshot).is_empty();
-    Ok(is_due.then_some(inventory))
+    Ok(is_due.then_some(updated))
 }
 
 /// Stores that inventory, unless another apply is at work: that one closes the journal itself.
@@ -145,10 +172,10 @@ pub async fn tidy(
     let Ok(lock) = tokio::time::timeout(TIDYING_WAIT_MAX, lock(link, control)).await else { return Ok(()) };
     let work = async {
         let snapshot = at_rest(link.snapshot().await?, link, control).await?;
-        // An apply since the plan may have written other secrets.
+        // An apply since the plan may have written other values.
         let is_current = snapshot.inventory == planned.snapshot.inventory;
-        let secrets = if is_current { planned.secrets } else { SecretsInPlace::default() };
-        store_tidied((link, control), request, &secrets, snapshot).await.map(drop)
+        let in_place = if is_current { planned.in_place } else { ValuesInPlace::default() };
+        store_tidied((link, control), request, &in_place, snapshot).await.map(drop)
     };
     lock?.during(work).await
 }
@@ -176,12 +203,12 @@ pub async fn at_rest(
 async fn store_tidied(
     (link, control): (&ServerLink, &ApplyControl),
     request: &PlanRequest,
-    secrets: &SecretsInPlace,
+    in_place: &ValuesInPlace,
     mut snapshot: ServerSnapshot,
 ) -> Result<ServerSnapshot, TargetError> {
-    if let Some(mut inventory) = tidy_inventory(link, request, secrets, &snapshot)? {
-        bind((link, control), request, &mut inventory, &mut snapshot).await;
-        link.store(snapshot.inventory.insert(inventory.text())).await?;
+    if let Some(mut updated) = tidy_inventory(link, request, in_place, &snapshot)? {
+        bind((link, control), request, &mut updated.inventory, &mut snapshot).await;
+        updated.store((link, control), &mut snapshot).await?;
     }
     Ok(snapshot)
 }
@@ -240,19 +267,17 @@ async fn locked(
     let (mut plan, state) = planning::plan(&request, &snapshot, &further)?;
     plan.barred.extend(inquiry::of_plan(link, &snapshot.info, &plan, &state).await?);
     check(&plan, apply)?;
-    let secrets = SecretsInPlace::of(&request, &state);
     if plan.is_empty() {
-        let snapshot = store_tidied((link, control), &request, &secrets, snapshot).await?;
+        let in_place = ValuesInPlace::of(&request, &plan, &state, snapshot.at);
+        let snapshot = store_tidied((link, control), &request, &in_place, snapshot).await?;
         return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
     }
     let mut steps = order::of(&plan, &state, &snapshot.info).map_err(TargetError::barred)?;
     steps::add_image_files(&mut steps, &request.desired);
     let mut prior = undo::prior_objects(&plan, &state);
     let mut inventory = further.inventory(&snapshot)?;
-    inventory.digest_key = link.lasting_digest_key();
-    inventory.record_secrets(&secrets);
     // The journal needs digests even if no later command can compare them.
-    inventory.digest_key = inventory.digest_key.or_else(undo::transient_digest_key);
+    inventory.digest_key = link.lasting_digest_key().or_else(undo::transient_digest_key);
     let moved = plan.moved_paths(&state);
     drop(state);
     if plan.changes.iter().any(|it| effective::is_instance(&it.key)) {
@@ -266,11 +291,16 @@ async fn locked(
         .await;
     }
     *tried = control.is_on_trial().then(|| prior.clone());
-    let (revision, after) =
+    let (revision, mut after) =
         write_steps((link, control), (&request, &apply.reason), (&plan, prior, steps), (snapshot, inventory), progress)
             .await?;
     let further = FurtherInput::read(link, (&request, undone), &after).await?;
-    verify(&planning::plan(&request, &after, &further)?.0, &plan, &link.server)?;
+    let (rest, state) = planning::plan(&request, &after, &further)?;
+    verify(&rest, &plan, &link.server)?;
+    let updated = UpdatedInventory::of(link, &ValuesInPlace::of(&request, &rest, &state, after.at), &after)?;
+    if updated.recorded.has_changed {
+        updated.store((link, control), &mut after).await?;
+    }
     Ok((ApplyReply { revision: Some(revision), notes: plan.notes, confirm_until: None }, after))
 }
 

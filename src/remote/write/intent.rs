@@ -1,6 +1,6 @@
 //! What the journal records of a step.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::steps::WriteStep;
 use crate::mapping::instance::STATE;
@@ -9,7 +9,7 @@ use crate::records::history::PastChange;
 use crate::records::inventory::{Inventory, started_at};
 use crate::records::journal::{DataIdentity, WriteIntent};
 use crate::records::object_version::ObjectVersion;
-use crate::records::secret_digests::{ObjectSecrets, SecretDigests, secrets_in};
+use crate::records::secret_digests::{ObjectSecrets, SecretDigests, declared_secrets, name_at, secrets_in};
 use crate::snapshot::ServerSnapshot;
 use crate::state::HIDDEN;
 use crate::state::service::CHANGED;
@@ -49,23 +49,27 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         Some(object) => version_of(object, step, inventory),
         None => ObjectVersion { generation: precondition, stored_secrets: None },
     };
-    let written = written_secrets(step, recorded.and_then(|entry| entry.digests.as_ref()));
+    let written = written_secrets(step, declared, recorded.and_then(|entry| entry.digests.as_ref()));
     let digest_key = inventory.digest_key.as_ref();
     let changes_secret = version.stored_secrets.as_ref().is_some_and(|stored| {
         written.iter().any(|(name, value)| stored.matches(digest_key, name, value.reveal()) == Some(false))
     });
-    let secrets = match &step.change {
-        Some(Change::Put(put)) if put.applied.is_some() => {
-            digest_key.and_then(|digest_key| SecretDigests::of(digest_key, key, &written))
-        }
-        Some(Change::Put(_)) | None => held.secrets,
-        Some(_) => None,
+    let is_known_secret = |path: &[&str], value: &Value| {
+        let applied = held.secrets.as_ref().zip(value.as_str());
+        applied.is_some_and(|(secrets, value)| secrets.matches(digest_key, &name_at(path), value) == Some(true))
+    };
+    let has_known_values = writes_known_values(step, declared, digests.as_ref(), &is_known_secret);
+    let secrets = if written.is_empty() {
+        held.secrets
+    } else {
+        let lasting_key = digest_key.filter(|digest_key| !digest_key.is_transient);
+        lasting_key.and_then(|lasting| SecretDigests::extended(held.secrets.as_ref(), lasting, key, &written))
     };
     WriteIntent {
         change: PastChange::of(planned),
         is_repair: planned.earlier_key().is_none()
             && !step.moves
-            && (planned.action != Action::Update || writes_known_values(step, declared, digests.as_ref()))
+            && (planned.action != Action::Update || has_known_values)
             && recorded.is_some_and(|it| it.digests == digests && Some(&it.management) == management.as_ref()),
         before: version,
         changes_secret,
@@ -80,6 +84,7 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         is_copied,
         management,
         digests,
+        merged: held.merged.filter(|_| step.change.is_none()),
         secrets,
     }
 }
@@ -94,16 +99,25 @@ pub fn version_of(object: &Object, step: &WriteStep<'_>, inventory: &Inventory) 
     ObjectVersion::of(object, [recorded, declared], inventory.digest_key.as_ref())
 }
 
-/// The secrets that the object of a step has afterwards, as far as their values are known.
-fn written_secrets(step: &WriteStep<'_>, recorded: Option<&Spec>) -> ObjectSecrets {
+/// The secrets that a step applies, as far as their values are known. A rollback has no declaration, and applies them all.
+fn written_secrets(step: &WriteStep<'_>, declared: Option<&Declared>, recorded: Option<&Spec>) -> ObjectSecrets {
     let Some(Change::Put(put)) = &step.change else { return ObjectSecrets::new() };
-    let mut secrets = secrets_in(&step.planned.key, &put.spec, [recorded, put.applied.as_ref()]);
+    let key = &step.planned.key;
+    let mut secrets = match declared {
+        Some(declared) => declared_secrets(key, &put.spec, &declared.spec, recorded),
+        None => secrets_in(key, &put.spec, [recorded, put.applied.as_ref()]),
+    };
     secrets.retain(|_, value| ![HIDDEN, CHANGED].contains(&value.reveal()));
     secrets
 }
 
-/// Whether the `digests` prove that each value which a step writes was declared before. Secrets and merged values are not among them.
-fn writes_known_values(step: &WriteStep<'_>, declared: Option<&Declared>, digests: Option<&Spec>) -> bool {
+/// Whether digests prove that each value which a step writes was declared before. Merged values are not among the `digests`.
+fn writes_known_values(
+    step: &WriteStep<'_>,
+    declared: Option<&Declared>,
+    digests: Option<&Spec>,
+    is_known_secret: &dyn Fn(&[&str], &Value) -> bool,
+) -> bool {
     let fields = &step.planned.fields;
     let Some(declared) = declared else { return fields.iter().all(|it| it.path == STATE) };
     let known = digests.map(|it| leaves(&it.0)).unwrap_or_default();
@@ -113,6 +127,8 @@ fn writes_known_values(step: &WriteStep<'_>, declared: Option<&Declared>, digest
         && leaves(&declared.spec.0).into_iter().all(|(path, value)| {
             let (joined, name) = (path.join("."), path.last().copied().unwrap_or_default());
             let is_written = fields.iter().any(|it| it.path.starts_with(&joined) || joined.starts_with(&it.path));
-            !is_written || known.get(&path).is_some_and(|it| *it == value || **it == digest(name, value))
+            !is_written
+                || is_known_secret(&path, value)
+                || known.get(&path).is_some_and(|it| *it == value || **it == digest(name, value))
         })
 }

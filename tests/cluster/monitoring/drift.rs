@@ -118,3 +118,25 @@ fn a_source_whose_repair_cannot_be_planned_says_so() {
         lab.sh(4, "seedbed status", &[]);
     });
 }
+
+#[test]
+fn drift_names_the_merged_objects_whose_values_it_does_not_compare() {
+    with_simulated(|lab| {
+        let profile = |name: &str, more: &str| format!("profiles: [{{name: {name}, {more} config: {{user.a: a}}}}]");
+        lab.write("declared.yaml", &profile("declared", ""));
+        lab.sh(0, "seedbed apply declared.yaml", &[]);
+        for arguments in ["", "declared.yaml"] {
+            let output = lab.sh(0, &format!("seedbed drift {arguments}"), &["No drift"]);
+            assert!(!output.contains("warning") && !output.contains("except"), "{output}");
+        }
+
+        lab.write("flag.yaml", &profile("flag", ""));
+        lab.write("field.yaml", &profile("field", "apply: merge,"));
+        lab.write("source.yaml", &profile("followed", ""));
+        lab.sh(0, "seedbed apply flag.yaml --merge; seedbed apply field.yaml", &[]);
+        lab.sh(0, "seedbed source add site --path source.yaml --merge; seedbed source sync site", &[]);
+        lab.sh(0, "seedbed drift flag.yaml -q", &["warning: the values of 1 object", "profile/flag"]);
+        lab.sh(0, "seedbed drift", &["except perhaps in 2 objects"]);
+        lab.sh(0, "seedbed drift --source site -f json", &["uncompared_objects", "of 1 object", "profile/followed"]);
+    });
+}

@@ -86,7 +86,7 @@ impl WantedChanges {
     }
 }
 
-const SECRET: &str = "it may be a secret: declare it by a reference";
+const SECRET: &str = "it may be a secret: declare it by a reference, and store the value there";
 
 impl BothSides<'_> {
     /// The changes for some drift, and with `takes_undeclared` those for what the files lack.
