@@ -178,7 +178,8 @@ impl DriftComparison<'_> {
         };
         let added = found.iter().filter(|(path, _)| is_in_declared_device(path) && !digests.contains_key(*path));
         let drifted = |(path, _): (&Vec<&str>, _)| {
-            let [declared, found] = [&values, &found].map(|all| all.get(path).map(|value| shown(value)));
+            let [declared, found] =
+                [&values, &found].map(|all| all.get(path).filter(|value| !value.is_null()).map(|value| shown(value)));
             item(
                 key,
                 path.join("."),
@@ -285,6 +286,8 @@ impl DriftComparison<'_> {
             // Only the absence of a secret counts here. Its value has a keyed digest.
             Some(_) if wanted.is_empty() || digests::is_hidden(&self.object.key, name) => true,
             Some(found) => is(found) || (is_subnet && is(&json!("auto")) && found != "none"),
+            // A merge has unset it.
+            None if is(&Value::Null) => true,
             None if self.object.key == Key::server() => default_of(name, self.info).is_some_and(|it| is(&json!(it))),
             None => is(&json!(false)) || is(&json!([])) || state::implied::is_dropped(self.object, name),
         };

@@ -6,6 +6,7 @@
 mod access;
 mod certificates;
 mod controller;
+mod drift;
 mod failures;
 mod formation;
 mod images;
@@ -24,7 +25,6 @@ mod previews;
 mod releases;
 mod replaced_data;
 mod rollbacks;
-mod secret_digests;
 mod server;
 mod service;
 mod unit;

@@ -111,7 +111,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     }
     show(&report, &uncompared, session.screen)?;
     if !session.screen.format.is_for_programs() {
-        summarize(&report, &uncompared, session.screen);
+        summarize(&report, &uncompared, set.is_some(), session.screen);
     }
     messages.iter().for_each(|line| session.screen.say(line));
     let lacks_secrets =
@@ -204,9 +204,10 @@ fn say_unsettled(report: &DriftReport, screen: Screen) {
     }
 }
 
-fn summarize(report: &DriftReport, uncompared: &Uncompared, screen: Screen) {
+fn summarize(report: &DriftReport, uncompared: &Uncompared, has_manifests: bool, screen: Screen) {
     say_unsettled(report, screen);
-    if report.drift.iter().filter_map(|item| item.declared.as_deref()).any(|value| value.starts_with("sha256:")) {
+    let mut declared = report.drift.iter().filter_map(|item| item.declared.as_deref());
+    if !has_manifests && declared.any(|value| value.starts_with("sha256:")) {
         screen.say(
             "The server has only digests of the declared values. To see them, name the manifests: seedbed drift PATH",
         );

@@ -64,10 +64,10 @@ impl SecretComparison<'_> {
         let key = &self.object.key;
         let fields = mapping::of(key).map(|api| api.fields).unwrap_or_default();
         let mut findings = SecretFindings::default();
-        for path in leaves(&self.declaration.0).into_keys() {
+        for (path, digest) in leaves(&self.declaration.0) {
             let is_same = match path.as_slice() {
                 [FILES, file, secrets::SECRET] => self.compare_file(&path, files.get(key, file)),
-                [field, ..] if fields.contains(field) && digests::is_secret(key, self.declaration, &path) => {
+                [field, .., name] if fields.contains(field) && (digest == "" || digests::is_hidden(key, name)) => {
                     let found = digests::value_at(&self.object.spec, &path).and_then(|value| value.as_str());
                     found.map(|found| self.compare(&path, found))
                 }

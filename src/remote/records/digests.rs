@@ -68,7 +68,7 @@ pub fn restored(object: &Object, digests: &Spec, declared: Option<&Declared>) ->
     let seen = LazyCell::new(|| known_maps(object, declared));
     let values = LazyCell::new(|| values_by_name(&seen));
     // These are declared, and never stored as they are written.
-    let requests = [json!(""), json!("auto"), json!("none"), json!(false), json!([])];
+    let requests = [json!(""), json!("auto"), json!("none"), json!(false), json!([]), Value::Null];
     map_leaves(&object.key, digests, &|path, wanted| {
         let name = path.last().copied().unwrap_or_default();
         let is_secret = wanted == "" || is_hidden(&object.key, name);

@@ -77,7 +77,7 @@ pub struct InventoryEntry {
     /// The last declaration, see [`digests`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digests: Option<Spec>,
-    /// The digests of the values that the last apply has set, if that was a merge. Only drift is compared with them.
+    /// The values that were merged since, see [`merged_values`](super::merged_values).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub merged: Option<Spec>,
     /// The secrets of both.
@@ -219,7 +219,6 @@ impl Inventory {
             entry.earlier_keys.extend(intent.earlier_key().filter(has_files).map(|old| old.to_string()));
             entry.earlier_keys.remove(&key);
             entry.origin = entry.origin.or(origin);
-            entry.merged.clone_from(&intent.merged);
             entry.secrets.clone_from(&intent.secrets);
             self.objects.insert(key.clone(), InventoryEntry { digests: intent.digests.clone(), management, ..entry });
         }

@@ -28,9 +28,6 @@ pub struct WriteIntent {
     pub management: Option<Management>,
     /// The declaration afterwards, with its secret marks.
     pub digests: Option<Spec>,
-    /// The values of an earlier merge, if the change leaves them.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub merged: Option<Spec>,
     /// The secrets afterwards.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secrets: Option<SecretDigests>,

@@ -2,7 +2,7 @@
 //!
 //! They hold values from all projects, and secrets. So the inventory has them encrypted, with a key that stays on the client.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, DirBuilder};
 use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
@@ -14,7 +14,7 @@ use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::rand::{SystemRandom, generate};
-use seedbed_model::{ClusterState, Revision, decode};
+use seedbed_model::{ClusterState, Revision, Spec, decode};
 use serde::{Deserialize, Serialize};
 
 use super::secret_digests::DigestKey;
@@ -42,6 +42,9 @@ pub struct UndoRecord {
     /// Those that it declares, for the rollback of a later apply. The inventory has only their digests.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub commands: FileCommands,
+    /// The digests of the merged values of these objects, by the texts of their keys.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub merged: BTreeMap<String, Spec>,
 }
 
 pub struct HistoryKey {
@@ -114,6 +117,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let key = |name: &str| HistoryKey::read_or_create(&dir.path().join("new").join(name)).expect("a key");
         let objects = UndoRecord {
+            merged: BTreeMap::new(),
             commands: [vec!["reload".to_owned()]].into(),
             objects: vec![PriorObject { key: seedbed_model::Key::server(), action: "update".into(), object: None }],
         };

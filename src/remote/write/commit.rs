@@ -27,7 +27,7 @@ use crate::snapshot::ServerSnapshot;
 use crate::{planning, state};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::Resource as _;
-use seedbed_kinds::records::history::PriorObjects;
+use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::source::SourceKind;
 use seedbed_model::{ClusterState, Code, Finding, Key, Revision, Severity};
 use seedbed_plan::{Action, Plan, PlannedChange, effective};
@@ -278,6 +278,9 @@ async fn locked(
     let mut inventory = further.inventory(&snapshot)?;
     // The journal needs digests even if no later command can compare them.
     inventory.digest_key = link.lasting_digest_key().or_else(undo::transient_digest_key);
+    let history_key = link.history_key.as_deref().and_then(HistoryKey::read);
+    let undone_since = request.back_to.zip(history_key.as_ref());
+    let earlier_merges = undone_since.map(|(revision, key)| inventory.merged_at(revision, key)).unwrap_or_default();
     let moved = plan.moved_paths(&state);
     drop(state);
     if plan.changes.iter().any(|it| effective::is_instance(&it.key)) {
@@ -285,7 +288,7 @@ async fn locked(
             &mut prior,
             (&plan, &moved),
             (&link.client, &snapshot, &further.files),
-            (&inventory, link.history_key.as_deref().and_then(HistoryKey::read)),
+            (&inventory, history_key),
             &crate::planned::writes(&plan),
         )
         .await;
@@ -297,7 +300,9 @@ async fn locked(
     let further = FurtherInput::read(link, (&request, undone), &after).await?;
     let (rest, state) = planning::plan(&request, &after, &further)?;
     verify(&rest, &plan, &link.server)?;
-    let updated = UpdatedInventory::of(link, &ValuesInPlace::of(&request, &rest, &state, after.at), &after)?;
+    let in_place = ValuesInPlace::of(&request, &rest, &state, after.at);
+    let mut updated = UpdatedInventory::of(link, &in_place, &after)?;
+    updated.recorded.has_changed |= updated.inventory.restore_merged(earlier_merges);
     if updated.recorded.has_changed {
         updated.store((link, control), &mut after).await?;
     }
@@ -317,12 +322,11 @@ async fn write_steps(
     inventory.bind(&before);
     let of_rollback = request.back_to.filter(|_| reason.is_empty()).map(|it| format!("back to revision {it}"));
     let mut apply = PastApply::begin(revision, at, (&link.holder, of_rollback.as_deref().unwrap_or(reason)));
-    apply.undo = encrypted(
-        (link, control),
-        &inventory,
-        revision,
-        &undo::UndoRecord { objects: prior.objects, commands: earlier_files::commands(&request.desired) },
-    );
+    let merged_of = |prior: &PriorObject| Some((prior.key.to_string(), inventory.get(&prior.key)?.merged.clone()?));
+    let merged = prior.objects.iter().filter_map(merged_of).collect();
+    let record =
+        undo::UndoRecord { objects: prior.objects, commands: earlier_files::commands(&request.desired), merged };
+    apply.undo = encrypted((link, control), &inventory, revision, &record);
     inventory.journal = Some(ApplyJournal { apply, ..ApplyJournal::default() });
     progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
     let trial = if control.is_on_trial() {

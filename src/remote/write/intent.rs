@@ -84,7 +84,6 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         is_copied,
         management,
         digests,
-        merged: held.merged.filter(|_| step.change.is_none()),
         secrets,
     }
 }

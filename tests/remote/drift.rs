@@ -1,4 +1,4 @@
-//! Keyed digests find a changed secret, and no record on the server lets a reader test a guess.
+//! The drift of secrets and of merged values. No record on the server lets a reader test a guess for a secret.
 
 use serde_json::Value;
 
@@ -128,11 +128,12 @@ fn an_apply_accepts_the_stored_value_of_a_secret_that_is_listed_without_one() {
 }
 
 #[test]
-fn drift_is_compared_with_the_values_of_the_last_merge() {
+fn drift_is_compared_with_merged_values() {
     with(|server| {
         let manifest = |policy: &str, config: &str, disk: &str| {
             format!("profiles: [{{name: web, {policy} config: {{{config}}}, devices: {{d: {{type: disk, {disk}}}}}}}]")
         };
+        server.write("other.yaml", "profiles: [{name: other}]");
         for (policy, option) in [("", "--merge"), ("apply: merge,", "")] {
             server
                 .sh("lxc profile create web; lxc profile device add web own disk source=/srv path=/own readonly=true");
@@ -145,7 +146,7 @@ fn drift_is_compared_with_the_values_of_the_last_merge() {
             server.seedbed(0, "drift --require-secrets");
             for name in ["user.a", "user.token", "user.password"] {
                 server.sh(&format!("lxc profile set web {name}=one"));
-                server.seedbed(0, &format!("apply site.yaml {option} --exclude profile/web"));
+                server.seedbed(0, &format!("apply site.yaml other.yaml {option} --exclude profile/web"));
                 for arguments in ["drift", "drift site.yaml"] {
                     let output = server.seedbed(2, arguments);
                     assert!(output.contains(name) && !output.contains("hush"), "{output}");
@@ -163,6 +164,36 @@ fn drift_is_compared_with_the_values_of_the_last_merge() {
             server.sh("lxc profile delete web");
             server.seedbed(0, "remote release");
         }
+    });
+}
+
+#[test]
+fn merged_values_add_up_and_return_with_a_rollback() {
+    with(|server| {
+        let manifest = |config: &str| format!("profiles: [{{name: web, config: {{{config}}}}}]");
+        let assert_compares = |name: &str, value: &str| {
+            server.seedbed(0, "drift --require-secrets");
+            server.sh(&format!("lxc profile set web {name}=manual"));
+            assert_has(&server.seedbed(2, "drift"), &[name]);
+            server.sh(&format!("lxc profile set web {name}={value}"));
+        };
+        server.apply(&manifest("user.a: one"), "");
+        server.apply(&manifest("user.a: two, user.token: hush, user.unset: ''"), "--merge");
+        server.apply(&manifest("user.b: one"), "--merge");
+        for (name, value) in [("user.a", "two"), ("user.token", "hush"), ("user.unset", ""), ("user.b", "one")] {
+            assert_compares(name, value);
+        }
+        for option in ["--merge", ""] {
+            server.apply(&manifest("user.a: three"), option);
+            server.seedbed(0, "rollback");
+            assert_compares("user.a", "two");
+            assert_compares("user.token", "hush");
+        }
+
+        // The manifests of a source are all that it has, so a key that leaves them is no longer compared.
+        server.apply(&manifest("user.b: one"), "--merge --source site --take-over");
+        server.sh("lxc profile set web user.a=manual user.token=manual");
+        assert_compares("user.b", "one");
     });
 }
 
