@@ -9,7 +9,7 @@ use crate::planned;
 use crate::records::inventory::{Inventory, InventoryEntry};
 use crate::snapshot::ServerSnapshot;
 use crate::target::LxdTarget;
-use crate::write::commit::at_rest;
+use crate::write::bookkeeping::at_rest;
 use seedbed_api::ManageRequest;
 use seedbed_kinds::directives::prunes_strictly;
 use seedbed_model::{Key, Spec};

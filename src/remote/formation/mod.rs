@@ -16,8 +16,8 @@ use crate::checks::inquiry;
 use crate::link::ServerLink;
 use crate::planning::{self, FurtherInput};
 use crate::snapshot::ServerSnapshot;
-use crate::write::commit;
 use crate::write::control::ApplyControl;
+use crate::write::{bookkeeping, commit};
 use seedbed_api::{ApplyRequest, PlanRequest};
 use seedbed_model::{ClusterState, Code, Key};
 use seedbed_plan::{Action, Plan, PlannedChange};
@@ -72,7 +72,7 @@ pub(crate) async fn form(
         let rest = rest_of(&shown, link, &request).await.map_err(|it| unfinished(it, &steps))?;
         Ok(Some(ApplyRequest { expect: Some(rest.digest), ..apply.clone() }))
     };
-    commit::lock(link, control).await?.during(Box::pin(work)).await
+    bookkeeping::lock(link, control).await?.during(Box::pin(work)).await
 }
 
 /// The plan for the formed cluster. It may do only what was shown.

@@ -9,7 +9,7 @@ pub mod history;
 pub mod inventory;
 pub mod journal;
 pub mod lease;
-mod merged_values;
+pub mod merged_values;
 pub mod object_version;
 mod parts;
 pub mod secret_digests;

@@ -1,6 +1,8 @@
 //! From a plan to a changed server: `steps` divides the changes, `calls` turns each into requests, `order` finds a valid order, `run` goes
 //! through the steps and keeps the journal, `executor` makes the calls, `requests` sends them, and `commit` does all that under the lock.
+//! `bookkeeping` has the other changes of the inventory.
 
+pub mod bookkeeping;
 pub mod calls;
 pub mod commit;
 pub mod control;
