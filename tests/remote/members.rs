@@ -104,6 +104,27 @@ instances: [{name: placed, image: tiny, members: {node1: {}}}, {name: anywhere, 
 
 #[test]
 #[ignore = "needs a cluster: make test-remote"]
+fn an_instance_leaves_its_volume_behind_in_the_commit_that_moves_it() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |member: &str, devices: &str| {
+            format!(
+                "storage_pools: [{{name: data, driver: dir}}]
+storage_volumes: [{{name: left, pool: data, members: {{node1: {{}}}}}}]
+profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}}}}}]
+instances: [{{name: leaver, image: tiny, state: running, members: {{{member}: {{}}}}, devices: {{{devices}}}}}]"
+            )
+        };
+        server.apply(&manifest("node1", "srv: {type: disk, pool: data, source: left, path: /srv}"), "");
+        server.apply(&manifest("node2", ""), "");
+        let moved = server.get("/1.0/instances/leaver");
+        assert_eq!([&moved["location"], &moved["status"]], ["node2", "Running"]);
+        assert!(server.has("/1.0/storage-pools/data/volumes/custom/left?target=node1"));
+    });
+}
+
+#[test]
+#[ignore = "needs a cluster: make test-remote"]
 fn an_instance_and_a_volume_move_to_another_member_with_their_data() {
     with(|server| {
         let (first, second) = ("members: {node1: {}}", "members: {node2: {}}");

@@ -308,6 +308,9 @@ fn put_parts(
         _ => Vec::new(),
     };
     if api.is(Instance::KIND) {
+        if let Some(before) = before.as_mut().filter(|_| target.member.is_some()) {
+            calls.extend(detach_dropped_volumes(subject, before, &after));
+        }
         calls.extend(
             before
                 .as_mut()
@@ -339,6 +342,25 @@ fn put_parts(
     let late = (early != meanwhile).then(|| (WriteStage::Late, subject.put(Some(&early), &meanwhile)));
     let last = (meanwhile != after).then(|| (last_stage, subject.put(Some(&meanwhile), &after)));
     [(WriteStage::Early, calls)].into_iter().chain(late).chain(last).collect()
+}
+
+/// Stops an instance, and removes the disks of volumes that it is not to keep as they are. The member that it moves to would
+/// refuse a volume that it lacks.
+fn detach_dropped_volumes(subject: CallSubject<'_>, stored: &mut ObjectContent, after: &ObjectContent) -> Vec<ApiCall> {
+    let wanted = own_devices(&after.spec);
+    let mut kept = own_devices(&stored.spec);
+    kept.retain(|name, device| {
+        VolumeName::attached(|key| device.value(key)).is_none() || wanted.get(name) == Some(device)
+    });
+    if kept == own_devices(&stored.spec) {
+        return Vec::new();
+    }
+    let mut calls = subject.power(stored.spec.text(STATE), PowerState::Stopped.word());
+    stored.spec.0.remove(STATE);
+    let attached = stored.clone();
+    stored.spec.0.insert("devices".to_owned(), json!(kept));
+    calls.extend(subject.put(Some(&attached), stored));
+    calls
 }
 
 fn turn_part(
