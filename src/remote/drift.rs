@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::info::Info;
 use crate::maintenance::evacuation;
 use crate::mapping::instance::STATE;
-use crate::records::digests::{self, digest, leaves, restored};
+use crate::records::digests::{self, is_digest_of, leaves, restored};
 use crate::records::inventory::{Inventory, InventoryEntry, declarations};
 use crate::snapshot::ServerSnapshot;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
@@ -280,7 +280,7 @@ impl DriftComparison<'_> {
     }
 
     fn differs(&self, name: &str, wanted: &str, found: Option<&Value>) -> bool {
-        let is = |value: &Value| digest(name, value) == wanted;
+        let is = |value: &Value| is_digest_of(wanted, name, value);
         let is_subnet = kinds::of(&self.object.key).is_some_and(|kind| kind.handling().subnets.contains(&name));
         let is_same = match found {
             // Only the absence of a secret counts here. Its value has a keyed digest.

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::mapping::{self, ApiKind, instance};
+use crate::records::secret_parts;
 use crate::snapshot::{ObjectAnswers, ServerSnapshot, is_on_all_members};
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::secrets::SecretValues;
@@ -97,7 +98,7 @@ pub(crate) fn object_in(key: &Key, snapshot: &ServerSnapshot) -> Option<Object> 
     Some(object(mapping::of(key)?, key, snapshot.objects.get(key)?, snapshot))
 }
 
-/// Derives a generation from all but the values of an object's secrets, which could be guessed from it.
+/// Derives a generation from all but the secrets of an object and the secret parts of its values, which could be guessed from it.
 /// `declarations` mark the secrets that no name gives away. No member-specific key is a secret.
 pub(crate) fn generation_without_secrets(object: &Object, declarations: [Option<&Spec>; 2]) -> Generation {
     let mut spec = object.spec.clone();
@@ -105,9 +106,11 @@ pub(crate) fn generation_without_secrets(object: &Object, declarations: [Option<
     for declaration in declarations {
         hidden.extend(SecretValues::take(&object.key, &mut spec, declaration).names());
     }
-    if hidden.is_empty() {
+    let masked = secret_parts::masked_map(&spec.0);
+    if hidden.is_empty() && masked.is_none() {
         return object.generation;
     }
+    let spec = masked.map_or(spec, Spec);
     hidden.sort_unstable();
     let own: Vec<Value> = object
         .placements

@@ -113,6 +113,70 @@ fn a_client_warns_of_the_secrets_that_it_cannot_compare() {
     });
 }
 
+/// The digest without a key that release 0e951351 records for a value.
+fn whole_digest(server: &Server, name: &str, value: &str) -> String {
+    server.write("digested", &serde_json::json!([name, value]).to_string());
+    server.sh("sha256sum digested")[..16].to_owned()
+}
+
+#[test]
+fn a_password_within_a_value_has_only_a_keyed_digest() {
+    with(|server| {
+        server.import_image("tiny");
+        let url = |password: &str| format!("postgres://app:{password}@db/app");
+        let manifest = |password: &str| {
+            let data = format!(r##""#cloud-config\nlocale: C\npassword: {password}\n""##);
+            let config = format!("{{user.db: '{}', cloud-init.user-data: {data}}}", url(password));
+            let files = format!(r#"{{/etc/app.conf: {{content: "port=80\npassword={password}\n"}}}}"#);
+            format!(
+                "{BASE}\n- {{name: web, config: {config}}}\ninstances: [{{name: app, image: tiny, files: {files}}}]"
+            )
+        };
+        let digests = || {
+            let objects = &inventory(server)["objects"];
+            [objects["profile/web"]["digests"].clone(), objects["instance/app"]["digests"].clone()]
+        };
+        let generation = || {
+            let status: Value = serde_json::from_str(&server.seedbed(0, "status profile/web -f json")).expect("JSON");
+            status["objects"][0]["generation"].as_u64().expect("a generation")
+        };
+        server.apply(&manifest("hush-1"), "");
+        let (first_digests, first_generation) = (digests(), generation());
+        server.apply(&manifest("hush-2"), "");
+        assert_eq!((digests(), generation()), (first_digests, first_generation));
+        server.seedbed(0, "drift --require-secrets");
+        // The new password was no repair, so it can be rolled back.
+        server.seedbed(0, "rollback");
+        assert_eq!(server.sh("lxc profile get web user.db").trim(), url("hush-1"));
+        server.seedbed(0, "drift --require-secrets");
+        server.write("site.yaml", &manifest("hush-1"));
+
+        server.sh(&format!("lxc profile set web user.db={}", url("hush-manual")));
+        server.sh(r"printf 'port=80\npassword=hush-manual\n' | lxc file push - app/etc/app.conf");
+        for output in [server.seedbed(2, "drift"), as_other_client(server, 2, "drift site.yaml")] {
+            assert_has(&output, &["config.user.db", "files./etc/app.conf"]);
+            assert!(!output.contains("hush") && !output.contains("user-data"), "{output}");
+        }
+        assert_has(&as_other_client(server, 4, "drift --require-secrets"), &["3 secrets not compared"]);
+        assert!(!server.apply(&manifest("hush-1"), "").contains("hush"));
+
+        // A client without the key sees every change outside of the secret parts.
+        server.sh("lxc profile set web user.db=postgres://other:hush-1@db/app");
+        assert_has(&as_other_client(server, 2, "drift"), &["config.user.db"]);
+        server.apply(&manifest("hush-1"), "");
+
+        // The digest of an earlier release is compared whole, until an apply replaces it.
+        let released = whole_digest(server, "user.db", &url("hush-1"));
+        let mut record = inventory(server);
+        record["objects"]["profile/web"]["digests"]["config"]["user.db"] = released.as_str().into();
+        store_inventory(server, &record);
+        assert_has(&as_other_client(server, 0, "drift"), &["2 secrets not compared"]);
+        assert_has(&server.apply(&manifest("hush-1"), ""), &["nothing to change"]);
+        assert!(!inventory(server).to_string().contains(&released));
+        server.seedbed(0, "drift --require-secrets");
+    });
+}
+
 #[test]
 fn an_apply_accepts_the_stored_value_of_a_secret_that_is_listed_without_one() {
     with(|server| {

@@ -1,15 +1,18 @@
 //! Compares the secrets of one object with their keyed digests, or else with the text that its manifest has for them.
 
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::mapping;
 use crate::records::digests::{self, leaves};
 use crate::records::inventory::Inventory;
 use crate::records::secret_digests::name_at;
+use crate::records::secret_parts::whole_text;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::state::HIDDEN;
 use crate::state::service::is_written_once;
 use seedbed_kinds::instance::service::FILES;
+use seedbed_kinds::instance::service::files::CONTENT;
 use seedbed_kinds::{directives, secrets};
 use seedbed_model::{Declared, Key, Object, Spec};
 
@@ -43,6 +46,9 @@ impl UncomparedReason {
     }
 }
 
+/// Whether a secret has the value of its last apply, or why that is unknown.
+type Comparison = Result<bool, UncomparedReason>;
+
 #[derive(Default)]
 pub struct SecretFindings {
     /// The paths of the secrets that have another value.
@@ -65,11 +71,11 @@ impl SecretComparison<'_> {
         let fields = mapping::of(key).map(|api| api.fields).unwrap_or_default();
         let mut findings = SecretFindings::default();
         for (path, digest) in leaves(&self.declaration.0) {
+            let Some(digest) = digest.as_str() else { continue };
             let is_same = match path.as_slice() {
-                [FILES, file, secrets::SECRET] => self.compare_file(&path, files.get(key, file)),
-                [field, .., name] if fields.contains(field) && (digest == "" || digests::is_hidden(key, name)) => {
-                    let found = digests::value_at(&self.object.spec, &path).and_then(|value| value.as_str());
-                    found.map(|found| self.compare(&path, found))
+                [FILES, file, secrets::SECRET | CONTENT] => self.compare_file(&path, digest, files.get(key, file)),
+                [field, ..] if fields.contains(field) => {
+                    digests::value_at(&self.object.spec, &path).and_then(|found| self.compare(&path, digest, found))
                 }
                 _ => None,
             };
@@ -86,41 +92,46 @@ impl SecretComparison<'_> {
     }
 
     /// `None` for a file that belongs to its guest, is missing, or was not read.
-    fn compare_file(&self, path: &[&str], found: Option<&GuestFile>) -> Option<Result<bool, UncomparedReason>> {
+    fn compare_file(&self, path: &[&str], digest: &str, found: Option<&GuestFile>) -> Option<Comparison> {
         if digests::value_at(self.declaration, &path[..2]).is_some_and(is_written_once) {
             return None;
         }
-        match found? {
-            GuestFile::Regular { text, .. } => {
-                Some(str::from_utf8(text).map_or(Ok(false), |text| self.compare(path, text)))
-            }
-            GuestFile::Symlink(_) | GuestFile::Directory => Some(Ok(false)),
-            GuestFile::Missing | GuestFile::Unreadable => None,
+        let text = match found? {
+            GuestFile::Regular { text, .. } => str::from_utf8(text).ok(),
+            GuestFile::Symlink(_) | GuestFile::Directory => None,
+            GuestFile::Missing | GuestFile::Unreadable => return None,
+        };
+        match text {
+            Some(text) => self.compare(path, digest, &text.into()),
+            None => digest.is_empty().then_some(Ok(false)),
         }
     }
 
-    /// Whether a secret has the value of its last apply.
-    fn compare(&self, path: &[&str], found: &str) -> Result<bool, UncomparedReason> {
+    /// `None` where the `digest` without a key decides: the value has no secret, or differs in another part.
+    fn compare(&self, path: &[&str], digest: &str, found: &Value) -> Option<Comparison> {
+        let last = path.last()?;
+        let is_secret = digest.is_empty() || digests::is_hidden(&self.object.key, last);
+        if !is_secret && !digests::leaves_parts_open(digest, last, found) {
+            return None;
+        }
         if found == HIDDEN {
-            return Err(UncomparedReason::HiddenByServer);
+            return Some(Err(UncomparedReason::HiddenByServer));
         }
         let name = name_at(path);
+        let found = whole_text(found);
         let recorded = self.inventory.get(&self.object.key).and_then(|entry| entry.secrets.as_ref());
-        let by_digest = recorded.and_then(|digests| digests.matches(self.inventory.digest_key.as_ref(), &name, found));
-        if let Some(is_same) = by_digest.or_else(|| self.literal(path).map(|literal| literal == found)) {
-            return Ok(is_same);
-        }
-        if recorded.is_some_and(|digests| digests.has(&name)) {
-            Err(UncomparedReason::OtherKey)
-        } else {
-            Err(UncomparedReason::NoDigest)
-        }
+        let by_digest = recorded.and_then(|digests| digests.matches(self.inventory.digest_key.as_ref(), &name, &found));
+        let by_manifest = || self.literal(path, is_secret).map(|literal| literal == found);
+        let has_digest = recorded.is_some_and(|digests| digests.has(&name));
+        let reason = if has_digest { UncomparedReason::OtherKey } else { UncomparedReason::NoDigest };
+        Some(by_digest.or_else(by_manifest).ok_or(reason))
     }
 
-    /// A secret that the manifest of an instance or a profile has as text. References are not resolved to find drift.
-    fn literal(&self, path: &[&str]) -> Option<&str> {
-        let text = digests::value_at(&self.declared?.spec, path)?.as_str()?;
-        let is_literal = directives::has(&self.object.key, directives::SECRETS) && !secrets::is_reference(text);
-        is_literal.then(|| secrets::unescaped(text))
+    /// The value that the manifest has as text. References are not resolved to find drift, and only in an instance or a profile
+    /// does the text of a whole secret show whether it is one.
+    fn literal(&self, path: &[&str], is_secret: bool) -> Option<String> {
+        let text = whole_text(digests::value_at(&self.declared?.spec, path)?);
+        let may_be_literal = !is_secret || directives::has(&self.object.key, directives::SECRETS);
+        (may_be_literal && !secrets::is_reference(&text)).then(|| secrets::unescaped(&text).to_owned())
     }
 }

@@ -13,6 +13,7 @@ use data_encoding::HEXLOWER;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 
+use super::secret_parts;
 use seedbed_kinds::directives::{self, IMAGE};
 use seedbed_kinds::tables::treatment::is_hidden_server_key;
 use seedbed_kinds::{self as kinds, secrets};
@@ -24,8 +25,23 @@ const DIGEST_BYTES: usize = 8;
 /// How a value begins of which only the digest is known.
 const UNKNOWN: &str = "sha256:";
 
-/// The digest of the value of a key or field.
+/// The digest of the value of a key or field, without its [secret parts](secret_parts).
 pub fn digest(name: &str, value: &Value) -> String {
+    whole_digest(name, secret_parts::masked(name, value).as_ref().unwrap_or(value))
+}
+
+/// Whether a recorded digest is that of a value, or of one that differs only in its secret parts.
+pub fn is_digest_of(recorded: &str, name: &str, value: &Value) -> bool {
+    recorded == whole_digest(name, value) || leaves_parts_open(recorded, name, value)
+}
+
+/// Whether a recorded digest proves all of a value but its secret parts.
+pub fn leaves_parts_open(recorded: &str, name: &str, value: &Value) -> bool {
+    secret_parts::masked(name, value).is_some_and(|masked| recorded == whole_digest(name, &masked))
+}
+
+/// The digest of a value as it is. 0e951351 and earlier releases have recorded this one for every value.
+pub fn whole_digest(name: &str, value: &Value) -> String {
     HEXLOWER.encode(&Sha256::digest(json!([name, value]).to_string())[..DIGEST_BYTES])
 }
 
@@ -76,7 +92,8 @@ pub fn restored(object: &Object, digests: &Spec, declared: Option<&Declared>) ->
         let in_object = value_at(&object.spec, path).filter(|_| !is_secret);
         let elsewhere = std::iter::once_with(|| values.get(name)).flatten().flatten().copied();
         let mut candidates = in_declaration.into_iter().chain(in_object).chain(elsewhere).chain(&requests);
-        let found = candidates.find(|value| is_secret || *wanted == digest(name, value));
+        let found =
+            candidates.find(|value| is_secret || is_digest_of(wanted.as_str().unwrap_or_default(), name, value));
         found.cloned().unwrap_or_else(|| format!("{UNKNOWN}{}", wanted.as_str().unwrap_or_default()).into())
     })
 }
@@ -100,6 +117,17 @@ fn values_by_name(maps: &[Value]) -> BTreeMap<&str, Vec<&Value>> {
         values.entry(path.last().copied().unwrap_or_default()).or_default().push(value);
     }
     values
+}
+
+/// Replaces some of the digests in a map, at every depth.
+pub fn replace(digests: &mut Map<String, Value>, replacements: &BTreeMap<String, String>) {
+    for value in digests.values_mut() {
+        if let Value::Object(inner) = value {
+            replace(inner, replacements);
+        } else if let Some(replacement) = value.as_str().and_then(|digest| replacements.get(digest)) {
+            *value = replacement.as_str().into();
+        }
+    }
 }
 
 /// The values that are no maps, by their paths.

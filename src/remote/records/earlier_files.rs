@@ -10,7 +10,7 @@ use seedbed_plan::{Plan, effective};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::digests::digest;
+use super::digests::{digest, whole_digest};
 use super::inventory::Inventory;
 use super::undo::{FileCommands, HistoryKey};
 use crate::snapshot::ServerSnapshot;
@@ -122,7 +122,14 @@ pub async fn add(
 /// The commands of the earlier applies, by their digests.
 fn recorded_commands(inventory: &Inventory, history_key: Option<&HistoryKey>) -> BTreeMap<String, Vec<String>> {
     let records = inventory.history.iter().filter_map(|it| history_key?.decrypt(it.revision, it.undo.as_deref()?));
-    records.flat_map(|it| it.commands).map(|it| (digest(ON_CHANGE, &json!(it)), it)).collect()
+    let mut commands = BTreeMap::new();
+    // Commands that differ only in a secret have one digest, and the newest record comes first.
+    for command in records.flat_map(|record| record.commands) {
+        let value = json!(command);
+        commands.entry(whole_digest(ON_CHANGE, &value)).or_insert_with(|| command.clone());
+        commands.entry(digest(ON_CHANGE, &value)).or_insert(command);
+    }
+    commands
 }
 
 /// The commands that these declarations have.

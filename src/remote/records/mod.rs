@@ -13,6 +13,7 @@ pub mod merged_values;
 pub mod object_version;
 mod parts;
 pub mod secret_digests;
+pub mod secret_parts;
 mod settle;
 pub mod storage;
 pub mod undo;

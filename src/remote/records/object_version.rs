@@ -30,10 +30,11 @@ impl ObjectVersion {
     /// `declarations` mark the secrets that no name gives away.
     pub fn of(object: &Object, declarations: [Option<&Spec>; 2], key: Option<&DigestKey>) -> Self {
         let secrets = secrets_in(&object.key, &object.spec, declarations);
-        Self {
-            generation: Some(state::generation_without_secrets(object, declarations)),
-            stored_secrets: key.and_then(|key| SecretDigests::of(key, &object.key, &secrets)),
-        }
+        let stored_secrets = key.and_then(|key| SecretDigests::of(key, &object.key, &secrets));
+        // A reader has only these marks to derive the generation from.
+        let marks = stored_secrets.as_ref().map(SecretDigests::marks);
+        let declarations = marks.as_ref().map_or(declarations, |marks| [Some(marks), None]);
+        Self { generation: Some(state::generation_without_secrets(object, declarations)), stored_secrets }
     }
 
     pub fn exists(&self) -> bool {

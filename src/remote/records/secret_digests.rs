@@ -9,8 +9,10 @@ use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::digests::leaves;
+use super::secret_parts;
 use seedbed_kinds::secrets::{self, SecretValues};
-use seedbed_model::{CollectMap as _, Key, Secret, Spec};
+use seedbed_model::{Key, Secret, Spec};
 
 /// The bytes of HMAC-SHA-256 that a digest keeps.
 const DIGEST_BYTES: usize = 8;
@@ -45,22 +47,28 @@ impl DigestKey {
 /// The secrets of one object, by the names under which a declaration marks them.
 pub type ObjectSecrets = BTreeMap<String, Secret>;
 
-/// The secrets in a spec: those with the name of a secret, and those that one of the `declarations` marks.
+/// The secrets in a spec: those with the name of a secret, those that one of the `declarations` marks, and the values with
+/// [secret parts](secret_parts).
 pub fn secrets_in(key: &Key, spec: &Spec, declarations: [Option<&Spec>; 2]) -> ObjectSecrets {
     let mut rest = spec.clone();
     let mut names = Vec::new();
     for declaration in declarations {
         names.extend(SecretValues::take(key, &mut rest, declaration).names());
     }
-    if names.is_empty() {
-        return ObjectSecrets::new();
+    let mut found = ObjectSecrets::new();
+    for (path, value) in leaves(&rest.0) {
+        if path.last().is_some_and(|name| secret_parts::masked(name, value).is_some()) {
+            found.insert(name_at(&path), Secret::new(secret_parts::whole_text(value)));
+        }
     }
-    let mut whole = spec.clone();
-    let with_value = |name: String| {
-        let value = secrets::take(&mut whole, &name)?;
-        Some((name, Secret::new(value.as_str().unwrap_or_default())))
-    };
-    names.into_iter().filter_map(with_value).collect_map()
+    if !names.is_empty() {
+        let mut whole = spec.clone();
+        for name in names {
+            let Some(value) = secrets::take(&mut whole, &name) else { continue };
+            found.insert(name, Secret::new(value.as_str().unwrap_or_default()));
+        }
+    }
+    found
 }
 
 /// The secrets in `stored` that a declaration gives the same value, or lists without a value, which keeps the stored one.

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::inventory::{Inventory, declarations, effective_key};
-use super::merged_values;
 use super::secret_digests::{ObjectSecrets, SecretDigests, declared_secrets};
+use super::{digests, merged_values, secret_parts};
 use seedbed_api::PlanRequest;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::hold::{self, Hold};
@@ -25,6 +25,8 @@ struct ObjectValues {
     merged: Option<Spec>,
     /// Whether that merge is the whole manifest of the object. A person's `--merge` may be one of many.
     is_whole: bool,
+    /// The digests of its values with secret parts, by those that earlier releases have recorded with these parts.
+    masked_digests: BTreeMap<String, String>,
 }
 
 impl ValuesInPlace {
@@ -47,7 +49,8 @@ impl ValuesInPlace {
             let secrets = declared_secrets(key, &object.spec, &declared.spec, object.applied.as_ref());
             let merged = is_merged.then(|| merged_values::of(object, declared));
             let is_whole = request.sync_policy.source.is_some() || declared.policy.apply == Some(ApplyMode::Merge);
-            found.insert(key.clone(), ObjectValues { secrets, merged, is_whole });
+            let masked_digests = masked_digests(&declared.spec);
+            found.insert(key.clone(), ObjectValues { secrets, merged, is_whole, masked_digests });
         }
         Self(found)
     }
@@ -55,6 +58,17 @@ impl ValuesInPlace {
     pub fn has_secrets(&self) -> bool {
         self.0.values().any(|values| !values.secrets.is_empty())
     }
+}
+
+fn masked_digests(declared: &Spec) -> BTreeMap<String, String> {
+    let mut found = BTreeMap::new();
+    for (path, value) in digests::leaves(&declared.0) {
+        let name = path.last().copied().unwrap_or_default();
+        if let Some(masked) = secret_parts::masked(name, value) {
+            found.insert(digests::whole_digest(name, value), digests::whole_digest(name, &masked));
+        }
+    }
+    found
 }
 
 /// What [`Inventory::record`] has done.
@@ -87,6 +101,15 @@ impl Inventory {
                 entry.merged = merged;
                 entry.secrets = secrets;
                 recorded.has_changed = true;
+            }
+            // Without a key, nothing would be left to compare the secret parts with.
+            if self.digest_key.is_some()
+                && !values.masked_digests.is_empty()
+                && let Some(declaration) = &mut self.entry(key).digests
+            {
+                let before = declaration.clone();
+                digests::replace(&mut declaration.0, &values.masked_digests);
+                recorded.has_changed |= *declaration != before;
             }
         }
         recorded

@@ -6,7 +6,7 @@ use seedbed_model::{ApplyMode, ClusterState, Code, Desired, Finding, Key, Object
 use serde_json::{Map, Value, json};
 
 use crate::mapping::instance::STATE;
-use crate::records::digests::digest;
+use crate::records::digests::{digest, is_digest_of};
 use crate::records::inventory::{Inventory, ServiceRecord};
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use seedbed_kinds::directives::RENAMED_FROM;
@@ -73,9 +73,10 @@ pub fn is_written_once(written: &Value) -> bool {
     written["apply"] == digest("apply", &json!("if-not-present"))
 }
 
-/// The text, if it is the `content` that these digests were made of.
+/// The text, if it is the `content` that these digests were made of, apart from its secret parts.
 pub fn known_text<'a>(text: &'a [u8], written: &Value) -> Option<&'a str> {
-    str::from_utf8(text).ok().filter(|text| written[CONTENT] == digest(CONTENT, &json!(text)))
+    let recorded = written[CONTENT].as_str()?;
+    str::from_utf8(text).ok().filter(|text| is_digest_of(recorded, CONTENT, &json!(text)))
 }
 
 /// The declaration that would describe what was found; `None` for a file that is missing, or that no apply has written.

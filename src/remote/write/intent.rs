@@ -4,12 +4,13 @@ use serde_json::{Value, json};
 
 use super::steps::WriteStep;
 use crate::mapping::instance::STATE;
-use crate::records::digests::{digest, leaves};
+use crate::records::digests::{digest, leaves, whole_digest};
 use crate::records::history::PastChange;
 use crate::records::inventory::{Inventory, started_at};
 use crate::records::journal::{DataIdentity, WriteIntent};
 use crate::records::object_version::ObjectVersion;
 use crate::records::secret_digests::{ObjectSecrets, SecretDigests, declared_secrets, name_at, secrets_in};
+use crate::records::secret_parts::whole_text;
 use crate::snapshot::ServerSnapshot;
 use crate::state::HIDDEN;
 use crate::state::service::CHANGED;
@@ -55,8 +56,8 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         written.iter().any(|(name, value)| stored.matches(digest_key, name, value.reveal()) == Some(false))
     });
     let is_known_secret = |path: &[&str], value: &Value| {
-        let applied = held.secrets.as_ref().zip(value.as_str());
-        applied.is_some_and(|(secrets, value)| secrets.matches(digest_key, &name_at(path), value) == Some(true))
+        let applied = held.secrets.as_ref();
+        applied.is_some_and(|secrets| secrets.matches(digest_key, &name_at(path), &whole_text(value)) == Some(true))
     };
     let has_known_values = writes_known_values(step, declared, digests.as_ref(), &is_known_secret);
     let secrets = if written.is_empty() {
@@ -128,6 +129,6 @@ fn writes_known_values(
             let is_written = fields.iter().any(|it| it.path.starts_with(&joined) || joined.starts_with(&it.path));
             !is_written
                 || is_known_secret(&path, value)
-                || known.get(&path).is_some_and(|it| *it == value || **it == digest(name, value))
+                || known.get(&path).is_some_and(|it| *it == value || **it == whole_digest(name, value))
         })
 }
