@@ -142,6 +142,11 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
         done = with_rest(done, invocation, args, session).await?;
     }
     let exit = apply::report(&done, session)?;
+    if args.how.merge && session.lxd().is_none() {
+        screen.say(
+            "note: `drift` and `status` do not compare merged values. To find a changed one: seedbed plan PATH --merge",
+        );
+    }
     match done.confirm_until {
         Some(until) => confirm::ask(until, !args.commit.yes, exit, session).await,
         None => Ok(exit),

@@ -2,7 +2,6 @@
 //! nothing, unless it is told to adopt a change, to put it back, or to write it into the files.
 
 mod expect;
-mod merged;
 mod repairs;
 mod write;
 
@@ -10,7 +9,7 @@ use clap::Args;
 
 use crate::session::{Session, failure};
 use crate::site::{self, LocalSites, server};
-use crate::status_view::{DisplayTime, add_uncompared, say_uncompared};
+use crate::status_view::{DisplayTime, add_merged, add_uncompared, merged_objects, say_uncompared, warn_of_merged};
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
 use seedbed_model::Key;
@@ -101,9 +100,9 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     let desired = set.as_ref().map(|set| set.input.loaded.desired.clone());
     let request = DriftRequest { desired, source: args.source.clone() };
     let ServerDrift { mut report, uncompared_secrets } = compare(&request, session).await.map_err(failure)?;
-    let uncompared = Uncompared { secrets: uncompared_secrets, objects: merged::uncompared(&request, session).await? };
+    let uncompared = Uncompared { secrets: uncompared_secrets, objects: uncompared_objects(&request, session).await? };
     say_uncompared(&uncompared.secrets, session.screen);
-    merged::warn(&uncompared.objects, session.screen);
+    warn_of_merged(&uncompared.objects, session.screen);
     let messages = expectations.mark(&mut report.drift, DisplayTime::here().day());
     if let Some((set, target)) = set.as_ref().and_then(|set| Some((set, set.target.as_ref()?))) {
         messages.iter().for_each(|line| session.screen.say(line));
@@ -129,6 +128,16 @@ async fn compare(request: &DriftRequest, session: &Session) -> Result<ServerDrif
         Some(lxd) => lxd.compare(request).await,
         None => Ok(ServerDrift { report: session.target().drift(request).await?, uncompared_secrets: Vec::new() }),
     }
+}
+
+/// An LXD or Incus has none, because its inventory has the digests of merged values.
+async fn uncompared_objects(request: &DriftRequest, session: &Session) -> Result<Vec<Key>, Failure> {
+    if session.lxd().is_some() {
+        return Ok(Vec::new());
+    }
+    let keys: Vec<Key> = request.desired.iter().flat_map(|desired| desired.objects.keys().cloned()).collect();
+    let reply = session.target().read(&keys).await.map_err(failure)?;
+    Ok(merged_objects(request, &reply))
 }
 
 /// What the manifests of the command declare, if it names any.
@@ -167,9 +176,7 @@ async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Res
 fn show(report: &DriftReport, uncompared: &Uncompared, screen: Screen) -> Result<(), Failure> {
     let mut value = serde_json::to_value(report).map_err(|cause| Failure::because("write the report", &cause))?;
     add_uncompared(&uncompared.secrets, &mut value);
-    if !uncompared.objects.is_empty() {
-        value["uncompared_objects"] = serde_json::json!(uncompared.objects);
-    }
+    add_merged(&uncompared.objects, &mut value);
     if report.drift.is_empty() && !screen.format.is_for_programs() && screen.list.is_none() {
         return Ok(());
     }

@@ -1,5 +1,6 @@
 //! `seedbed status`: shows the status of every object on every member.
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::time::Duration;
 
@@ -12,7 +13,8 @@ use serde_json::{Value, json};
 use crate::session::{Session, failure};
 use crate::status_view::copies::DataCopies;
 use crate::status_view::{
-    DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, add_uncompared, drift_lines, say_uncompared,
+    DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, add_merged, add_uncompared, drift_lines,
+    merged_objects, say_uncompared, warn_of_merged,
 };
 use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::{DriftItem, DriftReport, DriftRequest, ObjectsReply, ProblemsReply, paths};
@@ -62,6 +64,8 @@ struct FoundDrift {
     items: Vec<DriftItem>,
     /// The secrets whose change would go unseen.
     uncompared_secrets: Vec<UncomparedSecret>,
+    /// The objects of a Seedbed cluster whose merged values would change unseen.
+    merged: Vec<Key>,
 }
 
 /// Shows the status.
@@ -104,7 +108,7 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     }
     let unconfirmed = if keys.is_empty() { unconfirmed_access(&view, session).await } else { Vec::new() };
     let copies = DataCopies::of(if keys.is_empty() { &reply.objects } else { &[] }, session).await;
-    let drift = drift(&view, keys, session).await?;
+    let drift = drift(&reply, &view, keys, session).await?;
     let total = view.rows.len();
     report(&Snapshot { states: states(&reply, &drift), view, total, drift, unconfirmed, copies }, session).await
 }
@@ -138,7 +142,7 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     let mut view = with_steps(&reply, &[], session).await;
     let total = total.max(view.rows.len());
     // Finding the drift of a Seedbed cluster takes a comparison of all its objects.
-    let drift = if session.lxd().is_some() { drift(&view, &[], session).await? } else { FoundDrift::default() };
+    let drift = if session.lxd().is_some() { drift(&reply, &view, &[], session).await? } else { FoundDrift::default() };
     let states = states(&reply, &drift);
     view.rows.retain(|row| {
         let state = states.state(row);
@@ -185,17 +189,40 @@ fn states(reply: &ObjectsReply, drift: &FoundDrift) -> RowStates {
 
 /// The drift of these objects, or of all.
 /// Says what could not be compared.
-async fn drift(view: &StatusView, keys: &[Key], session: &Session) -> Result<FoundDrift, Failure> {
+async fn drift(
+    reply: &ObjectsReply,
+    view: &StatusView,
+    keys: &[Key],
+    session: &Session,
+) -> Result<FoundDrift, Failure> {
     let mut found = match session.lxd() {
         Some(lxd) => drift_of_lxd(lxd, session.screen).await?,
         None if view.outdated.is_some() => FoundDrift::default(),
-        None => FoundDrift { items: manual_changes(session).await, uncompared_secrets: Vec::new() },
+        None => FoundDrift {
+            items: manual_changes(session).await,
+            uncompared_secrets: Vec::new(),
+            merged: merged(reply, keys, session).await?,
+        },
     };
     let is_selected = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
     found.items.retain(|item| is_selected(&item.key));
     found.uncompared_secrets.retain(|secret| is_selected(&secret.key));
     say_uncompared(&found.uncompared_secrets, session.screen);
+    found.merged.retain(is_selected);
+    warn_of_merged(&found.merged, session.screen);
     Ok(found)
+}
+
+/// The objects of a Seedbed cluster with merged values. The reply for some keys lacks the sources that own them.
+async fn merged(reply: &ObjectsReply, keys: &[Key], session: &Session) -> Result<Vec<Key>, Failure> {
+    let owners = reply.objects.iter().filter_map(|object| object.management.source.as_deref());
+    let sources: BTreeSet<Key> = owners.map(SourceKind::key).collect();
+    if keys.is_empty() || sources.is_empty() {
+        return Ok(merged_objects(&DriftRequest::default(), reply));
+    }
+    let with_sources: Vec<Key> = keys.iter().cloned().chain(sources).collect();
+    let reply = session.target().read(&with_sources).await.map_err(failure)?;
+    Ok(merged_objects(&DriftRequest::default(), &reply))
 }
 
 async fn drift_of_lxd(lxd: &LxdTarget, screen: Screen) -> Result<FoundDrift, Failure> {
@@ -203,7 +230,7 @@ async fn drift_of_lxd(lxd: &LxdTarget, screen: Screen) -> Result<FoundDrift, Fai
     for unknown in report.unknown.iter().filter(|unknown| unknown.is_of_object()) {
         screen.say(&format!("note: {}", unknown.why));
     }
-    Ok(FoundDrift { items: report.drift, uncompared_secrets })
+    Ok(FoundDrift { items: report.drift, uncompared_secrets, merged: Vec::new() })
 }
 
 /// The changes to the stored objects of a Seedbed cluster. Its members report the drift of their hosts by themselves.
@@ -221,6 +248,7 @@ fn as_value(view: &StatusView, drift: &FoundDrift, display_time: &DisplayTime, s
         value["drift"] = json!(drift.items);
     }
     add_uncompared(&drift.uncompared_secrets, &mut value);
+    add_merged(&drift.merged, &mut value);
     value
 }
 
@@ -314,7 +342,7 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     let mut view = with_steps(&reply, keys, session).await;
     loop {
         let screen = session.screen;
-        let drift = drift(&view, keys, session).await?;
+        let drift = drift(&reply, &view, keys, session).await?;
         let states = states(&reply, &drift);
         if is_terminal {
             screen.clear()?;

@@ -122,7 +122,9 @@ fn a_source_whose_repair_cannot_be_planned_says_so() {
 #[test]
 fn drift_names_the_merged_objects_whose_values_it_does_not_compare() {
     with_simulated(|lab| {
-        let profile = |name: &str, more: &str| format!("profiles: [{{name: {name}, {more} config: {{user.a: a}}}}]");
+        let profile = |name: &str, more: &str| {
+            format!("profiles: [{{name: {name}, {more} config: {{user.a: a, user.token: hush}}}}]")
+        };
         lab.write("declared.yaml", &profile("declared", ""));
         lab.sh(0, "seedbed apply declared.yaml", &[]);
         for arguments in ["", "declared.yaml"] {
@@ -133,10 +135,18 @@ fn drift_names_the_merged_objects_whose_values_it_does_not_compare() {
         lab.write("flag.yaml", &profile("flag", ""));
         lab.write("field.yaml", &profile("field", "apply: merge,"));
         lab.write("source.yaml", &profile("followed", ""));
-        lab.sh(0, "seedbed apply flag.yaml --merge; seedbed apply field.yaml", &[]);
+        lab.sh(0, "seedbed apply field.yaml; seedbed apply flag.yaml --merge", &["do not compare merged values"]);
         lab.sh(0, "seedbed source add site --path source.yaml --merge; seedbed source sync site", &[]);
-        lab.sh(0, "seedbed drift flag.yaml -q", &["warning: the values of 1 object", "profile/flag"]);
+        lab.sh(0, "seedbed drift flag.yaml -q", &["warning: some values of 1 object", "profile/flag"]);
         lab.sh(0, "seedbed drift", &["except perhaps in 2 objects"]);
         lab.sh(0, "seedbed drift --source site -f json", &["uncompared_objects", "of 1 object", "profile/followed"]);
+        lab.sh(0, "seedbed status -q -f json", &["uncompared_objects", "warning: some values of 2 objects"]);
+        lab.sh(0, "seedbed status profile/followed", &["warning: some values of 1 object"]);
+        assert!(!lab.sh(0, "seedbed status profile/declared", &[]).contains("warning"));
+
+        // A merge adds a key to an object that has a declaration.
+        lab.write("more.yaml", "profiles: [{name: declared, config: {user.b: b}}]");
+        lab.sh(0, "seedbed apply more.yaml --merge", &[]);
+        lab.sh(0, "seedbed drift more.yaml", &["warning: some values of 1 object", "profile/declared"]);
     });
 }
