@@ -145,7 +145,7 @@ pub fn plan(
     let dropped = state::implied::add_dropped_keys(&mut state, &desired);
     state::service::add(&mut state, &desired, (&inventory, files));
     if !request.merge {
-        state::service::remove_changed_checks(&mut state, &desired);
+        state::service::remove_changed_checks(&mut state, &desired, &inventory);
     }
     add_virtual_features(&mut state, &snapshot.info);
     state::server_keys::add_defaults(&mut state, &desired, &snapshot.info);

@@ -161,7 +161,7 @@ fn a_password_within_a_value_has_only_a_keyed_digest() {
         assert!(!server.apply(&manifest("hush-1"), "").contains("hush"));
 
         // A client without the key sees every change outside of the secret parts.
-        server.sh("lxc profile set web user.db=postgres://other:hush-1@db/app");
+        server.sh("lxc profile set web user.db=postgres://app:hush-1@other/app");
         assert_has(&as_other_client(server, 2, "drift"), &["config.user.db"]);
         server.apply(&manifest("hush-1"), "");
 
@@ -174,6 +174,22 @@ fn a_password_within_a_value_has_only_a_keyed_digest() {
         assert_has(&server.apply(&manifest("hush-1"), ""), &["nothing to change"]);
         assert!(!inventory(server).to_string().contains(&released));
         server.seedbed(0, "drift --require-secrets");
+    });
+}
+
+#[test]
+fn a_check_runs_again_when_only_its_secret_has_changed() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |token: &str| {
+            let health = format!("{{exec: [sh, -c, 'token={token}; echo $token >/used']}}");
+            format!("{BASE}\ninstances: [{{name: checked, image: tiny, state: running, health: {health}}}]")
+        };
+        for token in ["hush-1", "hush-2"] {
+            assert!(!server.apply(&manifest(token), "").contains("hush"));
+            assert_eq!(server.sh("lxc exec checked -- cat /used").trim(), token);
+        }
+        as_other_client(server, 0, "plan site.yaml");
     });
 }
 

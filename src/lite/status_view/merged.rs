@@ -64,8 +64,8 @@ pub fn warn_of_merged(keys: &[Key], screen: Screen) {
     let Some(first) = keys.first() else { return };
     let more = if keys.len() > 1 { ", …" } else { "" };
     Screen { is_quiet: false, ..screen }.say(&format!(
-        "warning: some values of {} are not compared ({first}{more}): they were merged, or no apply has declared them. \
-         To find a changed value: seedbed plan PATH",
+        "warning: some values of {} are neither compared nor repaired ({first}{more}): they were merged, or no apply has declared them. \
+         To find a changed value: seedbed plan PATH --merge, with --source NAME if a source owns it",
         plural(keys.len(), "object")
     ));
 }

@@ -6,8 +6,10 @@ use seedbed_model::{ApplyMode, ClusterState, Code, Desired, Finding, Key, Object
 use serde_json::{Map, Value, json};
 
 use crate::mapping::instance::STATE;
-use crate::records::digests::{digest, is_digest_of};
+use crate::records::digests::{digest, is_digest_of, leaves};
 use crate::records::inventory::{Inventory, ServiceRecord};
+use crate::records::secret_digests::name_at;
+use crate::records::secret_parts;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::instance::service::files::{self, CONTENT, DeclaredFile};
@@ -45,16 +47,29 @@ pub fn add(state: &mut ClusterState, desired: &Desired, (inventory, found): (&In
 
 /// Removes the checks that differ from their last declarations, so that a plan shows them and an apply tries them. A merge stores no
 /// declaration to compare with.
-pub fn remove_changed_checks(state: &mut ClusterState, desired: &Desired) {
+pub fn remove_changed_checks(state: &mut ClusterState, desired: &Desired, inventory: &Inventory) {
     for (key, declared) in desired.objects.iter().filter(|(_, it)| it.spec.0.contains_key(HEALTH)) {
         let Some(Object { spec, applied: Some(applied), management, .. }) = state.objects.get_mut(key) else {
             continue;
         };
         let overrides = declared.policy.apply.unwrap_or(management.apply) == ApplyMode::Override;
-        if overrides && applied.0.get(HEALTH) != declared.spec.0.get(HEALTH) {
+        let has_changed = applied.0.get(HEALTH) != declared.spec.0.get(HEALTH)
+            || has_other_secret_in_check(key, &declared.spec, inventory);
+        if overrides && has_changed {
             spec.0.remove(HEALTH);
         }
     }
+}
+
+/// Whether a check differs from its last declaration in a secret part, which only a keyed digest shows.
+fn has_other_secret_in_check(key: &Key, declared: &Spec, inventory: &Inventory) -> bool {
+    let Some(recorded) = inventory.get(key).and_then(|entry| entry.secrets.as_ref()) else { return false };
+    leaves(&declared.0).into_iter().any(|(path, value)| {
+        path[0] == HEALTH
+            && path.last().is_some_and(|name| secret_parts::masked(name, value).is_some())
+            && recorded.matches(inventory.digest_key.as_ref(), &name_at(&path), &secret_parts::whole_text(value))
+                == Some(false)
+    })
 }
 
 /// The key under which the server has a declared instance: before a rename, that is the earlier one.
