@@ -69,4 +69,7 @@ def send_and_kill(world, owner, victim, delay):
         restart = f"kill_member {victim}; start_member {victim}"
         world.lab.must(f"seedbed {arguments} {world.wait} & sleep {delay}; {restart}; wait")
     world.lab.do("within 60 lxc list >/dev/null" if world.is_remote else f"settle {world.patience:.0f}")
+    if world.is_remote and victim != "client":
+        # A restarted leader lists the other members as offline until its first heartbeat, and an apply leaves them out.
+        world.lab.must("within 120 eval '! lxc cluster list 2>/dev/null | grep OFFLINE'")
     return send(world, owner)
