@@ -48,6 +48,40 @@ pub fn name_needed(plan: &mut Plan, state: &ClusterState) {
         change.restart_needed = needing.map(|instance| instance.key.clone()).collect();
     }
     name_outdated_leases(plan, &restarted, state);
+    name_other_profiles(plan, &restarted, state);
+}
+
+/// Adds the instances that get other profiles, and with them keys that are read at a start. The plan restarts those in `restarted`.
+fn name_other_profiles(plan: &mut Plan, restarted: &BTreeSet<Key>, state: &ClusterState) {
+    let is_relevant = |change: &PlannedChange| {
+        change.action == Action::Update
+            && effective::is_instance(&change.key)
+            && !restarted.contains(&change.stored_key())
+            && change.fields.iter().any(|field| field.path == "profiles")
+    };
+    if !plan.changes.iter().any(is_relevant) {
+        return;
+    }
+    let writes = writes(plan);
+    let after = Overlay::before_removals(state, writes.values()).into_state();
+    let config_of = |instance: &Object, state: &ClusterState| {
+        instance.spec.read().map(|spec| expanded(&instance.key, &spec, state).config).unwrap_or_default()
+    };
+    for change in plan.changes.iter_mut().filter(|change| is_relevant(change)) {
+        let Some((old, new)) = state.get(&change.key).zip(after.get(&change.key)) else { continue };
+        let before = config_of(old, state);
+        let afterwards = config_of(new, &after);
+        let names = before.iter().chain(afterwards.iter()).map(|(name, _)| name);
+        let changed = names.filter(|name| before.value(name) != afterwards.value(name));
+        let paths: Vec<String> = changed.map(|name| format!("config.{name}")).collect();
+        let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
+        if new.spec.text(STATE) != PowerState::Stopped.word()
+            && needs_restart(old, (&change.key, &paths), is_read_at_start_on_lxd)
+            && !change.restart_needed.contains(&change.key)
+        {
+            change.restart_needed.push(change.key.clone());
+        }
+    }
 }
 
 /// Adds the instances that keep an outdated address until their restart. The plan restarts those in `restarted`.

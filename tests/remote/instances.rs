@@ -71,6 +71,29 @@ instances:
 }
 
 #[test]
+fn an_instance_needs_a_restart_when_its_other_profiles_give_it_another_environment() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |profiles: &str| {
+            format!(
+                "{BASE}- {{name: app, config: {{environment.MODE: one}}}}
+- {{name: label, config: {{user.team: web}}}}
+instances: [{{name: heir, image: tiny, profiles: [default, {profiles}], state: running}}]"
+            )
+        };
+        let is_outdated = || server.seedbed(0, "status instance/heir").contains("need a restart");
+        server.apply(&manifest("app, label"), "");
+        assert!(!server.apply(&manifest("app"), "").contains("restart") && !is_outdated());
+        for profiles in ["label", "app"] {
+            assert_has(&server.apply(&manifest(profiles), ""), &["restart needed"]);
+            assert!(is_outdated());
+            server.sh("lxc restart --force heir");
+            assert!(!is_outdated());
+        }
+    });
+}
+
+#[test]
 fn a_new_address_restarts_an_instance_that_allows_it_and_is_named_for_the_others() {
     with(|server| {
         server.import_image("tiny");
