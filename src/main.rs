@@ -1,5 +1,6 @@
 //! The program `seedbed`: parse arguments, run, print the failure, exit.
 
 fn main() -> std::process::ExitCode {
-    seedbed::cli::main()
+    seedbed_model::program::declare_commit(option_env!("SEEDBED_COMMIT"));
+    seedbed_cli::main()
 }

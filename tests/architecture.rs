@@ -22,14 +22,8 @@ mod crates;
 mod decoders;
 #[path = "architecture/disposal.rs"]
 mod disposal;
-#[path = "architecture/lessons.rs"]
-mod lessons;
 #[path = "architecture/literals.rs"]
 mod literals;
-#[path = "architecture/pitfalls.rs"]
-mod pitfalls;
-#[path = "architecture/private_words.rs"]
-mod private_words;
 #[path = "architecture/test_runner.rs"]
 mod test_runner;
 #[path = "architecture/tour.rs"]
@@ -476,7 +470,6 @@ const OF_PRODUCT: &[Rule] = &[
     disposal::only_one_module_destroys_data,
     disposal::the_state_of_data_has_one_home,
     nothing_unwraps_outside_tests,
-    private_words::names_are_standard_terms,
     typed_codes::codes_and_reasons_are_typed,
 ];
 

@@ -124,13 +124,11 @@ const UNCOMPARED: &str = "cannot compare ";
 
 impl UnknownMember {
     /// The entry for an object that `member` could not compare with its declaration.
-    #[doc(hidden)]
     pub fn of_object(member: MemberName, key: &Key, cause: &str) -> Self {
         Self { member, why: format!("{UNCOMPARED}{key} with its declaration: {cause}") }
     }
 
     /// Whether it is [such an entry](Self::of_object), which says nothing about the member's host.
-    #[doc(hidden)]
     pub fn is_of_object(&self) -> bool {
         self.why.starts_with(UNCOMPARED)
     }

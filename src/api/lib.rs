@@ -19,7 +19,6 @@ mod operation;
 pub mod paths;
 mod peer;
 mod project;
-#[doc(hidden)]
 pub mod replication;
 mod seedbed;
 mod server;

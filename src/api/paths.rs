@@ -150,13 +150,11 @@ pub fn escape(text: &str) -> String {
 }
 
 /// The path of an apply, which is rolled back unless it is healthy within `rollback_ms`.
-#[doc(hidden)]
 pub fn apply(rollback_ms: Option<u64>) -> String {
     rollback_ms.map_or_else(|| APPLY.to_owned(), |ms| format!("{APPLY}?rollback_ms={ms}"))
 }
 
 /// The path of a drift report for which no member inspects its host.
-#[doc(hidden)]
 pub fn drift_without_hosts() -> String {
     format!("{DRIFT}?hosts=0")
 }

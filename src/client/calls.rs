@@ -36,7 +36,6 @@ pub enum Waited {
 #[expect(clippy::missing_errors_doc, reason = "`ClientError` describes the errors of all calls")]
 impl Client {
     /// The public access that waits for a confirmation. Earlier releases have no such list.
-    #[doc(hidden)]
     pub async fn unconfirmed_access(&self) -> Result<Vec<UnconfirmedAccess>, ClientError> {
         match self.get(paths::PUBLIC_ACCESS).await {
             Err(ClientError::Api { status: 404, .. }) => Ok(Vec::new()),
@@ -99,7 +98,6 @@ impl Client {
     }
 
     /// The same with a query, for a plan that may be large.
-    #[doc(hidden)]
     pub async fn plan_with<P: DeserializeOwned>(&self, query: &str, request: PlanRequest) -> Result<P, ClientError> {
         let body = json(&request)?;
         drop(request);

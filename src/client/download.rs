@@ -102,7 +102,6 @@ impl Downloader {
     }
 
     /// The bytes of a file; `None` when the server hides it or does not have it.
-    #[doc(hidden)]
     pub async fn get_if_visible(&self, url: &str) -> Result<Option<BodyReader<Incoming>>, DownloadError> {
         match self.get_from(url, 0).await {
             Ok((_, body)) => Ok(Some(body)),

@@ -122,7 +122,6 @@ impl ExternalServer {
     }
 
     /// The same, through the proxy of a server configuration. An error comes with the server's `Retry-After`.
-    #[doc(hidden)]
     pub async fn attempt(
         &self,
         settings: &Config,
@@ -144,7 +143,6 @@ impl ExternalServer {
     }
 
     /// Calls a path below the address of the server, and returns the answer. With a `text`, the call is a POST.
-    #[doc(hidden)]
     pub async fn call(
         &self,
         settings: &Config,

@@ -71,13 +71,11 @@ impl Client {
     ///
     /// These servers wait for the first bytes of a connection before they accept the next. A spare connection of a pool sends
     /// none, and would block the socket for all its users.
-    #[doc(hidden)]
     pub fn foreign_unix(path: impl Into<PathBuf>) -> Self {
         Self::foreign_unix_with_hint(path, "the daemon of this socket is not running: start it")
     }
 
     /// The same with the hint for when no daemon listens on the socket.
-    #[doc(hidden)]
     pub fn foreign_unix_with_hint(path: impl Into<PathBuf>, hint: &'static str) -> Self {
         Self::on(ConnectionPool::keeping(DaemonAddress::Unix(path.into(), Some(hint)), 0), None)
     }
@@ -97,7 +95,6 @@ impl Client {
     ///
     /// # Errors
     /// When the machine has no authorities, or the key is not usable.
-    #[doc(hidden)]
     pub fn https_by_authority(address: &str, identity: &Identity) -> Result<Self, ClientError> {
         let cause = "there are none (Debian package ca-certificates)".to_owned();
         let roots = external::roots("")
@@ -121,14 +118,12 @@ impl Client {
     }
 
     /// For HTTPS: the address, and the certificate that this client was made with, which is empty for the authorities.
-    #[doc(hidden)]
     pub fn first_pin(&self) -> Option<(&str, &str)> {
         let DaemonAddress::Https { address, first_pin, .. } = self.connections.server() else { return None };
         Some((address, first_pin))
     }
 
     /// For HTTPS: a separate client with the same address and identity, which accepts only this certificate.
-    #[doc(hidden)]
     pub fn with_pin(&self, pinned: &str) -> Option<Self> {
         let DaemonAddress::Https { address, name, config, .. } = self.connections.server() else { return None };
         let target = DaemonAddress::https(address, name.clone(), tls::repinned(&config.lock(), pinned)?, pinned);
@@ -136,7 +131,6 @@ impl Client {
     }
 
     /// For HTTPS: lets new connections of this client and its clones accept only this certificate. Returns whether they do.
-    #[doc(hidden)]
     pub fn repin(&self, pinned: &str) -> bool {
         let DaemonAddress::Https { config, .. } = self.connections.server() else { return false };
         let mut config = config.lock();
@@ -158,14 +152,12 @@ impl Client {
     }
 
     /// The same client for people: an error such as `Profile not found` also has the name.
-    #[doc(hidden)]
     #[must_use]
     pub fn naming_missing_objects(self) -> Self {
         Self { names_missing: true, ..self }
     }
 
     /// The fingerprint of the certificate that this client presents, if it has one.
-    #[doc(hidden)]
     pub fn fingerprint(&self) -> Option<&str> {
         self.fingerprint.as_deref()
     }

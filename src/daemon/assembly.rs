@@ -28,8 +28,6 @@ use seedbed_workloads::{ImageQueue, OtherMembers, Workloads};
 /// The states of a member's features.
 pub struct Assembly {
     pub membership: Arc<Membership>,
-    pub workloads: Arc<Workloads>,
-    pub frontend: Arc<Frontend>,
     pub replication: Arc<ReplicationService>,
     /// The whole API with the web page.
     pub router: Router,
@@ -101,7 +99,7 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
             .merge(seedbed_replication::routes(Arc::clone(&replication))),
     );
     ports.serve(&frontend, router.clone());
-    Ok(Assembly { membership, workloads, frontend, replication, router })
+    Ok(Assembly { membership, replication, router })
 }
 
 fn cluster_services(

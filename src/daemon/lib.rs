@@ -5,7 +5,6 @@ mod halt;
 mod loops;
 mod notify;
 mod options;
-pub mod released;
 mod run;
 
 pub use halt::stop_containers;

@@ -13,7 +13,6 @@ use tokio::time::timeout;
 
 use crate::assembly::{Assembly, assemble};
 use crate::options::DaemonOptions;
-use crate::released::Server;
 use crate::{halt, notify};
 use seedbed_api::ApiError;
 use seedbed_host::task;
@@ -37,7 +36,10 @@ const RESERVE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A running daemon.
 pub struct Daemon {
-    server: Arc<Server>,
+    server: Arc<ServerCore>,
+    /// For the tests that list its routes.
+    #[cfg(test)]
+    pub(crate) router: axum::Router,
     pub(crate) membership: Arc<Membership>,
     replication: Arc<ReplicationService>,
     /// The loops that outlive a store.
@@ -145,7 +147,7 @@ impl Daemon {
     /// When the daemon cannot start. Nothing is left running then.
     pub async fn start(options: DaemonOptions) -> Result<Self, DaemonError> {
         let assembly = assemble(&options).await?;
-        let Assembly { membership, router, .. } = &assembly;
+        let Assembly { membership, replication, router } = &assembly;
         let (server, socket) = (&membership.server, membership.dir.socket());
         let listener = listen_unix(&socket, options.group.as_deref())?;
         server.trust.refresh(&server.replica.store());
@@ -164,12 +166,20 @@ impl Daemon {
         seedbed_recovery::start_loops(membership, &mut loops);
         task::spawn(serve_unix(Arc::clone(server), router.clone(), listener, stopped));
         tracing::info!(member = %server.replica.node().name, socket = %socket.display(), "ready");
-        let (membership, replication) = (Arc::clone(membership), Arc::clone(&assembly.replication));
-        Ok(Self { server: Arc::new(Server::of(assembly)), membership, replication, loops: Some(loops), stop, socket })
+        Ok(Self {
+            server: Arc::clone(server),
+            #[cfg(test)]
+            router: router.clone(),
+            membership: Arc::clone(membership),
+            replication: Arc::clone(replication),
+            loops: Some(loops),
+            stop,
+            socket,
+        })
     }
 
     /// The server inside the daemon, for tests that need more than the API.
-    pub fn server(&self) -> &Arc<Server> {
+    pub fn server(&self) -> &Arc<ServerCore> {
         &self.server
     }
 

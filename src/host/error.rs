@@ -30,13 +30,11 @@ pub enum Lasting {
 
 impl HostError {
     /// An error that a retry may solve.
-    #[doc(hidden)]
     pub fn transient(doing: impl Into<String>, reason: ReasonCode, cause: impl fmt::Display) -> Self {
         Self::passing(doing, reason.as_str(), cause)
     }
 
     /// An error that needs an operator.
-    #[doc(hidden)]
     pub fn permanent(doing: impl Into<String>, reason: ReasonCode, cause: impl fmt::Display) -> Self {
         Self::lasting(doing, reason.as_str(), cause)
     }

@@ -20,7 +20,6 @@ mod locks;
 mod metadata;
 mod network;
 mod rejected_setting;
-pub mod released;
 pub mod replication;
 mod shutdown;
 mod step_context;

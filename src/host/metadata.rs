@@ -42,13 +42,11 @@ impl MetadataFile {
     }
 
     /// What is left to do for the files that the instance declares.
-    #[doc(hidden)]
     pub fn declared_files() -> Self {
         Self { is_template: false, name: "files.json".to_owned() }
     }
 
     /// The part of that which passes from one root to the next. A machine keeps it outside of the root.
-    #[doc(hidden)]
     pub fn carried_files() -> Self {
         Self { is_template: false, name: "carried-files.json".to_owned() }
     }

@@ -47,7 +47,6 @@ impl StepContext {
     }
 
     /// A context that reports to the same place, and the sender that cancels it alone.
-    #[doc(hidden)]
     pub fn branch(&self) -> (Self, watch::Sender<bool>) {
         let (cancel, cancelled) = watch::channel(false);
         (Self::new(self.key.clone(), self.under_way.clone(), cancelled), cancel)

@@ -35,7 +35,6 @@ impl<'a> VolumeName<'a> {
     }
 
     /// The keys with which a disk device attaches it.
-    #[doc(hidden)]
     pub fn as_device_keys(self) -> Config {
         Config::from([("pool", self.pool), ("source", self.name)])
     }

@@ -136,13 +136,10 @@ pub struct DeclaredImageSpec {
 }
 
 /// The field of an entry of `images` with the path of an image, or of the root of a split one.
-#[doc(hidden)]
 pub const FILE: &str = "file";
 /// The field with the path of the metadata of a split image.
-#[doc(hidden)]
 pub const METADATA_FILE: &str = "metadata_file";
 /// How the `source` of such an entry begins once its files are read. The fingerprint follows.
-#[doc(hidden)]
 pub const BY_FINGERPRINT: &str = "fingerprint:";
 
 /// Declares the fields that only LXD and Incus use. Their values stay among the unknown fields.

@@ -36,7 +36,6 @@ mod ranges;
 pub mod records;
 pub mod registry;
 pub mod remote_image;
-#[doc(hidden)]
 pub mod replication;
 pub mod secrets;
 pub mod server;
@@ -57,7 +56,6 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 pub use declared_object::DeclaredObject;
-pub use registry::actuator::MemberActuator;
 pub use registry::admit::admit;
 pub use registry::check::{Examined, check, edit_local, examine, is_member_specific, is_secret};
 pub use registry::effective_project::{effective_key, has_feature};
@@ -111,7 +109,7 @@ pub fn all() -> &'static [&'static dyn Kind] {
     REGISTRY.get_or_init(|| BUILT_IN.to_vec())
 }
 
-/// Registers additional kinds, for programs that build on this crate. They are treated like the built-in ones.
+/// Registers the kinds of `tests/new_kind`. They are treated like the built-in ones.
 ///
 /// # Errors
 /// When the registry is already in use. Data derived from it, such as the schema, would lack the new kinds.

@@ -23,7 +23,6 @@ impl Dialect {
     }
 
     /// Whether a rule is about what Seedbed cannot host.
-    #[doc(hidden)]
     pub fn is_about_seedbed(code: &str) -> bool {
         Code::is_any(code, &[Code::UnsupportedSection, Code::RemoteOfMember]) || capability::is_about_seedbed(code)
     }

@@ -53,13 +53,11 @@ impl Condition {
     pub const SNAPSHOT_LOST: &str = ReasonCode::SnapshotLost.as_str();
 
     /// The message of a failure that the member retries.
-    #[doc(hidden)]
     pub fn retried(cause: &dyn fmt::Display, when: &str) -> String {
         format!("{cause}{BEFORE_RETRY}{when}")
     }
 
     /// The message without the time of the retry.
-    #[doc(hidden)]
     pub fn cause(&self) -> &str {
         self.message.rsplit_once(BEFORE_RETRY).map_or(&self.message, |(cause, _)| cause)
     }

@@ -53,7 +53,6 @@ impl Key {
     }
 
     /// Whether its name would make its text ambiguous. The record `@` of a zone does not: no member's name is empty.
-    #[doc(hidden)]
     pub fn has_separator_in_name(&self) -> bool {
         let name = self.name.strip_suffix(APEX).filter(|_| self.kind.as_str() == KIND_WITH_APEX);
         name.unwrap_or(&self.name).contains(Self::SEPARATORS)

@@ -79,7 +79,6 @@ impl ProjectName {
     }
 
     /// What a command in a hint needs at its end to mean this project: ` --project shop`, or nothing.
-    #[doc(hidden)]
     pub fn option(&self) -> String {
         if self.is_default() { String::new() } else { format!(" --project {self}") }
     }

@@ -95,7 +95,6 @@ pub struct PriorObject {
 
 impl PriorObject {
     /// With this action, the record has the object as the entry leaves it. It is proposed from level 3 on.
-    #[doc(hidden)]
     pub const WRITTEN: &str = "written";
 }
 
@@ -213,7 +212,6 @@ impl Placement {
     }
 
     /// Whether its health check has not passed yet, or fails.
-    #[doc(hidden)]
     pub fn lacks_health(&self) -> bool {
         ReasonCode::is_any(&self.condition.reason, &[ReasonCode::Starting, ReasonCode::Unhealthy])
     }

@@ -125,19 +125,16 @@ impl PlannedChange {
     }
 
     /// The key of the object whose place this one takes, when it is renamed or a volume is moved.
-    #[doc(hidden)]
     pub fn earlier_key(&self) -> Option<Key> {
         self.fields.iter().find(|field| field.path == RENAMED_FROM)?.after.as_ref()?.parse().ok()
     }
 
     /// The key under which the object is stored before the change.
-    #[doc(hidden)]
     pub fn stored_key(&self) -> Key {
         self.earlier_key().unwrap_or_else(|| self.key.clone())
     }
 
     /// Whether the root of an instance is replaced.
-    #[doc(hidden)]
     pub fn is_rebuild(&self) -> bool {
         let is_named = |field: &FieldChange| field.path == REBUILD && field.after.is_some();
         self.action == Action::Update && self.fields.iter().any(is_named)
@@ -224,7 +221,6 @@ impl FieldChange {
     }
 
     /// Whether the values are left out, because they are secret.
-    #[doc(hidden)]
     pub fn is_masked(&self) -> bool {
         self.secret && self.before.is_none() && self.after.is_none()
     }

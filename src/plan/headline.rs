@@ -62,13 +62,11 @@ impl Plan {
     }
 
     /// Whether the apply may change secrets that this plan has not compared.
-    #[doc(hidden)]
     pub fn has_uncompared_secrets(&self) -> bool {
         self.notes.iter().any(|note| note.code == Code::UnreadableSecret && note.severity == Severity::Note)
     }
 
     /// Whether declarations have changed whose effect only a cluster knows.
-    #[doc(hidden)]
     pub fn has_undecided_changes(&self) -> bool {
         self.notes.iter().any(|note| note.code == Code::UndecidedChange)
     }

@@ -98,7 +98,6 @@ pub use rollback::open_apply::{ApplyVerdict, OpenApply, RollbackEntry, RollbackI
 pub use rollback::prior_state::PriorState;
 pub use rollback::reads::of_revert;
 pub use rollback::remainder::Rollback;
-#[doc(hidden)]
 pub use rollback::restore_record::{RestoreRecord, RestoreStates, is_rebuilt};
 pub use rollback::revert::{applies_since, revert, revert_for_lxd};
 pub use rollback::trial::TrialLosses;

@@ -101,7 +101,6 @@ impl FieldChange {
     }
 
     /// Whether the field is part of a request to a member, such as how to stop. No manifest declares it.
-    #[doc(hidden)]
     pub fn is_request(&self) -> bool {
         self.path.split('.').next().is_some_and(|field| field == "stop" || seedbed_kinds::data::is_request_field(field))
     }

@@ -105,7 +105,6 @@ pub struct Summary {
 
 impl Summary {
     /// The summary of some changes.
-    #[doc(hidden)]
     pub fn of_changes(changes: &[PlannedChange]) -> Self {
         Self::of(changes.iter())
     }

@@ -13,7 +13,6 @@ impl Plan {
     }
 
     /// A copy without the write, which is most of a plan's size.
-    #[doc(hidden)]
     #[must_use]
     pub fn without_write(&mut self) -> Self {
         let write = std::mem::take(&mut self.planned_write);
@@ -23,13 +22,11 @@ impl Plan {
     }
 
     /// Moves the write to another plan, which is [a copy](Self::without_write) of this one.
-    #[doc(hidden)]
     pub fn move_write_to(&mut self, copy: &mut Self) {
         copy.planned_write = std::mem::take(&mut self.planned_write);
     }
 
     /// Puts the secret values of instances and profiles into the changes. `state` is what the plan was computed from.
-    #[doc(hidden)]
     pub fn reveal(&mut self, state: &ClusterState) {
         let mut by_key: BTreeMap<Key, &mut PlannedChange> =
             self.changes.iter_mut().rev().map(|planned| (planned.key.clone(), planned)).collect_map();

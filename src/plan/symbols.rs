@@ -71,7 +71,6 @@ pub(super) fn note_symbol(note: &Finding) -> (&'static str, Style) {
 
 impl Plan {
     /// The meanings of the symbols that the text of this plan may have, in one line. A plan without changes has none.
-    #[doc(hidden)]
     pub fn legend(&self) -> Option<String> {
         if self.changes.is_empty() {
             return None;

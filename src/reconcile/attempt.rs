@@ -2,7 +2,7 @@
 
 use super::task::{Actor, Task};
 use seedbed_host::{HostError, MemberServices, StepContext};
-use seedbed_kinds::{ActOutcome, Intent, MemberActuator};
+use seedbed_kinds::{ActOutcome, Intent};
 use seedbed_model::{Config, ReasonCode};
 
 /// A finished attempt.
@@ -17,8 +17,8 @@ pub(super) async fn attempt(services: MemberServices, task: Task, context: StepC
     let (member, clock) = (&services, &services.host.clock);
     let begun = clock.now();
     let outcome = match task.actor {
-        Actor::Node(actuator) if task.left.is_some() => MemberActuator::new(actuator, member).inspect(&task.work).await,
-        Actor::Node(actuator) => MemberActuator::new(actuator, member).converge(&task.work, &context).await,
+        Actor::Node(actuator) if task.left.is_some() => actuator.inspect(member, &task.work).await,
+        Actor::Node(actuator) => actuator.converge(member, &task.work, &context).await,
         Actor::Nothing => match task.work.intent {
             Intent::Present => ActOutcome::Converged { computed: Config::default(), steps: Vec::new(), notice: None },
             Intent::Absent => ActOutcome::Gone,

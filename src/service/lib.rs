@@ -3,10 +3,7 @@
 //! It is above the store and below the HTTP server, and has no routes. Reads come from this member's replica; writes
 //! are committed through the log (`commit`). It knows none of the features.
 
-#![expect(
-    missing_docs,
-    reason = "the modules are public for the crates above; `seedbed::service` offers only the documented items"
-)]
+#![expect(missing_docs, reason = "the modules are public only for the crates above")]
 
 pub mod access;
 pub mod audit;

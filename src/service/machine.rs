@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::error::store_failed;
 use seedbed_api::ApiError;
 use seedbed_host::{HostError, MemberServices};
-use seedbed_kinds::{Kind, MemberActuator};
+use seedbed_kinds::Kind;
 use seedbed_model::{Key, Object};
 use seedbed_store::Store;
 
@@ -29,7 +29,7 @@ pub async fn unmanaged(
     managed: &[Key],
 ) -> Result<BTreeMap<String, Value>, ApiError> {
     let Some(actuator) = kind.actuator() else { return Ok(BTreeMap::new()) };
-    let mut beside = MemberActuator::new(actuator, member).unmanaged().await.map_err(failed)?;
+    let mut beside = actuator.unmanaged(member).await.map_err(failed)?;
     managed.iter().for_each(|key| drop(beside.remove(&key.name)));
     Ok(beside)
 }

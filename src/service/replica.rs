@@ -53,7 +53,6 @@ pub struct Replica {
     /// The clock of this machine.
     machine_clock: Arc<dyn Clock>,
     /// The status of the loops that work on it.
-    #[doc(hidden)]
     pub loops: LoopStatuses,
 }
 
@@ -81,7 +80,6 @@ impl Replica {
 
     /// A future that ends when an object of these kinds changes from now on, or when the store is replaced. It does not keep the
     /// store open.
-    #[doc(hidden)]
     pub fn next_change(&self, kinds: &[&str]) -> impl Future<Output = ()> + Send + use<> {
         let mut nodes = self.node.subscribe();
         let mut changes = nodes.borrow_and_update().store.changes(kinds);
@@ -132,7 +130,6 @@ impl Replica {
     }
 
     /// The member that a client names. A server without a cluster shows the location `none`, and clients send that back.
-    #[doc(hidden)]
     pub fn named_member(&self, name: Option<MemberName>) -> Option<MemberName> {
         name.filter(|name| name.as_str() != "none" || self.member(name).is_ok())
     }

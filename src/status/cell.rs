@@ -100,7 +100,6 @@ impl State {
     }
 
     /// The state as people see it. [`State::word`] is for programs, and its `stopped` would read as the power of an instance.
-    #[doc(hidden)]
     pub fn label(self) -> &'static str {
         if self == Self::Stopped { HELD_BACK } else { self.word() }
     }

@@ -18,7 +18,6 @@ impl StatusView {
     }
 
     /// The same for a view that lacks converged objects: `total` counts these, too.
-    #[doc(hidden)]
     pub fn summary_of(&self, total: usize, states: &RowStates) -> String {
         if let Some(outdated) = &self.outdated {
             let objects = plural(total, "object");
@@ -47,7 +46,6 @@ impl StatusView {
     }
 
     /// The same without drift that members have repaired.
-    #[doc(hidden)]
     pub fn open_faults(&self, display_time: &DisplayTime) -> Vec<String> {
         self.faults_of(display_time, &|cell| cell.reason != ReasonCode::Restored)
     }
@@ -177,7 +175,6 @@ fn complaint(row: &Row, member: &MemberName, cell: &Cell) -> Vec<String> {
 
 impl Cell {
     /// What a firewall drops of a network's traffic, and the commands that open it.
-    #[doc(hidden)]
     pub fn firewall(&self) -> Option<FirewallBlock> {
         (self.reason == ReasonCode::FirewallDrops).then(|| FirewallBlock::decode(&self.message)).flatten()
     }

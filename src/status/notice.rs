@@ -48,7 +48,6 @@ pub enum StatusNotice {
 
 impl StatusNotice {
     /// Whether it is about a source that cannot apply its manifests.
-    #[doc(hidden)]
     pub fn is_stalled_source(&self) -> bool {
         matches!(self, Self::Source { status, .. } if status.state == SourceState::Stalled)
     }

@@ -50,7 +50,6 @@ pub fn total(counts: &BTreeMap<KindName, u64>) -> usize {
 impl Row {
     /// Whether it has not converged, or a member of it is not ready or has something to say. An offline member has a line of
     /// its own, and is a problem only of the objects that no other member has.
-    #[doc(hidden)]
     pub fn has_problem(&self) -> bool {
         let mut online = self.cells.values().filter(|cell| cell.state != State::Offline);
         let is_unavailable = !self.cells.is_empty() && online.clone().next().is_none();

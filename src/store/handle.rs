@@ -266,7 +266,6 @@ impl Store {
     }
 
     /// The same for any member: a learner gets a vote first.
-    #[doc(hidden)]
     pub fn hand_over(&self, to: MemberId) -> BoxFuture<'_, Result<(), StoreError>> {
         members::hand_over(&self.inner, to).boxed()
     }

@@ -19,7 +19,6 @@ impl Store {
 
     /// The same after an `earlier` part was read. While its revision is current, objects are moved out of it instead of being
     /// read again.
-    #[doc(hidden)]
     pub fn part_after(
         &self,
         earlier: &mut ClusterState,
@@ -29,7 +28,6 @@ impl Store {
     }
 
     /// The spec of one object as JSON. A large one takes much less memory so.
-    #[doc(hidden)]
     pub fn spec_text(&self, key: &Key) -> Result<Option<String>, StoreError> {
         self.inner.machine.reads().spec_text(key)
     }
@@ -67,7 +65,6 @@ impl Store {
 
     /// The same for the keys that `is_wanted` selects. The other objects are not read: a record of the history can be as large
     /// as all objects of its apply.
-    #[doc(hidden)]
     pub fn changes_among(
         &self,
         after: Revision,

@@ -140,14 +140,12 @@ impl Header {
     }
 
     /// The same header for another task.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_task(self, task: ChildTask) -> Self {
         Self { task: Some(task), ..self }
     }
 
     /// The same header for a set that also has the `omitted` objects.
-    #[doc(hidden)]
     #[must_use]
     pub fn omitting(self, omitted: Option<OmittedObjects>) -> Self {
         Self { omitted, ..self }

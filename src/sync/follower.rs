@@ -114,7 +114,6 @@ impl Follower {
     ///
     /// A write without a notification is then missing from the set for a while. So a caller that prunes must not enable this:
     /// an object that has moved into such a file would be deleted.
-    #[doc(hidden)]
     #[must_use]
     pub fn reading_only_edits(self, reads_only_edits: bool) -> Self {
         Self { reads_only_edits, ..self }
@@ -136,7 +135,6 @@ impl Follower {
     }
 
     /// Whether the last read has found the files changing, open for writing, or in the hands of git.
-    #[doc(hidden)]
     pub fn is_unsettled(&self) -> bool {
         self.moving_since.is_some()
     }

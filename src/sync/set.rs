@@ -18,7 +18,6 @@ pub struct Recipe {
 
 impl Recipe {
     /// The layers of the texts of each root, the base first.
-    #[doc(hidden)]
     pub fn layers(&self, mut roots: Vec<Vec<Source>>) -> Vec<Vec<Source>> {
         let overlays = roots.split_off(roots.len().saturating_sub(self.overlays));
         std::iter::once(roots.into_iter().flatten().collect()).chain(overlays).collect()

@@ -88,7 +88,6 @@ impl Digest {
     }
 
     /// The digest of this one and further parts; without any, this one.
-    #[doc(hidden)]
     #[must_use]
     pub fn with(&self, parts: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Self {
         let chain = |digest: Self, part| Self::finish(Sha256::new().chain_update(digest.0).chain_update(part));
@@ -119,7 +118,6 @@ impl fmt::Debug for Digest {
 
 impl RawSource {
     /// The warning, if this file stands for a directory that was not read.
-    #[doc(hidden)]
     pub fn unread_directory(&self) -> Option<Finding> {
         let dir = self.path.strip_suffix(UNREAD_MARK)?.trim_end_matches('/');
         Some(unread_directory(dir, &String::from_utf8_lossy(&self.bytes)))

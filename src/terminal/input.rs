@@ -135,7 +135,6 @@ impl Input {
     }
 
     /// Takes the objects as another product reads the same texts, and returns the findings for that product.
-    #[doc(hidden)]
     pub fn read_as(&mut self, dialect: Dialect) -> Vec<Finding> {
         self.loaded.desired.objects.clear();
         let Loaded { desired, findings, counts, .. } = self.load_again(&Options { dialect, ..Options::default() });

@@ -13,7 +13,6 @@ pub trait Backend: Send + Sync {
     fn call(&self, method: Method, path: String, body: Value) -> BoxFuture<'_, Result<Value, ApiError>>;
 
     /// Sends a `GET` whose response has no envelope, and returns its body.
-    #[doc(hidden)]
     fn read(&self, path: String) -> BoxFuture<'_, Result<Vec<u8>, ApiError>> {
         Box::pin(std::future::ready(Err(ApiError::not_found(format!("there is nothing at {path}")))))
     }

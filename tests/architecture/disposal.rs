@@ -62,8 +62,7 @@ pub fn only_one_module_destroys_data(source: &Source) -> Vec<String> {
 }
 
 pub fn the_state_of_data_has_one_home(source: &Source) -> Vec<String> {
-    // The frozen types of the library repeat the released form.
-    if source.path.starts_with(HOME) || source.path.starts_with("src/public/frozen/") {
+    if source.path.starts_with(HOME) {
         return Vec::new();
     }
     let is_one_of =

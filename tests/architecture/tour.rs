@@ -1,4 +1,4 @@
-//! The tour in `src/lib.rs` agrees with the crates of the workspace and with their manifests.
+//! The tour in `docs/architecture.md` agrees with the crates of the workspace and with their manifests.
 
 use std::fs;
 
@@ -6,9 +6,9 @@ use super::{crates, root};
 
 /// The cells of the table under a heading of the tour, without the table's head.
 fn table(heading: &str) -> Vec<Vec<String>> {
-    let tour = fs::read_to_string(root().join("src/lib.rs")).expect("the tour");
-    let section = tour.split("//! # ").find(|section| section.starts_with(heading)).expect(heading);
-    let rows = section.lines().filter_map(|line| line.strip_prefix("//! | ")?.strip_suffix(" |"));
+    let tour = fs::read_to_string(root().join("docs/architecture.md")).expect("the tour");
+    let section = tour.split("\n## ").find(|section| section.starts_with(heading)).expect(heading);
+    let rows = section.lines().filter_map(|line| line.strip_prefix("| ")?.strip_suffix(" |"));
     rows.skip(1).map(|row| row.split(" | ").map(str::to_owned).collect()).collect()
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use syn::visit::Visit;
 
-use super::{Source, assert_none, sources, test_files};
+use super::{Source, assert_none, is_test, sources, test_files};
 
 /// A name, the two layers that declare it in alphabetical order, and why both mean the same.
 type Shared = (&'static str, [&'static str; 2], &'static str);
@@ -46,10 +46,7 @@ impl<'ast> Visit<'ast> for VisibleTypes {
 fn declarations(sources: &[Source]) -> BTreeMap<String, Vec<&str>> {
     let tests = test_files(sources);
     let mut files: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    // A frozen copy has the name of the type that it was copied from.
-    let is_exempt =
-        |path: &str| ["/tests/", "src/public/frozen/", "src/host/released/"].iter().any(|it| path.contains(it));
-    for source in sources.iter().filter(|source| !tests.contains(&source.path) && !is_exempt(&source.path)) {
+    for source in sources.iter().filter(|source| !is_test(&tests, &source.path)) {
         let mut types = VisibleTypes(Vec::new());
         types.visit_file(&source.syntax);
         for name in types.0.iter().filter(|name| !source.is_test_line(name.span().start().line)) {

@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use super::Room;
-use seedbed::manifest::codes::RULES;
+use seedbed_manifest::codes::RULES;
 
 fn assert_current(name: &str, title: &str, body: &str) {
     let path = format!("{}/docs/reference/{name}.md", env!("CARGO_MANIFEST_DIR"));

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seedbed::manifest::{self, Options, Source};
+use seedbed_manifest::{self as manifest, Options, Source};
 use serde_json::{Value, json};
 
 use crate::lab::{Node, wait_for, with_simulated, with_three};

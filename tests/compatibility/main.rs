@@ -1,9 +1,4 @@
-//! What the releases offered is still offered, and the files that they shipped are unchanged: see README.md.
-
-mod facade;
-mod frozen;
-mod library;
-mod programs;
+//! The documented interface is offered, and the files that releases have stored are unchanged: see README.md.
 
 use std::process::Command;
 
@@ -13,38 +8,11 @@ fn assert_succeeds(command: &mut Command) {
     assert!(output.status.success(), "{command:?}\n{data}\n{errors}");
 }
 
-fn assert_interface_of(release: &str) {
-    let list = format!("tests/fixtures/{release}/interface.txt");
-    assert_succeeds(Command::new("tests/compatibility/interface").args([
-        "check",
-        env!("CARGO_BIN_EXE_seedbed"),
-        &list,
-    ]));
-}
-
 #[test]
-fn scripts_for_bc97785_keep_working() {
-    assert_interface_of("bc97785");
-}
-
-#[test]
-fn scripts_for_a5b9871b_keep_working() {
-    assert_interface_of("a5b9871b");
-}
-
-#[test]
-fn scripts_for_47866fb4_keep_working() {
-    assert_interface_of("47866fb4");
-}
-
-#[test]
-fn scripts_for_6b3c8e9a_keep_working() {
-    assert_interface_of("6b3c8e9a");
-}
-
-#[test]
-fn scripts_for_0e951351_keep_working() {
-    assert_interface_of("0e951351");
+fn the_program_offers_the_recorded_interface() {
+    let program = env!("CARGO_BIN_EXE_seedbed");
+    let snapshot = "tests/compatibility/interface.txt";
+    assert_succeeds(Command::new("tests/compatibility/interface").args(["check", program, snapshot]));
 }
 
 #[test]

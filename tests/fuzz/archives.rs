@@ -3,7 +3,7 @@
 use std::io::{Cursor, Read as _, copy, sink};
 use std::path::{Component, Path};
 
-use seedbed::host::archive::{self, ArchiveEntry, EntryKind, PARTS_MAX};
+use seedbed_host::archive::{self, ArchiveEntry, EntryKind, PARTS_MAX};
 
 /// So much is unpacked of a compressed input.
 const UNPACKED_MAX: u64 = 1 << 20;

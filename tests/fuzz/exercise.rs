@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::kinds::Rng;
-use seedbed::manifest::report::{ReportFormat, Run, markdown, report};
-use seedbed::manifest::{Colour, InputLimits, Layers, Loaded, Options, Source, Variables, load, load_layers, render};
-use seedbed::model::{
+use seedbed_kinds::Rng;
+use seedbed_manifest::report::{ReportFormat, Run, markdown, report};
+use seedbed_manifest::{Colour, InputLimits, Layers, Loaded, Options, Source, Variables, load, load_layers, render};
+use seedbed_model::{
     Assignment, Change, ClusterState, Command, Condition, Finding, Generation, Key, LastSeen, Liveness, MemberName,
     Object, Phase, Placement, PlacementPhase, PlacementPolicy, Put, Revision, Spec, SyncPolicy, Timestamp,
 };
-use seedbed::plan::{Context, Mode, plan as plan_of};
+use seedbed_plan::{Context, Mode, plan as plan_of};
 
 /// Stands between the texts of an input that is more than one.
 const CUT: &str = "\n=====\n";
@@ -174,7 +174,7 @@ fn apply(change: &Change, state: &mut ClusterState) {
     made.applied = applied.clone().or_else(|| old.and_then(|old| old.applied.clone()));
     made.management = management.clone().or_else(|| old.map(|old| old.management.clone())).unwrap_or_default();
     made.generation = Generation(old.map_or(1, |old| old.generation.0 + 1));
-    let placement = |config: &seedbed::model::Config| Placement {
+    let placement = |config: &seedbed_model::Config| Placement {
         assignment: Assignment::Assigned,
         config: config.clone(),
         phase: PlacementPhase::Created,

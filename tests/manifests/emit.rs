@@ -7,10 +7,10 @@ use proptest::collection::{btree_map, vec};
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use seedbed::kinds::tables::key_table::{self, KeyInfo, KeyScope};
-use seedbed::kinds::{self, Kind, device};
-use seedbed::manifest::{EmitOptions, Options, Source, emit, load};
-use seedbed::model::{
+use seedbed_kinds::tables::key_table::{self, KeyInfo, KeyScope};
+use seedbed_kinds::{self as kinds, Kind, device};
+use seedbed_manifest::{EmitOptions, Options, Source, emit, load};
+use seedbed_model::{
     ApplyMode, Config, Declared, Desired, Key, MemberName, Place, PlacementPolicy, Policy, ProjectName, Spec,
 };
 use serde_json::{Value, json};

@@ -18,10 +18,10 @@ mod sites;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use seedbed::kinds::tables::dialect::Product;
-use seedbed::manifest::codes::{RULES, find};
-use seedbed::manifest::{Colour, Dialect, Loaded, Options, Source, load, read_paths, render};
-use seedbed::model::Timestamp;
+use seedbed_kinds::tables::dialect::Product;
+use seedbed_manifest::codes::{RULES, find};
+use seedbed_manifest::{Colour, Dialect, Loaded, Options, Source, load, read_paths, render};
+use seedbed_model::Timestamp;
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/manifests")
@@ -346,7 +346,7 @@ cluster:
         let cluster = loaded.cluster.expect("a cluster section");
         assert_eq!((cluster.enabled, cluster.cluster_address), (Some(true), None));
         assert_eq!(cluster.server_name.expect("a name").as_str(), "node1");
-        let server = &loaded.desired.objects[&seedbed::model::Key::server()];
+        let server = &loaded.desired.objects[&seedbed_model::Key::server()];
         assert_eq!(server.here.value("core.https_address"), Some("10.55.60.171:8443"));
         assert_eq!(server.spec.config().value("images.auto_update_interval"), Some("15"));
     }
@@ -369,7 +369,7 @@ cluster:
 /// What holds for every manifest.
 mod laws {
     use proptest::prelude::*;
-    use seedbed::model::{Declared, Key, Place};
+    use seedbed_model::{Declared, Key, Place};
     use serde_json::{Map, Value, json};
 
     use super::*;

@@ -3,10 +3,10 @@
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::Index;
-use seedbed::kinds::tables::dialect::Product;
-use seedbed::manifest::{Colour, Dialect, Layers, Loaded, Options, Source, Variables, load_layers, locate, render};
-use seedbed::model::{Finding, Place};
+use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::locate_with_variables;
+use seedbed_manifest::{Colour, Dialect, Layers, Loaded, Options, Source, Variables, load_layers, locate, render};
+use seedbed_model::{Finding, Place};
 
 /// A set with one file in each layer: `0.yaml`, `1.yaml` and so on.
 struct Set {

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use jsonschema::Validator;
-use seedbed::manifest::report::{ReportFormat, Run, report};
-use seedbed::manifest::{Loaded, Options, Source, load};
+use seedbed_manifest::report::{ReportFormat, Run, report};
+use seedbed_manifest::{Loaded, Options, Source, load};
 use serde_json::Value;
 
 fn root() -> &'static Path {

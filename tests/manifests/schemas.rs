@@ -7,12 +7,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use jsonschema::Validator;
-use seedbed::kinds::tables::key_table::{self, KeyInfo};
-use seedbed::kinds::tables::meaning;
-use seedbed::kinds::{self, Kind};
-use seedbed::manifest::{Layers, Options, Source, Variables, load, load_layers, schema, schema_draft_07};
-use seedbed::model::{Config, Key, MemberName, PlacementPolicy, Severity, Spec};
+use seedbed_kinds::tables::key_table::{self, KeyInfo};
+use seedbed_kinds::tables::meaning;
+use seedbed_kinds::{self as kinds, Kind};
+use seedbed_manifest::{Layers, Options, Source, Variables, load, load_layers, schema, schema_draft_07};
 use seedbed_manifest::{all_schemas, overlay_schema};
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Severity, Spec};
 use serde_json::{Map, Value, json};
 
 /// Findings that a schema can give too: unknown fields and keys, wrong types and words, what is missing.

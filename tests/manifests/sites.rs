@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
-use seedbed::kinds::tables::dialect::Product;
-use seedbed::manifest::{Colour, Dialect, Source, render};
-use seedbed::model::Finding;
+use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::sites::{self, DeclaredSites, SITES_FILE, Site, SiteProduct};
+use seedbed_manifest::{Colour, Dialect, Source, render};
+use seedbed_model::Finding;
 use serde_json::{Value, json};
 
 const EXAMPLE: &str = "\

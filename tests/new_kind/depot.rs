@@ -1,9 +1,9 @@
 //! A kind that every member realises: a directory of its own, which the host keeps like that of a pool.
 
 use schemars::JsonSchema;
-use seedbed::host::{DesiredPool, Host, HostError, ObservedPool, PoolMedium, PoolStep, StepContext};
-use seedbed::kinds::{Actuator, AnyActuator, Intent, KindNames, Local, Resource, lenient};
-use seedbed::model::{Config, PlacementPolicy};
+use seedbed_host::{DesiredPool, HostError, MemberServices, ObservedPool, PoolMedium, PoolStep, StepContext};
+use seedbed_kinds::{Actuator, AnyActuator, Intent, KindNames, Local, Resource, lenient};
+use seedbed_model::{Config, PlacementPolicy};
 use serde::{Deserialize, Serialize};
 
 pub struct Depot;
@@ -42,8 +42,12 @@ impl Actuator for DepotNode {
     type Observed = ObservedPool;
     type Step = PoolStep;
 
-    async fn observe(&self, host: &Host, local: &Local<DepotSpec>) -> Result<Option<ObservedPool>, HostError> {
-        host.storage.observe(&ask(local)).await
+    async fn observe(
+        &self,
+        member: &MemberServices,
+        local: &Local<DepotSpec>,
+    ) -> Result<Option<ObservedPool>, HostError> {
+        member.host.storage.observe(&ask(local)).await
     }
 
     fn steps(
@@ -69,12 +73,12 @@ impl Actuator for DepotNode {
 
     async fn act(
         &self,
-        host: &Host,
+        member: &MemberServices,
         local: &Local<DepotSpec>,
         step: &PoolStep,
         _: &StepContext,
     ) -> Result<(), HostError> {
-        host.storage.act(&ask(local), step).await
+        member.host.storage.act(&ask(local), step).await
     }
 }
 

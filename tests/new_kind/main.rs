@@ -43,14 +43,14 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::sync::Once;
 
-use seedbed::cli::{self, Exit};
-use seedbed::client::Client;
-use seedbed::daemon::{Daemon, DaemonOptions, Failpoints, HostChoice, SourceReading};
-use seedbed::kinds::{self, Kind};
-use seedbed::manifest::{self, EmitOptions, Options, Source};
-use seedbed::model::{Change, Command, Key, PlacementPolicy, SyncPolicy, Timestamp, Write};
-use seedbed::plan::{self, Action, Mode};
-use seedbed::store::Timing;
+use seedbed_cli::{self as cli, Exit};
+use seedbed_client::Client;
+use seedbed_daemon::{Daemon, DaemonOptions, Failpoints, HostChoice, SourceReading};
+use seedbed_kinds::{self as kinds, Kind};
+use seedbed_manifest::{self as manifest, EmitOptions, Options, Source};
+use seedbed_model::{Change, Command, Key, PlacementPolicy, SyncPolicy, Timestamp, Write};
+use seedbed_plan::{self as plan, Action, Mode};
+use seedbed_store::Timing;
 use serde_json::{Value, json};
 
 use cluster::World;
@@ -138,7 +138,7 @@ fn what_lives_on_one_member_goes_where_the_fewest_are_moves_when_it_is_named_and
     leave(&mut world, "node2");
     assert_eq!(members_of(&world, "vault/v2"), [""; 0]);
     let lost = world.state().get(&Key::new("vault", "v2")).expect("it is told").clone();
-    assert_eq!(lost.phase, seedbed::model::Phase::Errored);
+    assert_eq!(lost.phase, seedbed_model::Phase::Errored);
     let again = world.plan(&cluster::manifest(moved), Mode::Declarative).expect("a plan");
     let noted: Vec<&str> = again.notes.iter().map(|note| note.message.as_str()).collect();
     assert!(again.is_empty() && noted == ["vault/v2 is lost: node2 has left the cluster with it"], "{noted:?}");

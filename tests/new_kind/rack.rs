@@ -1,8 +1,8 @@
 //! A kind that is only a record: where the disks of a pool stand.
 
 use schemars::JsonSchema;
-use seedbed::kinds::{KindNames, Need, Resource, lenient};
-use seedbed::model::{Key, PlacementPolicy};
+use seedbed_kinds::{KindNames, Need, Resource, lenient};
+use seedbed_model::{Key, PlacementPolicy};
 use serde::{Deserialize, Serialize};
 
 pub struct Rack;

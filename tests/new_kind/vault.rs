@@ -1,7 +1,7 @@
 //! A kind that lives on one member, which the scheduler chooses unless somebody names it: a directory like that of a depot.
 
-use seedbed::kinds::{AnyActuator, KindNames, Resource};
-use seedbed::model::PlacementPolicy;
+use seedbed_kinds::{AnyActuator, KindNames, Resource};
+use seedbed_model::PlacementPolicy;
 
 use crate::depot::{DepotNode, DepotSpec};
 

@@ -13,8 +13,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use questions::Verdict;
-use seedbed::kinds::tables::dialect::Product;
-use seedbed::kinds::tables::key_table;
+use seedbed_kinds::tables::dialect::Product;
+use seedbed_kinds::tables::key_table;
 use server::Server;
 
 fn folder() -> PathBuf {

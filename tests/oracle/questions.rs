@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::kinds;
-use seedbed::kinds::tables::dialect::{Product, gap_of_key, gap_of_value};
-use seedbed::kinds::tables::key_table;
-use seedbed::model::{Config, Key, MemberName, Severity, Spec};
+use seedbed_kinds as kinds;
+use seedbed_kinds::tables::dialect::{Product, gap_of_key, gap_of_value};
+use seedbed_kinds::tables::key_table;
+use seedbed_model::{Config, Key, MemberName, Severity, Spec};
 use serde_json::{Map, Value, json};
 
 use crate::server::Server;

@@ -1,6 +1,6 @@
 //! Requests to a real LXD or Incus that has only a loopback interface.
 
-use seedbed::kinds::tables::dialect::Product;
+use seedbed_kinds::tables::dialect::Product;
 use seedbed_test_support::lab::{self, Namespace, Process};
 use serde_json::{Value, json};
 use tempfile::TempDir;

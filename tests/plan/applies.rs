@@ -1,8 +1,8 @@
 //! What applies leave behind, for the tests of all ways back.
 
-use seedbed::kinds::records::history::ApplyRecord;
-use seedbed::model::{Object, Timestamp};
-use seedbed::plan::lxd::Stamp;
+use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_model::{Object, Timestamp};
+use seedbed_plan::lxd::Stamp;
 use serde::de::DeserializeOwned;
 
 use crate::world::World;

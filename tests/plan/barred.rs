@@ -1,7 +1,7 @@
 //! What is in the way is shown among the changes, and nothing is committed then.
 
-use seedbed::model::{Change, Command, SyncPolicy};
-use seedbed::plan::{Action, Context, Mode, Plan, RenderOptions, preview};
+use seedbed_model::{Change, Command, SyncPolicy};
+use seedbed_plan::{Action, Context, Mode, Plan, RenderOptions, preview};
 
 use crate::world::{Lcg, World, manifest};
 
@@ -68,7 +68,7 @@ fn what_belongs_to_somebody_else_is_a_row_without_values() {
     let mut world = made();
     world.put(
         &"source/site".parse().expect("a key"),
-        seedbed::model::PlacementPolicy::Record,
+        seedbed_model::PlacementPolicy::Record,
         serde_json::json!({"path": "/site"}),
     );
     let site = SyncPolicy { source: Some("site".to_owned()), take_over: true, ..SyncPolicy::default() };

@@ -1,7 +1,7 @@
 //! Plans against a base, beside the plans of a cluster that has applied that base.
 
-use seedbed::model::SyncPolicy;
-use seedbed::plan::Mode;
+use seedbed_model::SyncPolicy;
+use seedbed_plan::Mode;
 use seedbed_plan::{BaseComparison, Plan, RenderOptions};
 use serde_json::json;
 

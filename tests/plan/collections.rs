@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use seedbed::manifest::{self, Options, Source};
-use seedbed::model::{ApplyMode, Declared, Desired, Key, MemberName, PlacementPolicy};
-use seedbed::plan::Mode;
+use seedbed_manifest::{self as manifest, Options, Source};
+use seedbed_model::{ApplyMode, Declared, Desired, Key, MemberName, PlacementPolicy};
+use seedbed_plan::Mode;
 
 use crate::world::World;
 

@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-use seedbed::kinds;
-use seedbed::manifest::{self, Loaded, Options, Source};
-use seedbed::model::Key;
-use seedbed::plan::Mode;
-use seedbed::plan::join::compare;
+use seedbed_kinds as kinds;
 use seedbed_kinds::tables::capability::has_kind;
+use seedbed_manifest::{self as manifest, Loaded, Options, Source};
+use seedbed_model::Key;
+use seedbed_plan::Mode;
+use seedbed_plan::join::compare;
 
 use crate::world::World;
 
@@ -60,7 +60,7 @@ fn every_example_is_planned_applied_and_then_as_it_should_be() {
         let members = loaded.desired.objects.keys().filter(|key| key.kind.as_str() == Key::MEMBER);
         for key in members.cloned().collect::<Vec<_>>() {
             let spec = loaded.desired.objects[&key].spec.0.clone();
-            world.put(&key, seedbed::model::PlacementPolicy::Record, spec.into());
+            world.put(&key, seedbed_model::PlacementPolicy::Record, spec.into());
         }
         world.apply(&loaded.desired, Mode::Declarative);
         world.settle();

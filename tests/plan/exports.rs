@@ -1,11 +1,11 @@
 //! Export and plan are each other's way back: what is exported plans no change, for every kind and driver.
 
 use proptest::prelude::{ProptestConfig, prop_assert, proptest};
-use seedbed::kinds::tables::key_table::{self, KeyInfo, KeyScope};
-use seedbed::kinds::{self, Kind};
-use seedbed::manifest::{self, EmitOptions, Options, Source, emit};
-use seedbed::model::{Config, Desired, Key};
-use seedbed::plan::{Action, Mode, export};
+use seedbed_kinds::tables::key_table::{self, KeyInfo, KeyScope};
+use seedbed_kinds::{self as kinds, Kind};
+use seedbed_manifest::{self as manifest, EmitOptions, Options, Source, emit};
+use seedbed_model::{Config, Desired, Key};
+use seedbed_plan::{Action, Mode, export};
 use serde_json::json;
 
 use crate::laws::desired;
@@ -23,7 +23,7 @@ pub fn pending(world: &mut World) -> Vec<String> {
     }
     match world.plan(&loaded.desired, Mode::Declarative) {
         Ok(plan) => {
-            let is_change = |change: &&seedbed::plan::PlannedChange| {
+            let is_change = |change: &&seedbed_plan::PlannedChange| {
                 change.action != Action::Adopt || !change.fields.is_empty() || !change.members.is_empty()
             };
             plan.changes.iter().filter(is_change).map(|change| format!("{change:?}\n{text}")).collect()
@@ -83,7 +83,7 @@ fn key_comes_back(kind: &dyn Kind, variant: (&str, &str), info: &KeyInfo) -> boo
     if !plan.barred.is_empty() || name == "br0" && world.plan(&desired, Mode::Declarative).is_err() {
         return false;
     }
-    world.commit(&plan.write("first".to_owned(), seedbed::model::Timestamp(2), "test".to_owned()));
+    world.commit(&plan.write("first".to_owned(), seedbed_model::Timestamp(2), "test".to_owned()));
     world.settle();
     let found = pending(&mut world);
     assert!(found.is_empty(), "{} {variant:?} {key}: {}", kind.words().kind, found.join("\n"));
@@ -96,7 +96,7 @@ fn every_key_of_every_driver_comes_back() {
     for kind in ["storage-pool", "network"].into_iter().filter_map(kinds::find) {
         let variants = kind.variants().expect("drivers or types");
         for variant in &variants.values {
-            let mut spec = seedbed::model::Spec::default();
+            let mut spec = seedbed_model::Spec::default();
             spec.0.insert(variants.field.to_owned(), json!(variant));
             let settable = |info: &&&KeyInfo| !info.key.starts_with("volatile.");
             let rows: Vec<&KeyInfo> = kind.entities(&spec).into_iter().flat_map(key_table::keys_of).collect();
@@ -134,7 +134,7 @@ fn a_source_is_exported_as_it_was_given_and_what_members_chose_is_not() {
 fn secrets_are_named_and_left_out() {
     let mut world = World::with_members(1);
     let config = json!({"config": {"core.trust_password": "$argon2id$x", "loki.auth.password": "sekret"}});
-    world.put(&Key::server(), seedbed::model::PlacementPolicy::Everywhere, config);
+    world.put(&Key::server(), seedbed_model::PlacementPolicy::Everywhere, config);
     let exported = export(world.state());
     assert_eq!(exported.secrets[&Key::server()], ["core.trust_password", "loki.auth.password"]);
     assert!(!emit(&exported.desired, &EmitOptions::default()).contains("sekret"));

@@ -1,7 +1,7 @@
 //! The first declaration of an object: one that fails and is corrected, one that is refused, and one that adopts.
 
-use seedbed::model::{Config, PlacementPhase};
-use seedbed::plan::Mode;
+use seedbed_model::{Config, PlacementPhase};
+use seedbed_plan::Mode;
 
 use crate::world::{World, manifest, name};
 

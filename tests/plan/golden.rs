@@ -1,7 +1,7 @@
 //! What plans look like.
 
-use seedbed::kinds::SeededRng;
-use seedbed::plan::{Mode, RenderOptions, Style};
+use seedbed_kinds::SeededRng;
+use seedbed_plan::{Mode, RenderOptions, Style};
 
 use crate::world::{World, manifest};
 
@@ -111,8 +111,8 @@ fn what_was_there_already_says_so() {
     let mut world = World::with_members(2);
     world.apply(&manifest("profiles: [{name: web, config: {limits.cpu: 2}}]"), Mode::Merge);
     world.apply(&manifest("storage_pools: [{name: data, driver: dir}]"), Mode::Declarative);
-    world.report(&crate::world::name("node1"), seedbed::model::PlacementPhase::Created);
-    world.report(&crate::world::name("node2"), seedbed::model::PlacementPhase::Errored);
+    world.report(&crate::world::name("node1"), seedbed_model::PlacementPhase::Created);
+    world.report(&crate::world::name("node2"), seedbed_model::PlacementPhase::Errored);
     let text = "
 storage_pools: [{name: data, driver: dir}]
 profiles: [{name: web, config: {limits.cpu: 2}}]
@@ -179,13 +179,13 @@ fn the_digest_of_a_plan_with_a_seed_gives_the_choice_again_and_binds_it() {
     let plan = |seed: u64, desired| {
         let world = World::with_members(1);
         let context = world.context(Mode::Declarative);
-        seedbed::plan::plan(desired, world.state(), &context, &mut SeededRng::new(seed)).expect("a plan")
+        seedbed_plan::plan(desired, world.state(), &context, &mut SeededRng::new(seed)).expect("a plan")
     };
     let one = plan(1, &auto);
-    assert_eq!(seedbed::plan::seed_of(&one.digest), Some(1));
+    assert_eq!(seedbed_plan::seed_of(&one.digest), Some(1));
     assert_eq!((plan(1, &auto).digest, plan(1, &auto).write_parts()), (one.digest.clone(), one.write_parts()));
     assert_ne!(plan(2, &auto).digest, one.digest);
-    let read: seedbed::plan::Plan = serde_json::from_value(serde_json::json!(one)).expect("a plan");
+    let read: seedbed_plan::Plan = serde_json::from_value(serde_json::json!(one)).expect("a plan");
     assert_eq!(read.digest(), one.digest);
     let none = manifest("networks: [{name: lxdbr0, config: {ipv4.address: none, ipv6.address: none}}]");
     assert_eq!(plan(1, &none).digest, plan(2, &none).digest, "where nothing is chosen no seed matters");

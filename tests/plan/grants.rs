@@ -1,7 +1,7 @@
 //! What a source may declare: what it was given by hand, and nothing that hands rights on.
 
-use seedbed::model::{Key, PlacementPolicy, SyncPolicy};
-use seedbed::plan::Mode;
+use seedbed_model::{Key, PlacementPolicy, SyncPolicy};
+use seedbed_plan::Mode;
 use serde_json::{Value, json};
 
 use crate::world::{World, manifest};

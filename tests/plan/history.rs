@@ -1,12 +1,12 @@
 //! What applies leave behind, and the way back.
 
-use seedbed::kinds::records::history::{ApplyRecord, PriorObjects, RECORDS_MAX};
-use seedbed::model::{Command, Desired, Finding, Key, Level, Object, PlacementPolicy, Revision, Timestamp};
-use seedbed::plan::lxd::Stamp;
-use seedbed::plan::{
+use seedbed_kinds::records::history::{ApplyRecord, PriorObjects, RECORDS_MAX};
+use seedbed_model::Code;
+use seedbed_model::{Command, Desired, Finding, Key, Level, Object, PlacementPolicy, Revision, Timestamp};
+use seedbed_plan::lxd::Stamp;
+use seedbed_plan::{
     Action, Context, Mode, Occasion, Plan, PriorState, RenderOptions, applied_changes, applies_since, revert,
 };
-use seedbed_model::Code;
 use serde_json::json;
 
 use crate::applies::{FIRST, SECOND, content, records, stamp, still_protected, typed};
@@ -138,10 +138,10 @@ fn the_way_back_does_not_wait_for_a_silent_member() {
     let plan = go_back(&mut world, first);
     let rows: Vec<_> = plan.changes[0].members.iter().map(|row| (row.member.as_str(), row.offline)).collect();
     assert_eq!(rows, [("node1", false), ("node2", true)]);
-    let text = plan.render(&seedbed::plan::RenderOptions::plain("back"));
+    let text = plan.render(&seedbed_plan::RenderOptions::plain("back"));
     assert!(text.contains("node2 has been silent for 38 s: it is deleted there when it is back"), "{text}");
     let object = world.object("storage-pool/data");
-    assert_eq!((object.phase, object.placements.len()), (seedbed::model::Phase::Deleting, 1));
+    assert_eq!((object.phase, object.placements.len()), (seedbed_model::Phase::Deleting, 1));
     world.find("node2");
     world.settle();
     assert!(world.state().get(&Key::new("storage-pool", "data")).is_none());
@@ -154,13 +154,13 @@ fn what_others_did_by_hand_since_is_named() {
     let last = apply(&mut world, text);
     world.apply(&manifest("profiles: [{name: h1, config: {limits.cpu: 9}}]"), Mode::Merge);
     let request = "by hand".to_owned();
-    world.commit(&Command::Write(seedbed::model::Write {
+    world.commit(&Command::Write(seedbed_model::Write {
         request,
         at: Timestamp(9),
         by: "unix:0".to_owned(),
         origin: None,
         expect: Vec::new(),
-        changes: vec![seedbed::model::Change::Delete { key: Key::new("profile", "h3") }],
+        changes: vec![seedbed_model::Change::Delete { key: Key::new("profile", "h3") }],
     }));
     let past = past(&world, last);
     let applies: Vec<PriorObjects> = vec![typed(&world.state().objects[&before_of(&world, last)])];
@@ -194,7 +194,7 @@ fn a_removed_object_comes_back() {
     plan.changes[0].action = Action::Delete;
     let stamp = Stamp { request: "prune".to_owned(), at: Timestamp(5_000), by: "source:site".to_owned() };
     let mut write = plan.write_remembered(stamp, Occasion::default(), &world.state().clone(), &records(&world));
-    write.changes[0] = seedbed::model::Change::Delete { key: Key::new("profile", "web") };
+    write.changes[0] = seedbed_model::Change::Delete { key: Key::new("profile", "web") };
     world.commit(&Command::Write(write));
     assert!(world.state().get(&Key::new("profile", "web")).is_none());
     let plan = go_back(&mut world, first);

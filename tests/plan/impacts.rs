@@ -1,7 +1,7 @@
 //! What a plan says of its changes: what stops, who is concerned, and in which order it is done.
 
-use seedbed::model::{Change, Command, Key, Timestamp};
-use seedbed::plan::{Impact, Mode, Plan, RenderOptions};
+use seedbed_model::{Change, Command, Key, Timestamp};
+use seedbed_plan::{Impact, Mode, Plan, RenderOptions};
 
 use crate::world::{World, manifest};
 
@@ -92,7 +92,7 @@ fn a_plan_that_was_taken_apart_and_read_again_commits_the_same() {
 fn cuts(world: &mut World, text: &str) -> Vec<String> {
     let plan = world.plan(&manifest(text), Mode::Declarative).expect("a plan");
     let plan = plan.with_cut_offs(&world.state().clone());
-    let told = plan.notes.iter().filter(|note| note.code == seedbed::plan::CUT_OFF).count();
+    let told = plan.notes.iter().filter(|note| note.code == seedbed_model::Code::Lockout.as_str()).count();
     let said: Vec<String> = plan.changes.iter().flat_map(|change| change.cuts_off.clone()).collect();
     assert_eq!(told, said.len(), "programs read of each one");
     said
@@ -143,7 +143,7 @@ fn a_change_of_what_carries_a_members_address_is_told() {
     let mut world = World::with_members(2);
     let first = "config: {core.https_address: '10.93.0.1:8443'}
 networks: [{name: lan, config: {ipv4.address: 10.93.0.2/30, ipv6.address: none}}]";
-    world.put(&Key::server(), seedbed::model::PlacementPolicy::Everywhere, serde_json::json!({"config": {}}));
+    world.put(&Key::server(), seedbed_model::PlacementPolicy::Everywhere, serde_json::json!({"config": {}}));
     world.apply(&manifest(first), Mode::Declarative);
     world.settle();
     let second = first.replace("10.93.0.1:8443", ":8443").replace("10.93.0.2/30", "10.99.0.9/24");

@@ -1,12 +1,12 @@
 //! Instances: they stay where they are, whatever is asked for, and what they are asked to do is asked anew each time.
 
-use seedbed::kinds::instance::{InstanceSpec, LAST_POWER, PowerState, StopRequest};
-use seedbed::model::{ClusterState, Command, Config, Finding, Key, MemberName, Phase, PlacementPolicy, Reply, Spec};
-use seedbed::plan::lxd::{
+use seedbed_kinds::instance::{InstanceSpec, LAST_POWER, PowerState, StopRequest};
+use seedbed_model::{ClusterState, Command, Config, Finding, Key, MemberName, Phase, PlacementPolicy, Reply, Spec};
+use seedbed_plan::lxd::{
     ApiRequest, Refusal, SnapshotChange, Stamp, change_snapshots, create, delete, next_snapshot_name, rename_instance,
     restore_snapshot, set_power, undelete, update,
 };
-use seedbed::plan::{Mode, read_set};
+use seedbed_plan::{Mode, read_set};
 use serde_json::{Value, json};
 
 use crate::world::{Lcg, World, manifest};
@@ -255,10 +255,10 @@ fn another_name_is_one_entry_that_removes_nothing_and_keeps_the_first_identity()
     let mut owned = World::with_members(2);
     owned.put(
         &Key::new("source", "site"),
-        seedbed::model::PlacementPolicy::Record,
+        seedbed_model::PlacementPolicy::Record,
         json!({"path": "/srv", "config": {}}),
     );
-    let sync_policy = seedbed::model::SyncPolicy { source: Some("site".to_owned()), ..Default::default() };
+    let sync_policy = seedbed_model::SyncPolicy { source: Some("site".to_owned()), ..Default::default() };
     owned.apply_as(&sync_policy, &manifest(SITE), Mode::Declarative);
     owned.settle();
     assert!(renamed(&owned).expect_err("it would create it again").message.contains("source site"));

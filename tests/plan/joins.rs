@@ -1,8 +1,8 @@
 //! What a joining member's file says against the cluster, and what it gets.
 
-use seedbed::model::{Change, Command, Config, Desired, Finding, Phase, Timestamp, Write};
-use seedbed::plan::Mode;
-use seedbed::plan::join::{Admission, admit, compare};
+use seedbed_model::{Change, Command, Config, Desired, Finding, Phase, Timestamp, Write};
+use seedbed_plan::Mode;
+use seedbed_plan::join::{Admission, admit, compare};
 
 use crate::world::{World, manifest, name};
 
@@ -147,7 +147,7 @@ storage_pools:
 networks: [{name: lan, type: macvlan, members: {'*': {parent: eth1}, node1: {parent: eth0}}}]
 ";
     let plan = world.apply(&manifest(text), Mode::Declarative);
-    let shown = plan.render(&seedbed::plan::RenderOptions::plain("site.yaml"));
+    let shown = plan.render(&seedbed_plan::RenderOptions::plain("site.yaml"));
     for row in ["node1 size=1GiB", "node2 size=2GiB", "node1 parent=eth0", "node2 parent=eth1"] {
         assert!(shown.contains(row), "{row}: {shown}");
     }
@@ -161,18 +161,18 @@ networks: [{name: lan, type: macvlan, members: {'*': {parent: eth1}, node1: {par
     let again = world.plan(&manifest(text), Mode::Declarative).expect("a plan");
     assert!(again.is_empty(), "{again:?}");
     // As it was declared, so that the next member gets it too.
-    let exported = seedbed::plan::export(world.state()).desired;
+    let exported = seedbed_plan::export(world.state()).desired;
     let own = &exported.objects[&"network/lan".parse().expect("a key")].members;
     let own: Vec<(&str, Option<&str>)> =
         own.iter().map(|(member, own)| (member.as_str(), own.value("parent"))).collect();
     assert_eq!(own, [("node1", Some("eth0")), ("node2", Some("eth1")), ("node3", Some("eth1"))]);
     let alike = text.replace(", node1: {parent: eth0}", "");
     world.apply(&manifest(&alike), Mode::Declarative);
-    let exported = seedbed::plan::export(world.state()).desired;
+    let exported = seedbed_plan::export(world.state()).desired;
     let own = &exported.objects[&"network/lan".parse().expect("a key")].members;
     assert_eq!(own.keys().map(|member| member.as_str()).collect::<Vec<_>>(), ["*"]);
     let plan = world.plan(&exported, Mode::Declarative).expect("a plan");
-    assert!(plan.changes.iter().all(|change| change.action == seedbed::plan::Action::Adopt), "{:?}", plan.changes);
+    assert!(plan.changes.iter().all(|change| change.action == seedbed_plan::Action::Adopt), "{:?}", plan.changes);
 }
 
 #[test]

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use proptest::collection::btree_map;
 use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop_assert, prop_assert_eq, prop_oneof, proptest};
 use proptest::sample::select;
-use seedbed::kinds::{self, SeededRng};
-use seedbed::model::{Config, Declared, Desired, Key, ProjectName};
-use seedbed::plan::{Mode, Plan, plan};
+use seedbed_kinds::{self as kinds, SeededRng};
+use seedbed_model::{Config, Declared, Desired, Key, ProjectName};
+use seedbed_plan::{Mode, Plan, plan};
 use serde_json::{Value, json};
 
 use crate::world::{World, declared};
@@ -191,7 +191,7 @@ fn asked(declared: &Declared) -> Vec<(String, String)> {
     texts.filter(|(_, value)| !value.is_empty() && value != "auto").collect()
 }
 
-fn seeded(world: &World, desired: &Desired, seed: u64) -> Result<Plan, Vec<seedbed::model::Finding>> {
+fn seeded(world: &World, desired: &Desired, seed: u64) -> Result<Plan, Vec<seedbed_model::Finding>> {
     plan(desired, world.state(), &world.context(Mode::Declarative), &mut SeededRng::new(seed))
 }
 
@@ -219,7 +219,7 @@ proptest! {
             world.settle();
             prop_assert_eq!(pending(&mut world, &second, Mode::Declarative), "");
             let config = |project: &ProjectName| Some(world.state().get(&Key::new("project", project.as_str()))?.spec.config());
-            let home = |key: &Key| seedbed::kinds::effective_key(key, config);
+            let home = |key: &Key| seedbed_kinds::effective_key(key, config);
             for (key, declared) in &second.objects {
                 // What two declare differently of one object is a finding of whoever reads the files, and no plan's matter.
                 let is_told_twice = second.objects.keys().filter(|other| home(other) == home(key)).count() > 1;
@@ -328,12 +328,12 @@ proptest! {
         if moves && world.plan(&other, Mode::Merge).is_ok() {
             world.apply(&other, Mode::Merge);
         }
-        let chance = seedbed::plan::seed_of(&seen.digest).unwrap_or(seed.wrapping_add(1));
+        let chance = seedbed_plan::seed_of(&seen.digest).unwrap_or(seed.wrapping_add(1));
         let Ok(now) = seeded(&world, &desired, chance) else { return Ok(()) };
         if now.digest == seen.digest {
             let bytes = |plan: &Plan| serde_json::to_string(&plan.write_parts().1).expect("JSON");
             prop_assert_eq!(bytes(&now), bytes(&seen));
-            let shown = |plan: &Plan| plan.render(&seedbed::plan::RenderOptions::plain("x"));
+            let shown = |plan: &Plan| plan.render(&seedbed_plan::RenderOptions::plain("x"));
             prop_assert_eq!(shown(&now), shown(&seen));
         } else {
             prop_assert!(moves, "the same state gives the same plan");
@@ -349,11 +349,11 @@ proptest! {
             }
         }
         let all: Vec<Key> = world.state().objects.keys().cloned().collect();
-        let users = seedbed::plan::users(&all, world.state());
+        let users = seedbed_plan::users(&all, world.state());
         for key in all {
             let keys = std::slice::from_ref(&key);
-            let part = world.state().part(&|known| seedbed::plan::read_set::of_users(keys, known));
-            let found = seedbed::plan::users(keys, &part);
+            let part = world.state().part(&|known| seedbed_plan::read_set::of_users(keys, known));
+            let found = seedbed_plan::users(keys, &part);
             prop_assert_eq!(found.get(&key), users.get(&key), "{}", key);
         }
     }
@@ -362,7 +362,7 @@ proptest! {
     fn a_plan_carries_no_more_than_the_objects_that_it_shows(desired in desired()) {
         let mut world = World::with_members(2);
         let Ok(plan) = world.plan(&desired, Mode::Declarative) else { return Ok(()) };
-        let seedbed::model::Command::Write(write) = plan.write(String::new(), world.liveness.at, String::new()) else {
+        let seedbed_model::Command::Write(write) = plan.write(String::new(), world.liveness.at, String::new()) else {
             return Ok(());
         };
         prop_assert_eq!(write.changes.len(), plan.changes.len());

@@ -2,8 +2,8 @@
 //!
 //! [`World::try_commit`] checks that for every write of this suite, the drawn ones included.
 
-use seedbed::kinds::Rng as _;
-use seedbed::model::{Change, Command, Config, Key, Management, PlacementPolicy, Put, Spec, Stage, Timestamp, Write};
+use seedbed_kinds::Rng as _;
+use seedbed_model::{Change, Command, Config, Key, Management, PlacementPolicy, Put, Spec, Stage, Timestamp, Write};
 
 use crate::world::{Lcg, World, name};
 

@@ -1,13 +1,13 @@
 //! Who owns what, what a manifest may do with it, and what goes when nobody declares it any more.
 
-use seedbed::kinds::tables::key_table;
-use seedbed::kinds::{self, SeededRng};
-use seedbed::model::{
+use seedbed_kinds::tables::key_table;
+use seedbed_kinds::{self as kinds, SeededRng};
+use seedbed_model::{
     ApplyMode, Change, ClusterState, Command, Config, Declared, Desired, Finding, Generation, Key, Phase,
     PlacementPolicy, Policy, SyncPolicy, Timestamp, Write,
 };
-use seedbed::plan::lxd::{ApiRequest, Refusal, Stamp, delete};
-use seedbed::plan::{self, Action, Mode, Plan, RenderOptions, read_set};
+use seedbed_plan::lxd::{ApiRequest, Refusal, Stamp, delete};
+use seedbed_plan::{self as plan, Action, Mode, Plan, RenderOptions, read_set};
 use serde_json::json;
 
 use crate::world::{World, declared, manifest};
@@ -468,7 +468,7 @@ fn variants() -> Vec<(&'static str, serde_json::Value)> {
     let entities: std::collections::BTreeSet<&str> = all
         .iter()
         .filter_map(|(word, spec)| Some((kinds::find(word)?, spec)))
-        .flat_map(|(kind, spec)| kind.entities(&seedbed::model::Spec(spec.as_object().cloned().unwrap_or_default())))
+        .flat_map(|(kind, spec)| kind.entities(&seedbed_model::Spec(spec.as_object().cloned().unwrap_or_default())))
         .collect();
     let known = key_table::entities().filter(|entity| entity.starts_with("storage-") || entity.starts_with("network-"));
     let drivers: Vec<&str> = known

@@ -1,7 +1,7 @@
 //! What is planned for which input.
 
-use seedbed::model::{Config, Finding, Generation, Phase, PlacementPhase};
-use seedbed::plan::{Action, Mode, Plan, resume_pending};
+use seedbed_model::{Config, Finding, Generation, Phase, PlacementPhase};
+use seedbed_plan::{Action, Mode, Plan, resume_pending};
 
 use crate::world::{World, manifest, name};
 
@@ -275,7 +275,7 @@ fn a_create_with_a_member_away_becomes_a_definition_and_goes_on_by_itself() {
     world.find("node3");
     let go = resume_pending(world.state(), &world.here, &world.liveness).expect("all answer");
     let write = go.write("go".to_owned(), world.liveness.at, "reconciler".to_owned());
-    world.commit(&seedbed::model::Command::Write(write));
+    world.commit(&seedbed_model::Command::Write(write));
     assert_eq!(world.object("storage-pool/data").phase, Phase::Creating);
     assert_eq!(resume_pending(world.state(), &world.here, &world.liveness), None);
 }
@@ -307,7 +307,7 @@ fn records_wait_for_nobody_and_updates_only_where_they_must() {
 fn definitions_of_a_client_are_completed_and_created() {
     let mut world = World::with_members(2);
     let key = "storage-pool/data".parse().expect("a key");
-    let ask = seedbed::plan::lxd::ApiRequest {
+    let ask = seedbed_plan::lxd::ApiRequest {
         state: world.state(),
         liveness: &world.liveness,
         here: &world.here,
@@ -315,7 +315,7 @@ fn definitions_of_a_client_are_completed_and_created() {
         stamp: stamp(),
     };
     let spec = crate::world::declared(serde_json::json!({"driver": "dir", "config": {"source": "/own"}}), &[]).spec;
-    let command = seedbed::plan::lxd::define(&ask, &spec, &name("node1")).expect("defined");
+    let command = seedbed_plan::lxd::define(&ask, &spec, &name("node1")).expect("defined");
     world.commit(&command);
     let text = "storage_pools: [{name: data, driver: dir, members: {node2: {source: /srv/two}}}]";
     let plan = world.apply(&manifest(text), Mode::Declarative);
@@ -325,9 +325,9 @@ fn definitions_of_a_client_are_completed_and_created() {
     assert_eq!(world.object("storage-pool/data").phase, Phase::Creating);
 }
 
-fn stamp() -> seedbed::plan::lxd::Stamp {
-    let at = seedbed::model::Timestamp(5);
-    seedbed::plan::lxd::Stamp { request: "define".to_owned(), at, by: "test".to_owned() }
+fn stamp() -> seedbed_plan::lxd::Stamp {
+    let at = seedbed_model::Timestamp(5);
+    seedbed_plan::lxd::Stamp { request: "define".to_owned(), at, by: "test".to_owned() }
 }
 
 #[test]
@@ -353,7 +353,7 @@ fn a_plan_is_bound_to_what_it_touches_and_relies_upon_and_to_nothing_else() {
     let text = "profiles: [{name: web, devices: {root: {type: disk, path: /, pool: data}}}]\nnetworks: [{name: br0}]";
     let plan = world.plan(&manifest(text), Mode::Declarative).expect("a plan");
     let command = plan.write("x".to_owned(), world.liveness.at, "test".to_owned());
-    let seedbed::model::Command::Write(write) = command else { panic!("a write") };
+    let seedbed_model::Command::Write(write) = command else { panic!("a write") };
     let mut expected: Vec<(String, Option<u64>)> =
         write.expect.iter().map(|expect| (expect.key.to_string(), expect.version.map(|it| it.generation.0))).collect();
     expected.sort();
@@ -374,8 +374,8 @@ fn what_is_being_removed_cannot_be_applied() {
     let mut world = World::with_members(1);
     world.apply(&manifest(POOL.split("  members").next().expect("a start")), Mode::Declarative);
     world.settle();
-    let delete = seedbed::model::Change::Delete { key: "storage-pool/data".parse().expect("a key") };
-    world.commit(&seedbed::model::Command::Write(seedbed::model::Write {
+    let delete = seedbed_model::Change::Delete { key: "storage-pool/data".parse().expect("a key") };
+    world.commit(&seedbed_model::Command::Write(seedbed_model::Write {
         request: "delete".to_owned(),
         at: world.liveness.at,
         by: "test".to_owned(),
@@ -395,7 +395,7 @@ fn secrets_are_neither_in_the_json_nor_in_the_text_of_a_plan() {
     let json = serde_json::to_string(&plan).expect("JSON");
     assert!(!format!("{plan:?}").contains("sekret"));
     assert!(!json.contains("sekret") && json.contains("core.trust_password"), "{json}");
-    assert!(!plan.render(&seedbed::plan::RenderOptions::plain("x")).contains("sekret"));
+    assert!(!plan.render(&seedbed_plan::RenderOptions::plain("x")).contains("sekret"));
     let again: Plan = serde_json::from_str(&json).expect("a plan");
     assert_eq!(again.digest(), plan.digest);
 }
@@ -437,7 +437,7 @@ fn many_members_with_the_same_change_share_a_line() {
     let members: String = (1..=12).map(|number| format!("node{number}: {{source: {}}}, ", source(number))).collect();
     let desired = manifest(&format!("storage_pools: [{{name: data, driver: dir, members: {{{members}}}}}]"));
     let plan = World::with_members(12).plan(&desired, Mode::Declarative).expect("a plan");
-    let shown = plan.render(&seedbed::plan::RenderOptions::plain("site.yaml"));
+    let shown = plan.render(&seedbed_plan::RenderOptions::plain("site.yaml"));
     let lines: Vec<&str> = shown.lines().map(str::trim).filter(|line| line.contains("source=")).collect();
     assert_eq!(lines, ["node1, node2, node3, node4 and 7 more: source=/srv/data", "node10 source=/srv/other"]);
 }

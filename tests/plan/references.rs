@@ -1,13 +1,13 @@
 //! Decisions race: each is made on a state that may be history by the time its entry comes. Whatever is created,
 //! changed, renamed, removed and applied in whatever order, nothing that is stored refers to nothing.
 
-use seedbed::kinds::{self, Rng};
-use seedbed::model::{
+use seedbed_kinds::{self as kinds, Rng};
+use seedbed_model::{
     ClusterState, Command, Config, Desired, FailedPrecondition, Key, Object, Phase, ProjectName, Reply, Spec,
     SyncPolicy, Write,
 };
-use seedbed::plan::lxd::{self, ApiRequest, Refusal, Stamp};
-use seedbed::plan::{Mode, read_set};
+use seedbed_plan::lxd::{self, ApiRequest, Refusal, Stamp};
+use seedbed_plan::{Mode, read_set};
 use serde_json::{Value, json};
 
 use crate::world::{Lcg, World, declared};

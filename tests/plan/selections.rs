@@ -1,7 +1,7 @@
 //! A part of what is declared: targets with what they need, without what is excluded.
 
-use seedbed::model::{Desired, Finding, Selection};
-use seedbed::plan::{Mode, Plan, RenderOptions, of_selection, select};
+use seedbed_model::{Desired, Finding, Selection};
+use seedbed_plan::{Mode, Plan, RenderOptions, of_selection, select};
 
 use crate::world::{World, manifest};
 
@@ -99,7 +99,7 @@ fn nothing_outside_is_touched_or_unset() {
     );
     let plan = plan(&mut world, &less, &selection(&["profile/idle"], &[])).expect("a plan");
     assert_eq!(keys(&plan), ["profile/idle"]);
-    world.commit(&plan.write("part".to_owned(), seedbed::model::Timestamp(3), "test".to_owned()));
+    world.commit(&plan.write("part".to_owned(), seedbed_model::Timestamp(3), "test".to_owned()));
     assert_eq!(world.config("profile/idle").value("limits.cpu"), None);
     assert_eq!(*world.object("profile/web"), before);
 }

@@ -1,7 +1,7 @@
 //! Values are compared by meaning.
 
-use seedbed::model::Config;
-use seedbed::plan::{Mode, join};
+use seedbed_model::Config;
+use seedbed_plan::{Mode, join};
 
 use crate::world::{World, manifest};
 

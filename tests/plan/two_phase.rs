@@ -1,12 +1,12 @@
 //! Every refusal of LXD's two phases, with its status and its words.
 
-use seedbed::kinds;
-use seedbed::model::{ClusterState, Command, Config, Key, MemberName, Phase, PlacementPhase, PlacementPolicy, Spec};
-use seedbed::plan::lxd::{ApiRequest, Refusal, Stamp, create, create_everywhere, define, delete, undelete, update};
-use seedbed::plan::read_set;
+use seedbed_kinds as kinds;
+use seedbed_model::{ClusterState, Command, Config, Key, MemberName, Phase, PlacementPhase, PlacementPolicy, Spec};
+use seedbed_plan::lxd::{ApiRequest, Refusal, Stamp, create, create_everywhere, define, delete, undelete, update};
+use seedbed_plan::read_set;
 use serde_json::json;
 
-use seedbed::plan::Mode;
+use seedbed_plan::Mode;
 
 use crate::world::{Lcg, World, manifest, name};
 
@@ -642,8 +642,8 @@ fn the_users_of_a_project_are_those_who_live_in_it() {
     world.apply(&manifest("projects:\n- {name: shop}\nprofiles:\n- {name: web, project: shop}\n"), Mode::Declarative);
     let keys = ["project/shop", "project/default"].map(|key| key.parse::<Key>().expect("a key"));
     let part = world.state().part(&|known| read_set::of_users(&keys, known));
-    let users = seedbed::plan::users(&keys, &part);
-    assert_eq!(users, seedbed::plan::users(&keys, world.state()));
+    let users = seedbed_plan::users(&keys, &part);
+    assert_eq!(users, seedbed_plan::users(&keys, world.state()));
     let of = |key: &Key| users[key].iter().map(Key::to_string).collect::<Vec<_>>();
     assert_eq!(of(&keys[0]), ["profile/shop:default", "profile/shop:web"]);
     assert_eq!(of(&keys[1]), ["profile/default"]);

@@ -1,10 +1,10 @@
 //! Applies that nobody confirms: what goes back, and what does not.
 
-use seedbed::kinds::records::confirmation::{AppliedObjects, IncompleteRollback, PendingConfirmation};
-use seedbed::kinds::records::history::{ApplyRecord, PriorObjects};
-use seedbed::model::{Command, Desired, Key, Reply, Revision, Timestamp};
-use seedbed::plan::lxd::Stamp;
-use seedbed::plan::{Action, Confirm, Context, Mode, Occasion, PriorState, Rollback, expect_no_pending, roll_back};
+use seedbed_kinds::records::confirmation::{AppliedObjects, IncompleteRollback, PendingConfirmation};
+use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
+use seedbed_model::{Command, Desired, Key, Reply, Revision, Timestamp};
+use seedbed_plan::lxd::Stamp;
+use seedbed_plan::{Action, Confirm, Context, Mode, Occasion, PriorState, Rollback, expect_no_pending, roll_back};
 
 use crate::applies::{FIRST, SECOND, content, records, stamp, still_protected, typed};
 use crate::world::{Lcg, World, manifest};
@@ -150,7 +150,7 @@ fn what_was_deleted_or_protected_since_is_told() {
     let second = "profiles: [{name: web}, {name: old, config: {limits.cpu: 2}}, {name: new}, {name: brief}]";
     apply(&mut world, second, Some(&confirm()));
     world.apply(&manifest("profiles: [{name: new, protect: true}]"), Mode::Merge);
-    let forget = |name: &str| seedbed::model::Change::Forget { key: Key::new("profile", name) };
+    let forget = |name: &str| seedbed_model::Change::Forget { key: Key::new("profile", name) };
     let Command::Write(mut write) = world.plan(&Desired::default(), Mode::Merge).expect("a plan").write(
         "gone".to_owned(),
         Timestamp(3),
@@ -180,7 +180,7 @@ profiles: [{name: web, config: {limits.cpu: 2}}]
     assert_eq!(world.config("profile/web").value("limits.cpu"), Some("1"));
     let pool = world.object("storage-pool/data");
     let on: Vec<&str> = pool.placements.keys().map(|member| member.as_str()).collect();
-    assert_eq!((pool.phase, on), (seedbed::model::Phase::Deleting, vec!["node2"]), "node1 has let go of it");
+    assert_eq!((pool.phase, on), (seedbed_model::Phase::Deleting, vec!["node2"]), "node1 has let go of it");
     let stored: IncompleteRollback = typed(&world.state().objects[&IncompleteRollback::key()]);
     assert_eq!(stored.going, [Key::new("storage-pool", "data")]);
     world.find("node2");

@@ -1,7 +1,7 @@
 //! Changes that come to the members in waves.
 
-use seedbed::model::{Canary, Config, Object, PlacementPhase, SyncPolicy, Waves};
-use seedbed::plan::{Mode, Plan, PriorState, RenderOptions, revert};
+use seedbed_model::{Canary, Config, Object, PlacementPhase, SyncPolicy, Waves};
+use seedbed_plan::{Mode, Plan, PriorState, RenderOptions, revert};
 
 use crate::world::{Lcg, World, manifest, name};
 
@@ -140,20 +140,20 @@ fn the_way_back_is_taken_by_all_at_once() {
         let mut object = world.object(key).clone();
         object.spec.0.insert("description".to_owned(), "first".into());
         // As if an earlier change had been under way even then.
-        seedbed::kinds::records::history::PriorObject {
+        seedbed_kinds::records::history::PriorObject {
             key: object.key.clone(),
             action: "update".to_owned(),
             object: Some(object),
         }
     };
     let before =
-        seedbed::kinds::records::history::PriorObjects { objects: vec![was("network/br0"), was("storage-pool/data")] };
+        seedbed_kinds::records::history::PriorObjects { objects: vec![was("network/br0"), was("storage-pool/data")] };
     let liveness = world.liveness.clone();
     let here = world.here.clone();
     let context =
-        seedbed::plan::Context { here: &here, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
+        seedbed_plan::Context { here: &here, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
     let plan = revert(&PriorState::before([before]), world.state(), &context, &mut Lcg(7)).expect("a way back");
     assert_eq!(plan.waves, None);
-    world.commit(&plan.write("back".to_owned(), seedbed::model::Timestamp(9), "test".to_owned()));
+    world.commit(&plan.write("back".to_owned(), seedbed_model::Timestamp(9), "test".to_owned()));
     assert_eq!(waves(&world, "network/br0"), None);
 }

@@ -10,11 +10,11 @@ mod successions;
 mod takeovers;
 mod trials;
 
-use seedbed::kinds::instance::{LAST_POWER, PowerState};
-use seedbed::manifest::{self, EmitOptions};
-use seedbed::model::{Canary, Config, Key, PlacementPolicy, Severity, SyncPolicy};
-use seedbed::plan::lxd::{ApiRequest, Stamp, set_power};
-use seedbed::plan::{self, Action, Mode, Plan};
+use seedbed_kinds::instance::{LAST_POWER, PowerState};
+use seedbed_manifest::{self as manifest, EmitOptions};
+use seedbed_model::{Canary, Config, Key, PlacementPolicy, Severity, SyncPolicy};
+use seedbed_plan::lxd::{ApiRequest, Stamp, set_power};
+use seedbed_plan::{self as plan, Action, Mode, Plan};
 use serde_json::json;
 
 use crate::impacts::with_users;
@@ -306,7 +306,7 @@ fn power_over_the_host_is_marked() {
     let plan = world
         .plan(&manifest(&site), Mode::Declarative)
         .expect("a plan")
-        .with_users(&seedbed::model::ClusterState::default());
+        .with_users(&seedbed_model::ClusterState::default());
     let marks: Vec<&str> = plan.consequences.iter().map(|it| it.message.as_str()).collect();
     let expected = [
         "`security.privileged` makes the root of an instance that of the host",

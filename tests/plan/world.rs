@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::kinds::{self, Rng};
-use seedbed::manifest::{self, Options, Source};
-use seedbed::model::{
+use seedbed_kinds::{self as kinds, Rng};
+use seedbed_manifest::{self as manifest, Options, Source};
+use seedbed_model::{
     Change, ClusterState, Command, Condition, Config, Declared, Desired, Finding, Key, LastSeen, Liveness, Management,
     MemberName, Object, Phase, PlacementPhase, PlacementPolicy, PlacementReport, Put, Reply, Report, Revision, Spec,
     Stage, SyncPolicy, Timestamp, Write,
 };
-use seedbed::plan::lxd::{self, ApiRequest, Stamp};
-use seedbed::plan::{Context, Mode, Plan, plan, read_set};
-use seedbed::store::MemoryState;
 use seedbed_plan::Overlay;
+use seedbed_plan::lxd::{self, ApiRequest, Stamp};
+use seedbed_plan::{Context, Mode, Plan, plan, read_set};
+use seedbed_store::MemoryState;
 use serde_json::json;
 
 /// A repeatable sequence of numbers.
@@ -189,7 +189,7 @@ impl World {
 
     /// One member reports the same of everything that it has to do.
     pub fn report(&mut self, member: &MemberName, phase: PlacementPhase) {
-        let due = |object: &&seedbed::model::Object| seedbed::store::needs_action(object, member);
+        let due = |object: &&seedbed_model::Object| seedbed_store::needs_action(object, member);
         let entries: Vec<PlacementReport> = self
             .ledger
             .state
@@ -230,7 +230,7 @@ impl World {
         self.object(key).spec.config()
     }
 
-    pub fn object(&self, key: &str) -> &seedbed::model::Object {
+    pub fn object(&self, key: &str) -> &seedbed_model::Object {
         &self.ledger.state.objects[&key.parse::<Key>().expect("a key")]
     }
 
@@ -255,10 +255,10 @@ pub fn declared(spec: serde_json::Value, members: &[(&str, Config)]) -> Declared
 }
 
 /// Whether the member is to remove the object.
-fn is_leaving(object: &seedbed::model::Object, member: &MemberName) -> bool {
+fn is_leaving(object: &seedbed_model::Object, member: &MemberName) -> bool {
     let is_withdrawn =
-        |placement: &seedbed::model::Placement| placement.assignment == seedbed::model::Assignment::Withdrawn;
-    object.phase == seedbed::model::Phase::Deleting || object.placements.get(member).is_some_and(is_withdrawn)
+        |placement: &seedbed_model::Placement| placement.assignment == seedbed_model::Assignment::Withdrawn;
+    object.phase == seedbed_model::Phase::Deleting || object.placements.get(member).is_some_and(is_withdrawn)
 }
 
 /// The fields that the overlay predicts.

@@ -1,11 +1,11 @@
 //! Planted bugs, and the property that must catch each. They wrap the program's functions; the program knows
 //! nothing of them. A simulation that cannot find these proves nothing about others.
 
-use seedbed::model::{
+use seedbed_model::{
     ClusterState, Command, ConditionState, Generation, Key, MemberName, Object, Phase, PlacementPhase, PlacementReport,
     Reply, Report, Write,
 };
-use seedbed::store::{Transition, transition};
+use seedbed_store::{Transition, transition};
 
 /// Ways to be wrong.
 pub struct Bug {
@@ -123,7 +123,7 @@ pub static ALL: &[Bug] = &[
     Bug {
         name: "a new object is taken for the old one of its name",
         caught_by: &["created", "deletion", "generations", "convergence", "membership", "reports"],
-        transition: |_, _, outcome| each_object(outcome, |object| object.uid = seedbed::model::Revision(1)),
+        transition: |_, _, outcome| each_object(outcome, |object| object.uid = seedbed_model::Revision(1)),
         ..NONE
     },
     Bug {
@@ -194,7 +194,7 @@ pub static ALL: &[Bug] = &[
         transition: |state, command, outcome| match (command, &outcome.reply) {
             (Command::Write(write), Reply::Refused { .. }) => {
                 let forced = Command::Write(Write { expect: Vec::new(), ..write.clone() });
-                let changed = transition(state, seedbed::model::Revision(state.revision.0 + 1), &forced);
+                let changed = transition(state, seedbed_model::Revision(state.revision.0 + 1), &forced);
                 Transition { objects: changed.objects, reply: outcome.reply }
             }
             _ => outcome,
@@ -205,9 +205,8 @@ pub static ALL: &[Bug] = &[
         name: "a member that leaves keeps one placement",
         caught_by: &["membership"],
         transition: |state, command, mut outcome| {
-            let leaves = |write: &Write| {
-                write.changes.iter().any(|it| matches!(it, seedbed::model::Change::ForgetMember { .. }))
-            };
+            let leaves =
+                |write: &Write| write.changes.iter().any(|it| matches!(it, seedbed_model::Change::ForgetMember { .. }));
             if matches!(command, Command::Write(write) if leaves(write)) {
                 let kept: Option<Key> = outcome.objects.keys().find(|key| has_placements(state, key)).cloned();
                 kept.and_then(|key| outcome.objects.remove(&key));
@@ -338,7 +337,7 @@ fn success_report(me: &MemberName, object: &Object) -> Option<PlacementReport> {
         Phase::Deleting => None,
         Phase::Creating | Phase::Created | Phase::Errored => Some(PlacementPhase::Created),
     };
-    let condition = seedbed::model::Condition::ready(placement.condition.since);
+    let condition = seedbed_model::Condition::ready(placement.condition.since);
     let (key, uid, member) = (object.key.clone(), object.uid, me.clone());
     let generation: Generation = object.generation;
     let (computed, inputs) = Default::default();

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::host::{DesiredPool, Lasting, Link, ObservedPool, PoolMedium, PoolStep};
-use seedbed::kinds::Rng;
-use seedbed::model::{Config, Key, MemberName, Revision, Timestamp};
+use seedbed_host::{DesiredPool, Lasting, Link, ObservedPool, PoolMedium, PoolStep};
+use seedbed_kinds::Rng;
+use seedbed_model::{Config, Key, MemberName, Revision, Timestamp};
 
 use crate::log::Log;
 use crate::machine::Machine;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed::model::{ClusterState, Command, Generation, Key, Object, Reply, Revision};
-use seedbed::store::{Transition, transition};
+use seedbed_model::{ClusterState, Command, Generation, Key, Object, Reply, Revision};
+use seedbed_store::{Transition, transition};
 
 use crate::bugs::Bug;
 

@@ -9,11 +9,11 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 
-use seedbed::host::fake::FakeHost;
-use seedbed::host::{Host, HostError, Lasting, StepContext};
-use seedbed::kinds::storage_volume::OtherVolume;
-use seedbed::kinds::{self, ActOutcome, Intent, Local, Work};
-use seedbed::model::{Generation, Key, MemberName, Object, Timestamp};
+use seedbed_fake::FakeHost;
+use seedbed_host::{ClusterServices, HostError, Lasting, MemberServices, StepContext};
+use seedbed_kinds::storage_volume::OtherVolume;
+use seedbed_kinds::{self as kinds, ActOutcome, Intent, Local, Work};
+use seedbed_model::{Generation, Key, MemberName, Object, Timestamp};
 
 use crate::faults::Foreign;
 use crate::neighbours::Neighbours;
@@ -121,9 +121,11 @@ impl Machine {
     }
 
     /// The machine as the member's loop uses it.
-    pub fn host(&self, covets: bool) -> Host {
+    pub fn host(&self, covets: bool) -> MemberServices {
         let (image_source, volume_peers) = (Arc::clone(&self.neighbours), Arc::clone(&self.neighbours));
-        slow::host(&Host { image_source, volume_peers, ..self.fake.host() }, &self.weather, covets)
+        let host = slow::host(&self.fake.host(), &self.weather, covets);
+        let cluster = ClusterServices { image_source, volume_peers, ..ClusterServices::default() };
+        MemberServices { host, cluster }
     }
 
     /// Whether what was said of an object at this time must still be true.
@@ -159,7 +161,7 @@ impl Machine {
         let local = Local { key, uid, member, spec, config, known, declared, inputs };
         let work = Work { local, intent };
         let weather = Weather(Arc::new(Mutex::new(Sky { reads_only: true, ..Sky::default() })));
-        let host = slow::host(&self.fake.host(), &weather, false);
+        let host = MemberServices::alone(slow::host(&self.fake.host(), &weather, false));
         Some(self.now(node.converge(&host, &work, &StepContext::detached())))
     }
 

@@ -1,9 +1,9 @@
 //! One simulated member: a machine that lasts, a copy of the state that lags, and a loop that can die.
 
-use seedbed::host::StepsUnderWay;
-use seedbed::model::{ClusterState, Key, MemberName, Object, PlacementReport, Revision, Timestamp};
-use seedbed::reconcile::{Controller, Lister, Trigger, UnsentReports};
-use seedbed::store::StoreError;
+use seedbed_host::StepsUnderWay;
+use seedbed_model::{ClusterState, Key, MemberName, Object, PlacementReport, Revision, Timestamp};
+use seedbed_reconcile::{Controller, Lister, Trigger, UnsentReports};
+use seedbed_store::StoreError;
 use tokio::sync::watch;
 
 use crate::bugs::Bug;
@@ -37,7 +37,7 @@ struct Mind {
     dice: Option<Seeded>,
 }
 
-/// What [`seedbed::reconcile::run_member`] reads from the store, as a bug lets the member see it.
+/// What [`seedbed_reconcile::run_member`] reads from the store, as a bug lets the member see it.
 struct Seen<'a> {
     state: &'a ClusterState,
     bug: &'static Bug,

@@ -2,13 +2,13 @@
 
 use std::sync::Mutex;
 
-use seedbed::host::fake::FakeHost;
-use seedbed::host::transfer::{RemoteVolume, VolumePeers, send_volume};
-use seedbed::host::{
+use seedbed_fake::FakeHost;
+use seedbed_host::transfer::{RemoteVolume, VolumePeers, send_volume};
+use seedbed_host::{
     ByteStream, DesiredVolume, Fingerprint, HostFuture, ImageFiles, ImagePart, ImageSource, NoSource, VolumeId,
     VolumeKind,
 };
-use seedbed::model::{Key, Revision};
+use seedbed_model::{Key, Revision};
 
 /// The other members that answer.
 #[derive(Default)]
@@ -43,7 +43,7 @@ impl VolumePeers for Neighbours {
         Box::pin(async move {
             for Neighbour { fake, is_holder } in self.all() {
                 let root = root_of(&volume.of, volume.uid);
-                if is_holder && let Ok(stream) = send_volume(&fake.host(), &root, volume.part).await {
+                if is_holder && let Ok(stream) = send_volume(&fake.member(), &root, volume.part, false).await {
                     return Ok(stream);
                 }
             }

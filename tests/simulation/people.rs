@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::kinds::{self, Prune, Rng};
-use seedbed::model::{
+use seedbed_kinds::{self as kinds, Prune, Rng};
+use seedbed_model::{
     Canary, Change, ClusterState, Command, Config, Declared, Desired, Expect, Finding, Key, Liveness, MemberName,
     Object, Phase, PlacementPolicy, Put, Spec, Stage, SyncPolicy, Timestamp, Write,
 };
-use seedbed::plan::lxd::{self, ApiRequest, Refusal, Stamp};
-use seedbed::plan::{self, Context, Mode, Plan, read_set};
+use seedbed_plan::lxd::{self, ApiRequest, Refusal, Stamp};
+use seedbed_plan::{self as plan, Context, Mode, Plan, read_set};
 use serde_json::{Value, json};
 
 use crate::rng::Seeded;

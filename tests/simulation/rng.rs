@@ -1,6 +1,6 @@
 //! Randomness from a seed, one stream for each purpose: a change of one does not shift the others.
 
-use seedbed::kinds::Rng;
+use seedbed_kinds::Rng;
 
 /// A stream of numbers (splitmix64).
 #[derive(Clone, Debug)]

@@ -1,14 +1,18 @@
 //! The traits of a host around a fake one: every call gives way before and after, and fails as the weather says.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use seedbed::host::transfer::{VolumeExport, VolumeImport};
-use seedbed::host::{
-    BridgeMedium, BridgeStep, ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers,
-    DesiredBridge, DesiredContainer, DesiredPool, DesiredVolume, DriverState, Engine, ExecRequest, Execution,
-    FoundFile, Host, HostFuture, HostNetwork, Lease, Link, NewFile, ObservedBridge, ObservedContainer, ObservedPool,
-    ObservedVolume, PoolMedium, PoolStep, PoolUsage, RejectedSetting, Reservation, ServiceState, StepContext, Storage,
-    TerminalSize, VolumeAbilities, VolumeId, VolumeStep, Volumes,
+use tokio::sync::mpsc::UnboundedReceiver;
+
+use seedbed_host::transfer::{ExportMode, VolumeExport, VolumeImport};
+use seedbed_host::{
+    BridgeMedium, BridgePart, BridgeStep, ByteSink, ByteStream, ContainerEntry, ContainerLog, ContainerState,
+    ContainerStep, ContainerUsage, Containers, DesiredBridge, DesiredContainer, DesiredPool, DesiredVolume,
+    Disturbance, DriverState, Engine, ExecRequest, Execution, FoundFile, GuestSocket, Host, HostError, HostFuture,
+    HostNetwork, Lease, Link, NewFile, ObservedBridge, ObservedContainer, ObservedPool, ObservedVolume, Overwrite,
+    PoolMedium, PoolStep, PoolUsage, Power, RejectedSetting, Reservation, ServiceState, Stability, StepContext,
+    Storage, TerminalSize, VolumeAbilities, VolumeId, VolumeStep, Volumes,
 };
 
 use crate::machine::{Acts, Weather, breathe};
@@ -69,6 +73,10 @@ impl Storage for SlowStorage {
     fn usage<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, PoolUsage> {
         self.inner.usage(pool)
     }
+
+    fn disturbed(&self) -> Disturbance<'_> {
+        self.inner.disturbed()
+    }
 }
 
 struct SlowNetwork {
@@ -121,6 +129,22 @@ impl HostNetwork for SlowNetwork {
         self.inner.leases(bridge)
     }
 
+    fn blocked_by_firewall<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<String>> {
+        self.inner.blocked_by_firewall(bridge)
+    }
+
+    fn has_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, bool> {
+        self.inner.has_part(bridge, part)
+    }
+
+    fn set_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, ()> {
+        self.inner.set_part(bridge, part)
+    }
+
+    fn disturbed(&self) -> Disturbance<'_> {
+        self.inner.disturbed()
+    }
+
     fn reserved<'a>(&'a self, container: &'a str, wanted: &'a [Reservation]) -> HostFuture<'a, ServiceState> {
         self.inner.reserved(container, wanted)
     }
@@ -171,8 +195,13 @@ impl Volumes for SlowVolumes {
         })
     }
 
-    fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream> {
-        self.inner.export(volume, export)
+    fn export<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        export: VolumeExport,
+        mode: ExportMode,
+    ) -> HostFuture<'a, ByteStream> {
+        self.inner.export(volume, export, mode)
     }
 
     fn import<'a>(
@@ -187,6 +216,31 @@ impl Volumes for SlowVolumes {
 
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
         self.inner.usage(volume)
+    }
+
+    fn measure<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
+        self.inner.measure(volume)
+    }
+
+    fn wait_until_idle<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, ()> {
+        self.inner.wait_until_idle(volume)
+    }
+
+    fn overwrite<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        overwrite: &'a Overwrite,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        self.inner.overwrite(volume, overwrite, context)
+    }
+
+    fn label(&self, volume: &VolumeId) -> Option<String> {
+        self.inner.label(volume)
+    }
+
+    fn set_label(&self, volume: &VolumeId, data: &str) -> Result<(), HostError> {
+        self.inner.set_label(volume, data)
     }
 }
 
@@ -252,5 +306,65 @@ impl Containers for SlowContainers {
 
     fn delete_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, ()> {
         self.inner.delete_file(name, path)
+    }
+
+    fn power_of<'a>(&'a self, name: &'a str) -> HostFuture<'a, Power> {
+        self.inner.power_of(name)
+    }
+
+    fn is_paused(&self, name: &str) -> bool {
+        self.inner.is_paused(name)
+    }
+
+    fn connect<'a>(&'a self, name: &'a str, port: u16) -> HostFuture<'a, (ByteStream, ByteSink)> {
+        self.inner.connect(name, port)
+    }
+
+    fn has_sftp(&self) -> bool {
+        self.inner.has_sftp()
+    }
+
+    fn serve_sftp<'a>(&'a self, name: &'a str, requests: ByteStream, replies: ByteSink) -> HostFuture<'a, ()> {
+        self.inner.serve_sftp(name, requests, replies)
+    }
+
+    fn usage<'a>(&'a self, name: &'a str) -> HostFuture<'a, Option<ContainerUsage>> {
+        self.inner.usage(name)
+    }
+
+    fn disturbed(&self) -> Disturbance<'_> {
+        self.inner.disturbed()
+    }
+
+    fn configured(&self, name: &str) -> Option<DesiredContainer> {
+        self.inner.configured(name)
+    }
+
+    fn shutdown_timeout(&self, name: &str) -> Duration {
+        self.inner.shutdown_timeout(name)
+    }
+
+    fn has_taken(&self, interface: &str) -> bool {
+        self.inner.has_taken(interface)
+    }
+
+    fn users_of(&self, volume: &VolumeId) -> Vec<String> {
+        self.inner.users_of(volume)
+    }
+
+    fn guest_sockets(&self) -> Option<UnboundedReceiver<GuestSocket>> {
+        self.inner.guest_sockets()
+    }
+
+    fn has_booted(&self) -> bool {
+        self.inner.has_booted()
+    }
+
+    fn finish_boot(&self) {
+        self.inner.finish_boot()
+    }
+
+    fn stability(&self, name: &str) -> Stability {
+        self.inner.stability(name)
     }
 }

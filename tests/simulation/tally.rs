@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use seedbed::model::{Command, Key, Phase, Reply};
+use seedbed_model::{Command, Key, Phase, Reply};
 
 use crate::log::{Changed, Log};
 
@@ -46,8 +46,7 @@ impl Tally {
     }
 
     fn count(&mut self, change: &Changed, seen: &mut BTreeSet<Key>) {
-        let waves =
-            |object: &Option<seedbed::model::Object>| object.as_ref().and_then(|it| it.management.waves.clone());
+        let waves = |object: &Option<seedbed_model::Object>| object.as_ref().and_then(|it| it.management.waves.clone());
         match (waves(&change.before), waves(&change.after)) {
             (Some(before), Some(after)) if after.id == before.id && after.kept.len() < before.kept.len() => {
                 self.began_in_later_waves += 1;
@@ -55,7 +54,7 @@ impl Tally {
             (Some(_), None) => self.came_to_all_in_waves += 1,
             _ => {}
         }
-        let phase = |object: &Option<seedbed::model::Object>| object.as_ref().map(|object| object.phase);
+        let phase = |object: &Option<seedbed_model::Object>| object.as_ref().map(|object| object.phase);
         match (phase(&change.before), phase(&change.after)) {
             (None, Some(_)) if change.key.kind.as_str() != Key::MEMBER && !seen.insert(change.key.clone()) => {
                 self.made_again_under_the_same_name += 1;

@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed::kinds::Rng;
-use seedbed::model::{
+use seedbed_kinds::Rng;
+use seedbed_model::{
     Change, Command, Condition, ConditionState, Config, Generation, Key, Management, MemberName, Object,
     PlacementPhase, PlacementPolicy, PlacementReport, Put, Report, Revision, Spec, Stage, Timestamp, Waves, Write,
 };
-use seedbed::plan::{RolloutProgress, may_act};
-use seedbed::store::{MemoryState, needs_action};
+use seedbed_plan::{RolloutProgress, may_act};
+use seedbed_store::{MemoryState, needs_action};
 
 use crate::rng::Seeded;
 

@@ -1,14 +1,14 @@
 //! The same world with another story: an image is spread, and an instance of it is started, stopped and moved, while members crash,
 //! lose their power and leave. Any member may decide, as after a change of leader, also on a state that is old.
 
-use seedbed::host::ImageMetadata;
-use seedbed::kinds::instance::PowerState;
-use seedbed::kinds::{self, Rng};
-use seedbed::model::{
+use seedbed_host::ImageMetadata;
+use seedbed_kinds::instance::PowerState;
+use seedbed_kinds::{self as kinds, Rng};
+use seedbed_model::{
     Assignment, Change, Command, Config, Declared, Key, MemberName, PlacementPhase, PlacementPolicy, Put, Spec, Stage,
 };
-use seedbed::plan::lxd::{self, ApiRequest};
-use seedbed::plan::{self, read_set};
+use seedbed_plan::lxd::{self, ApiRequest};
+use seedbed_plan::{self as plan, read_set};
 use serde_json::json;
 
 use crate::bugs::{self, Bug};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::kinds::Rng;
-use seedbed::model::{Command, Key, LastSeen, Liveness, MemberName, PlacementReport, Report, Timestamp};
-use seedbed::reconcile::Trigger;
+use seedbed_kinds::Rng;
+use seedbed_model::{Command, Key, LastSeen, Liveness, MemberName, PlacementReport, Report, Timestamp};
+use seedbed_reconcile::Trigger;
 
 use crate::bugs::Bug;
 use crate::faults;

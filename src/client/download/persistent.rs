@@ -26,7 +26,6 @@ const RATE_MIN: u64 = 16 << 10;
 
 impl Downloader {
     /// What `read` makes of a document. It is fetched compressed, and not at all when the cache has it unchanged.
-    #[doc(hidden)]
     pub async fn document<T, F: Future<Output = Result<T, String>>>(
         &self,
         url: &str,
@@ -72,7 +71,6 @@ impl Downloader {
     }
 
     /// The first `size` bytes of a file, at a server that has answered before.
-    #[doc(hidden)]
     pub fn file(&self, url: String, size: u64) -> FileDownload<'_> {
         let (chunk, begun, retries) = (vec![0; CHUNK_BYTES], Instant::now(), Retries::of_reachable());
         FileDownload { downloader: self, url, size, done: 0, open: None, chunk, begun, retries }

@@ -69,7 +69,7 @@ async fn the_openapi_document_has_exactly_the_public_routes() {
     // Another name of instances, and the collections that are only there to be empty.
     const LEFT_OUT: [&str; 3] = ["containers", "virtual-machines", "network-zones"];
     let machine = super::Machine::start().await;
-    let router = crate::released::router(machine.daemon.server());
+    let router = machine.daemon.router.clone();
     let send = async |method: &str, path: &str| {
         let request =
             hyper::Request::builder().method(method).uri(path).extension(seedbed_service::Caller::Local { uid: 0 });

@@ -12,7 +12,6 @@ use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 
 use super::Machine;
-use crate::released::router;
 use seedbed_api::{JoinHello, JoinProof, JoinRequest, internal};
 use seedbed_client::{Body, BufferedResponse, Client, Force, Identity, body, fingerprint};
 use seedbed_membership::certificate;
@@ -41,7 +40,7 @@ const OPEN: [(&str, &str); 14] = [
 
 /// All paths of the router, as its debug output lists them, with a value for each parameter.
 fn paths(machine: &Machine) -> BTreeSet<String> {
-    let shown = format!("{:?}", router(machine.daemon.server()));
+    let shown = format!("{:?}", machine.daemon.router);
     let quoted = shown.split('"').filter(|part| part.starts_with('/'));
     let filled = |path: &str| {
         let parts = path.split('/').map(|part| if part.starts_with('{') { "x" } else { part });

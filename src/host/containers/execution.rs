@@ -58,7 +58,6 @@ pub trait ExecutionControl: Send + Sync {
     fn signal(&self, number: i32) -> HostFuture<'_, ()>;
 
     /// Kills the program and the processes that it has started.
-    #[doc(hidden)]
     fn kill_all(&self) -> HostFuture<'_, ()> {
         const SIGKILL: i32 = 9;
         self.signal(SIGKILL)

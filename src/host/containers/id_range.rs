@@ -25,11 +25,9 @@ impl IdRange {
     pub const ANY: Self = Self { first: 0, count: 0 };
 
     /// The machine's own numbers: those of a privileged container.
-    #[doc(hidden)]
     pub const MACHINE: Self = Self { first: 0, count: u32::MAX };
 
     /// Stands for a range of this size that the machine chooses.
-    #[doc(hidden)]
     pub const fn any_of(count: u32) -> Self {
         Self { first: 0, count }
     }
@@ -46,7 +44,6 @@ impl IdRange {
     }
 
     /// Whether two containers cannot have these ranges. Privileged ones have no range of their own.
-    #[doc(hidden)]
     pub fn collides(self, other: Self) -> bool {
         self != Self::MACHINE && other != Self::MACHINE && self.overlaps(other)
     }

@@ -64,7 +64,6 @@ impl BackupFiles {
     ///
     /// # Errors
     /// When it is gone, or the disk fails.
-    #[doc(hidden)]
     pub async fn rename(&self, from: &str, to: &str) -> Result<(), HostError> {
         let renamed = async {
             fs::rename(self.path(from)?, self.path(to)?).await?;

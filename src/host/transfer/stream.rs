@@ -25,7 +25,6 @@ struct Head {
 
 impl VolumeExport {
     /// Whether it has the layout of [`send_volume`], which no archive for a user has.
-    #[doc(hidden)]
     pub fn is_for_member(&self) -> bool {
         self.sections.iter().any(|it| it.prefix.as_os_str() == VOLUME)
     }

@@ -3,7 +3,6 @@
 pub mod hazards;
 mod lint;
 mod low_level;
-#[doc(hidden)]
 pub mod products;
 mod proxy;
 mod rules;

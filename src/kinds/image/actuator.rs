@@ -24,7 +24,7 @@ impl fmt::Display for Fetch {
     }
 }
 
-impl Actuator<MemberServices> for ImageActuator {
+impl Actuator for ImageActuator {
     type Spec = ImageSpec;
     type Observed = ImageFiles;
     type Step = Fetch;
@@ -115,7 +115,7 @@ mod tests {
     async fn converge(member: &MemberServices, object: &Object, intent: Intent) -> ActOutcome {
         let local = Local::of(object, &"node1".into()).expect("a placement");
         let actuator = Kind::actuator(&Image).expect("an actuator");
-        crate::MemberActuator::new(actuator, member).converge(&Work { local, intent }, &StepContext::detached()).await
+        actuator.converge(member, &Work { local, intent }, &StepContext::detached()).await
     }
 
     #[tokio::test]

@@ -10,7 +10,6 @@ mod actuator;
 use std::collections::BTreeMap;
 
 use super::image_spec::alias_fault;
-use super::registry::actuator::BuiltIn;
 use super::registry::{AnyActuator, Export, Handling, KindNames, Problem, Prune, Resource, Routes, Scope};
 use seedbed_host::Fingerprint;
 use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
@@ -56,7 +55,7 @@ impl Resource for Image {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&BuiltIn(&actuator::ImageActuator))
+        Some(&actuator::ImageActuator)
     }
 }
 

@@ -31,7 +31,7 @@ use seedbed_model::{Config, Key, MemberName, Object, ReasonCode, Spec};
 /// Creates, changes and removes instances on one member.
 pub struct InstanceActuator;
 
-impl Actuator<MemberServices> for InstanceActuator {
+impl Actuator for InstanceActuator {
     type Spec = InstanceSpec;
     type Observed = ObservedInstance;
     type Step = Step;

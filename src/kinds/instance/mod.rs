@@ -65,7 +65,6 @@ use super::backups::{self};
 use super::declared_object::DeclaredObject;
 use super::device;
 use super::follow_up::FollowUp;
-use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
     Resource, Routes, Scope, Texts, UnknownFields, lenient,
@@ -81,7 +80,6 @@ pub use super::follow_up::ReplacedInstance;
 pub use actuator::written_root;
 pub use actuator::{cloud_init_id, reserved_addresses};
 pub use check::{expanded, obstacles};
-#[doc(hidden)]
 pub use complete::effective;
 pub use complete::{image_of, is_fingerprint};
 pub use desired::{ROOT_ELSEWHERE, start_obstacle};
@@ -351,6 +349,6 @@ impl Resource for Instance {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&BuiltIn(&actuator::InstanceActuator))
+        Some(&actuator::InstanceActuator)
     }
 }

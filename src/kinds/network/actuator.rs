@@ -38,7 +38,7 @@ pub struct BridgeOnHost {
     differing: Vec<BridgePart>,
 }
 
-impl Actuator<MemberServices> for NetworkActuator {
+impl Actuator for NetworkActuator {
     type Spec = NetworkSpec;
     type Observed = ObservedNetwork;
     type Step = NetworkStep;

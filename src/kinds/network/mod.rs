@@ -26,7 +26,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::declared_object::DeclaredObject;
-use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, MemberAddress, Need, ObjectChange, OtherObjects,
     Problem, Rename, Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
@@ -231,6 +230,6 @@ impl Resource for Network {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&BuiltIn(&actuator::NetworkActuator))
+        Some(&actuator::NetworkActuator)
     }
 }

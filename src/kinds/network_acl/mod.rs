@@ -44,7 +44,6 @@ pub struct NetworkAcl;
 
 impl NetworkAcl {
     /// Whether the key is that of an ACL.
-    #[doc(hidden)]
     pub fn is(key: &Key) -> bool {
         key.kind.as_str() == Self::KIND
     }
@@ -100,13 +99,11 @@ impl Resource for NetworkAcl {
 }
 
 /// Whether the subject of a rule is an ACL, and no address, set or peer.
-#[doc(hidden)]
 pub fn is_acl_name(subject: &str) -> bool {
     subject.starts_with(|letter: char| letter.is_ascii_alphabetic()) && !subject.contains(':')
 }
 
 /// The other ACLs that the rules of an ACL name as their subjects, which OVN allows.
-#[doc(hidden)]
 pub fn named_in_rules(key: &Key, spec: &Spec) -> Vec<Need> {
     let mut needs = Vec::new();
     for direction in ["ingress", "egress"].into_iter().filter(|_| NetworkAcl::is(key)) {

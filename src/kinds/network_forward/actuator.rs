@@ -13,7 +13,7 @@ pub struct ObservedForward {
     is_as_desired: bool,
 }
 
-impl Actuator<MemberServices> for ForwardActuator {
+impl Actuator for ForwardActuator {
     type Spec = NetworkForwardSpec;
     type Observed = ObservedForward;
     type Step = BridgePart;

@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::listen_address;
-use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, Handling, KindNames, Need, OtherObjects, Parent, Problem, Resource, Routes, Scope, UnknownFields,
     lenient,
@@ -122,7 +121,7 @@ impl Resource for NetworkForward {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&BuiltIn(&actuator::ForwardActuator))
+        Some(&actuator::ForwardActuator)
     }
 
     fn needs(&self, key: &Key, _: &NetworkForwardSpec) -> Vec<Need> {

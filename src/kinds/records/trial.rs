@@ -126,7 +126,6 @@ impl Trial {
 
 impl PendingConfirmation {
     /// The records that end with the apply. Only one below level 3 has [`AppliedObjects`].
-    #[doc(hidden)]
     pub fn records(&self) -> [Key; 3] {
         [Self::key(), AppliedObjects::key(), Trial::written_key(&self.apply)]
     }

@@ -71,7 +71,6 @@ pub struct Parent {
 
 impl Parent {
     /// The name of the parent in a key, and the object's own name.
-    #[doc(hidden)]
     pub fn split<'k>(&self, key: &'k Key) -> Option<(&'k str, &'k str)> {
         key.name.split_once(self.separator)
     }

@@ -97,14 +97,12 @@ impl Inputs {
     }
 
     /// The same inputs, which note the version of the object, and whether it has an open request to restore a backup.
-    #[doc(hidden)]
     #[must_use]
     pub fn restoring(self, object: &Object) -> Self {
         Self { is_restoring: crate::backups::BackupRestore::is_open(object), version: Some(object.version()), ..self }
     }
 
     /// The same inputs, for a change that is made during a hold.
-    #[doc(hidden)]
     #[must_use]
     pub fn held(self, is_held: bool) -> Self {
         Self { is_held, ..self }
@@ -131,7 +129,6 @@ impl Inputs {
     }
 
     /// The versions of the objects whose owners and grants decide on the access of an instance to its host.
-    #[doc(hidden)]
     pub fn grant_versions(&self) -> &BTreeMap<Key, Option<Version>> {
         &self.grants.versions
     }

@@ -125,7 +125,6 @@ pub trait Kind: Send + Sync {
     /// See [`Resource::shown`].
     fn shown(&self) -> Vec<(&'static str, serde_json::Value)>;
     /// See [`Resource::patch_is_put`].
-    #[doc(hidden)]
     fn patch_is_put(&self) -> bool {
         false
     }

@@ -38,13 +38,11 @@ impl Problem {
     }
 
     /// An error about the value at `path`.
-    #[doc(hidden)]
     pub fn in_value(code: Code, path: &[&str], message: impl Into<String>) -> Self {
         Self::at_value(code.as_str(), path, message)
     }
 
     /// An error about the key at `path`.
-    #[doc(hidden)]
     pub fn in_key(code: Code, path: &[&str], message: impl Into<String>) -> Self {
         Self::at_key(code.as_str(), path, message)
     }

@@ -260,7 +260,6 @@ pub trait Resource: Send + Sync + 'static {
     }
 
     /// Whether LXD's `PATCH` merges only the configuration, and empties other fields that it leaves out.
-    #[doc(hidden)]
     fn patch_is_put(&self) -> bool {
         false
     }

@@ -19,7 +19,6 @@ pub struct UnknownFields(Map<String, Value>);
 
 impl UnknownFields {
     /// The value of a field.
-    #[doc(hidden)]
     pub fn get(&self, field: &str) -> Option<&Value> {
         self.0.get(field)
     }

@@ -27,7 +27,7 @@ impl fmt::Display for ImageStep {
     }
 }
 
-impl Actuator<MemberServices> for DeclaredImageActuator {
+impl Actuator for DeclaredImageActuator {
     type Spec = DeclaredImageSpec;
     type Observed = ImageDeclaration;
     type Step = ImageStep;

@@ -9,7 +9,6 @@ use super::image_spec::{BY_FINGERPRINT, FILE, METADATA_FILE};
 use std::collections::BTreeMap;
 
 use super::image_spec::{DeclaredImageSpec, alias_fault};
-use super::registry::actuator::BuiltIn;
 use super::registry::{AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Resource, Scope};
 use super::unsupported::refused_field;
 use seedbed_model::{Code, CollectMap as _, Config, Key, MemberName, PlacementPolicy, Spec};
@@ -82,6 +81,6 @@ impl Resource for DeclaredImage {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&BuiltIn(&actuator::DeclaredImageActuator))
+        Some(&actuator::DeclaredImageActuator)
     }
 }

@@ -188,7 +188,6 @@ fn is_of_device(name: &str) -> bool {
 }
 
 /// A declaration with nothing but the marks of another one, for an object that has its values under another name.
-#[doc(hidden)]
 pub fn only_marks(declaration: Option<&Spec>) -> Option<Spec> {
     let mut marks = Spec::default();
     mark(&mut marks, declaration.into_iter().flat_map(marked).map(str::to_owned));
@@ -206,7 +205,6 @@ pub fn edit_snapshots(instance: &mut Spec, edit: &mut dyn FnMut(&mut Spec)) {
 }
 
 /// The last declaration of an object, unless that has [only marks](only_marks).
-#[doc(hidden)]
 pub fn declaration(object: &Object) -> Option<&Spec> {
     object.applied.as_ref().filter(|it| it.0.keys().ne([SECRETS]))
 }

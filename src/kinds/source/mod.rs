@@ -146,31 +146,26 @@ impl SourceSpec {
     }
 
     /// Whether both sources read the same set of manifests.
-    #[doc(hidden)]
     pub fn reads_same(&self, other: &Self) -> bool {
         trust::redirected(self, other).is_empty()
     }
 
     /// Whether [`SITES_FILE`] has its layers, its variables and the way they are applied.
-    #[doc(hidden)]
     pub fn follows_site(&self) -> bool {
         self.layers == [SITES_FILE]
     }
 
     /// Whether it is a site that no member reads.
-    #[doc(hidden)]
     pub fn is_read_by_client(&self) -> bool {
         self.follows_site() && self.config.value(READER) == Some(CLIENT_READER)
     }
 
     /// Whether [`STRICT_SYNC`] is on.
-    #[doc(hidden)]
     pub fn is_strict(&self) -> bool {
         self.config.value(STRICT_SYNC).and_then(value::read_bool) == Some(true)
     }
 
     /// The time in which an apply must become healthy; `None` when it is never rolled back.
-    #[doc(hidden)]
     pub fn rollback(&self) -> Option<Duration> {
         Trial::read_time(self.config.value(ROLLBACK)?)
     }
@@ -216,19 +211,16 @@ impl SourceSpec {
 
 impl SourceKind {
     /// Suspends the source with this spec until a person resumes it.
-    #[doc(hidden)]
     pub fn suspend_until_resumed(spec: &mut Spec, now: Timestamp) {
         spec.0.insert("suspended_until".to_owned(), Self::distant_end(now).0.into());
     }
 
     /// The end of a suspension that lasts until a person resumes the source.
-    #[doc(hidden)]
     pub fn distant_end(now: Timestamp) -> Timestamp {
         now.after(10 * YEAR)
     }
 
     /// Whether the end of a suspension is too far away to be worth showing.
-    #[doc(hidden)]
     pub fn is_distant(end: Timestamp, now: Timestamp) -> bool {
         end > now.after(5 * YEAR)
     }

@@ -117,7 +117,6 @@ impl SourceStatus {
     }
 
     /// The status as the API and the commands show it: with its conditions, and `standing` as the old name of `state`.
-    #[doc(hidden)]
     pub fn shown(&self) -> serde_json::Value {
         let mut shown = serde_json::json!(self);
         shown["conditions"] = serde_json::json!(self.conditions());

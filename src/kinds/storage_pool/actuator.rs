@@ -15,7 +15,7 @@ const OCCUPIED: [ReasonCode; 2] = [ReasonCode::SourceInUse, ReasonCode::SourceNo
 /// Creates, changes and removes storage pools on one member.
 pub struct PoolActuator;
 
-impl Actuator<MemberServices> for PoolActuator {
+impl Actuator for PoolActuator {
     type Spec = StoragePoolSpec;
     type Observed = ObservedPool;
     type Step = PoolStep;

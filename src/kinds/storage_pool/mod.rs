@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Prune, Resource, Texts, UnknownFields, Variants,
     lenient,
@@ -141,6 +140,6 @@ impl Resource for StoragePool {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&BuiltIn(&actuator::PoolActuator))
+        Some(&actuator::PoolActuator)
     }
 }

@@ -52,7 +52,7 @@ impl fmt::Display for StepOn {
     }
 }
 
-impl Actuator<MemberServices> for VolumeActuator {
+impl Actuator for VolumeActuator {
     type Spec = StorageVolumeSpec;
     type Observed = ObservedCustomVolume;
     type Step = StepOn;

@@ -14,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use super::backups::{self};
 use super::custom_volume::VolumeName;
 use super::follow_up::FollowUp;
-use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, Completion, Handling, KindNames, Need, Parent, Problem, Prune, Resource, Routes, Scope, Spot, Texts,
     UnknownFields, lenient,
@@ -155,7 +154,7 @@ impl Resource for StorageVolume {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&BuiltIn(&actuator::VolumeActuator))
+        Some(&actuator::VolumeActuator)
     }
 }
 

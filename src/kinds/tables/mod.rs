@@ -9,7 +9,6 @@ pub mod form;
 pub mod fx_hash;
 pub mod grant;
 pub mod incus_values;
-#[doc(hidden)]
 pub mod inline_secret;
 pub mod key_table;
 pub mod level;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use seedbed_host::StepContext;
-use seedbed_kinds::{self as kinds, ActOutcome as Done, Intent, Local, MemberActuator, Work};
+use seedbed_kinds::{self as kinds, ActOutcome as Done, Intent, Local, Work};
 use seedbed_model::{Object, OrderBy as _};
 use seedbed_service::server::ServerCore;
 
@@ -20,9 +20,8 @@ pub async fn take_down(server: &ServerCore, mut held: Vec<Object>) -> Vec<String
         let whole = kinds::local_of(&object, &me, |key| server.replica.store().get(key));
         // The store is about to be closed and may not have the inputs from other objects any more.
         let Some(local) = whole.unwrap_or_else(|_| Local::of(&object, &me)) else { continue };
-        if let Done::Failed(error) = MemberActuator::new(kind, &server.services())
-            .converge(&Work { local, intent: Intent::Absent }, &StepContext::detached())
-            .await
+        if let Done::Failed(error) =
+            kind.converge(&server.services(), &Work { local, intent: Intent::Absent }, &StepContext::detached()).await
         {
             tracing::warn!(object = %object.key, %error, "stays on this machine");
             faults.push(format!("{} stays on {me}: {error}", object.key));

@@ -5,7 +5,7 @@ use seedbed_api::ApiError;
 use seedbed_api::joining::JoinPlacement;
 use seedbed_host::{HostError, Lasting, MemberServices};
 use seedbed_kinds::storage_pool::{StoragePool, joining};
-use seedbed_kinds::{self as kinds, Inputs, Local, MemberActuator, Resource};
+use seedbed_kinds::{self as kinds, Inputs, Local, Resource};
 use seedbed_model::{Code, Finding, MemberName, Spec};
 
 /// Everything that the host lacks. Nothing is changed.
@@ -37,7 +37,7 @@ async fn lacking(member: &MemberServices, local: &Local<Spec>, disks: &mut Vec<S
     if is_pool(local) {
         errors = joining::lacking(&member.host, local, disks).await.unwrap_or_else(|error| vec![error]);
     }
-    match MemberActuator::new(actuator, member).preflight(local, None).await {
+    match actuator.preflight(member, local, None).await {
         Ok(rejected) => errors.extend(rejected.map(HostError::from)),
         Err(error) if errors.iter().any(|known| known.reason == error.reason) => {}
         Err(error) => errors.push(error),

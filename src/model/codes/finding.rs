@@ -178,7 +178,6 @@ text_enum! {
 
 impl Code {
     /// The findings about names that the files do not declare. A server knows whether those exist.
-    #[doc(hidden)]
     pub const UNDECLARED: [Self; 2] = [Self::UndeclaredReference, Self::UndeclaredAttachment];
 
     /// An error with this code, without a place.

@@ -13,7 +13,6 @@ pub enum SecretReference {
 
 impl SecretReference {
     /// Where the secret comes from, for a sentence.
-    #[doc(hidden)]
     pub fn origin(&self) -> String {
         match self {
             Self::Env(name) => format!("the environment variable {name}"),

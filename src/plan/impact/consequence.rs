@@ -80,7 +80,6 @@ impl Consequence {
     }
 
     /// Whether it matters how much the object holds.
-    #[doc(hidden)]
     pub fn depends_on_size(&self) -> bool {
         let is_of_settings = matches!(
             self.kind,
@@ -95,7 +94,6 @@ impl Consequence {
     }
 
     /// Adds how much the object holds.
-    #[doc(hidden)]
     pub fn set_used(&mut self, bytes: u64) {
         let used = rounded(bytes);
         self.used_bytes = Some(bytes);

@@ -40,7 +40,6 @@ impl Plan {
     }
 
     /// The changed objects, and those that take content from them. The plan must have its [users](Self::with_users).
-    #[doc(hidden)]
     pub fn reached(&self) -> Vec<Key> {
         let is_input = |key: &Key| is_heritable(key) || seedbed_kinds::is_input_everywhere(key);
         let inherited = self.changes.iter().filter(|it| it.action == Action::Update && is_input(&it.key));

@@ -42,7 +42,6 @@ impl<'a> DataMove<'a> {
 
 impl Plan {
     /// The size in bytes that the plan gives to a pool on a member; `None` if it does not change that.
-    #[doc(hidden)]
     pub fn new_size(&self, pool: &seedbed_model::Key, member: &MemberName) -> Option<u64> {
         let row = self.changes.iter().find(|it| it.key == *pool)?.members.iter().find(|row| row.member == *member)?;
         seedbed_kinds::tables::value::read_size(row.fields.iter().find(|field| field.path == "size")?.after.as_deref()?)

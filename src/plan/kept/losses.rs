@@ -35,8 +35,6 @@ pub enum AcceptedLosses {
     Requested(Vec<Key>),
     /// The files of an object that gets kept data back, or whose rebuild a rollback could not cancel. They are always kept.
     Exchanged(Key),
-    /// Any: the released `commit_once` has no way to list them.
-    Unchecked,
 }
 
 /// Files that an entry takes from a stored object.
@@ -65,7 +63,6 @@ impl AcceptedLosses {
         match self {
             Self::Listed(_, keys) => keys.contains(key),
             Self::Requested(keys) => keys.contains(key),
-            Self::Unchecked => true,
             Self::Nothing | Self::Exchanged(_) => false,
         }
     }
@@ -78,7 +75,6 @@ impl AcceptedLosses {
         let DataLoss { object, id, cause, is_permitted, .. } = loss;
         let key = &object.key;
         let is_accepted = match self {
-            Self::Unchecked => true,
             Self::Nothing => false,
             Self::Listed(ids, _) => ids.contains_key(id),
             Self::Requested(keys) => keys.contains(key),
@@ -130,7 +126,6 @@ impl PlannedChange {
 
 impl Plan {
     /// The losses that its [consequences](Self::consequences) show. `state` is what it was made on.
-    #[doc(hidden)]
     pub fn losses(&self, state: &ClusterState) -> AcceptedLosses {
         let listed = |it: &PlannedChange| Some((it.loss(state)?.0, it.retention().map(|(time, _)| time)));
         let disks = self.changes.iter().filter(|it| it.lists_disks()).map(|it| it.key.clone());
@@ -138,7 +133,6 @@ impl Plan {
     }
 
     /// Says of each loss whether a cluster that retires data keeps it. `state` is what the plan was made on.
-    #[doc(hidden)]
     pub fn show_retention(&mut self, state: &ClusterState) {
         let is_loss =
             |it: &&mut Consequence| matches!(it.kind, ConsequenceKind::DataDeleted | ConsequenceKind::RootReplaced);

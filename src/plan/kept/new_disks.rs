@@ -28,7 +28,6 @@ pub struct MovedPath {
 
 impl Plan {
     /// Its [`MovedPath`]s.
-    #[doc(hidden)]
     pub fn moved_paths(&self, state: &ClusterState) -> Vec<MovedPath> {
         if !self.changes.iter().any(|it| it.action == Action::Update && it.lists_disks()) {
             return Vec::new();

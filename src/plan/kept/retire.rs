@@ -61,10 +61,6 @@ pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState,
     if write.expect.iter().any(is_stale) {
         return Ok(());
     }
-    if matches!(accepted, AcceptedLosses::Unchecked) {
-        orders::add(write, &[], state, level);
-        return Ok(());
-    }
     let losses = losses::of_entry(&write.changes, state)?;
     losses.iter().try_for_each(|loss| accepted.allow(loss, state))?;
     losses::check_ids(&write.changes, state)?;

@@ -248,7 +248,6 @@ fn declaration<'a>(key: &Key, desired: &'a Desired) -> Option<&'a Declared> {
 
 impl PlannedChange {
     /// The id of the kept data that the object gets back.
-    #[doc(hidden)]
     pub fn kept_data(&self) -> Option<&str> {
         self.all_kept_data().next()
     }

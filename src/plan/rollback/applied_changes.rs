@@ -34,7 +34,6 @@ pub struct AppliedChange {
 
 impl AppliedChange {
     /// The diffs of its values of several lines, masked and shortened as in a plan.
-    #[doc(hidden)]
     pub fn diff_lines(&self) -> Vec<String> {
         text_diff::of_fields(&self.fields, self.action == "update").into_iter().map(|(_, line)| line).collect()
     }

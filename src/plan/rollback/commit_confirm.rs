@@ -46,7 +46,6 @@ impl Plan {
     }
 
     /// Stores the objects as the entry of the plan leaves them, for any trigger of a rollback. It needs level 3.
-    #[doc(hidden)]
     pub fn add_written(&self, write: &mut Write) {
         let objects = self.changes.iter().map(|change| (change.key.clone(), PriorObject::WRITTEN.to_owned())).collect();
         write
@@ -55,7 +54,6 @@ impl Plan {
     }
 
     /// Stores the deadline of a confirmation.
-    #[doc(hidden)]
     pub fn add_pending(&self, write: &mut Write, confirm: &Confirm, records: &[Object]) {
         let mut counts = BTreeMap::new();
         self.changes.iter().for_each(|change| *counts.entry(change.action.word()).or_default() += 1);

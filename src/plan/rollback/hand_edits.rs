@@ -18,7 +18,6 @@ const NAMED_MAX: usize = 5;
 
 impl Plan {
     /// Adds a warning for each change that remains.
-    #[doc(hidden)]
     pub fn warn_of(&mut self, left: &[RemainingChange]) {
         self.notes.extend(left.iter().map(super::remainder::warning));
     }
@@ -51,7 +50,6 @@ impl Plan {
 impl PriorState {
     /// Excludes the objects with data that the `earlier` applies have left, that were deleted manually, and that a later apply
     /// has made again. They look new, but the revision has them. Returns a note for each.
-    #[doc(hidden)]
     pub fn keep_recreated(&mut self, earlier: &[PriorObjects], state: &ClusterState) -> Vec<Finding> {
         let mut kept = left_by(earlier);
         kept.retain(|key| self.is_created_since(key) && state.get(key).is_some_and(holds_data));

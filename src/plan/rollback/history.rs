@@ -62,13 +62,11 @@ struct PriorView<'a> {
 
 impl Plan {
     /// Whether the plan only lets members try again, so that there is nothing to roll back.
-    #[doc(hidden)]
     pub fn leaves_nothing_to_revert(&self, state: &ClusterState) -> bool {
         self.only_retries() && self.keeps_declarations(state)
     }
 
     /// The source in whose name the plan was made, if the plan changes what that source has declared.
-    #[doc(hidden)]
     pub fn redeclared_source(&self, state: &ClusterState) -> Option<&str> {
         // A saved plan has only this trace of its source.
         let source =
@@ -105,32 +103,27 @@ impl Plan {
 
     /// An entry with the preconditions of the plan and these `records`. It lacks the plan's own changes, which are most of its
     /// size, until they are [moved](Self::move_changes_into) or [copied](Self::copy_changes_into) into it.
-    #[doc(hidden)]
     pub fn envelope(&self, Stamp { request, at, by }: Stamp, records: Vec<Change>) -> Write {
         Write { request, at, by, origin: None, expect: self.planned_write.expect.clone(), changes: records }
     }
 
     /// Completes an [envelope](Self::envelope), and leaves the plan without changes to write.
-    #[doc(hidden)]
     pub fn move_changes_into(&mut self, envelope: &mut Write) {
         envelope.changes.splice(0..0, std::mem::take(&mut self.planned_write.changes));
     }
 
     /// Completes an [envelope](Self::envelope).
-    #[doc(hidden)]
     pub fn copy_changes_into(&self, envelope: &mut Write) {
         envelope.changes.splice(0..0, self.planned_write.changes.iter().cloned());
     }
 
     /// The size as JSON that an [envelope](Self::envelope) has when it is complete; one byte more if it has no records.
-    #[doc(hidden)]
     pub fn completed_bytes(&self, envelope: &Write) -> usize {
         // Each change is followed by a comma.
         json_len(envelope) + self.planned_write.changes.iter().map(|change| json_len(change) + 1).sum::<usize>()
     }
 
     /// The size of the plan's entry as JSON, without earlier records and an occasion.
-    #[doc(hidden)]
     pub fn write_bytes(&self, stamp: Stamp, state: &ClusterState) -> usize {
         let history = self.remembered(&stamp, Occasion::default(), state, &[]);
         self.completed_bytes(&self.envelope(stamp, history))
@@ -146,7 +139,6 @@ impl Plan {
     }
 
     /// The rows of its record in the history, each a key and an action.
-    #[doc(hidden)]
     pub fn recorded_actions(&self, state: &ClusterState) -> Vec<(Key, String)> {
         let puts = self.puts();
         let of_merge = |change: &PlannedChange| {
@@ -160,7 +152,6 @@ impl Plan {
     }
 
     /// The changes that record the apply in the history, and remove the records that it outdates.
-    #[doc(hidden)]
     pub fn remembered(
         &self,
         stamp: &Stamp,

@@ -11,7 +11,6 @@ use seedbed_model::{Desired, Key, PartialState, ReadSet, SyncPolicy};
 
 impl PriorState {
     /// The read set of a revert to this state.
-    #[doc(hidden)]
     pub fn read_set(&self, known: &PartialState) -> ReadSet {
         let mut reads = of_revert(known);
         if known.read_set.is_empty() {

@@ -11,7 +11,6 @@ use seedbed_model::{Change, ClusterState, Code, Expect, Key, Timestamp};
 impl Plan {
     /// The same rollback, which also suspends the owners of its objects. The history does not record the suspension, so no
     /// later rollback ends it.
-    #[doc(hidden)]
     #[must_use]
     pub fn suspending_sources(mut self, state: &ClusterState, now: Timestamp) -> Self {
         let present = self.changes.iter().filter_map(|it| state.get(&it.stored_key())?.management.source.as_deref());

@@ -184,7 +184,6 @@ pub enum TrialLosses {
 
 impl Plan {
     /// A warning for each changed instance that cannot pass a trial of this `time`.
-    #[doc(hidden)]
     pub fn too_slow_for(&self, time: Duration, desired: &Desired) -> Vec<Finding> {
         let warning = |PlannedChange { key, .. }: &PlannedChange| {
             let check = HealthCheck::of(&desired.objects.get(key)?.spec).policy().ok()??;
@@ -200,7 +199,6 @@ impl Plan {
     }
 
     /// A warning for each change that a rollback cannot undo.
-    #[doc(hidden)]
     pub fn rollback_warnings(&self, losses: TrialLosses) -> Vec<Finding> {
         let warning = |change: &PlannedChange| {
             let kind = kinds::of(&change.key)?;

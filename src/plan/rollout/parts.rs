@@ -33,7 +33,6 @@ impl PlanPart {
 
 impl Plan {
     /// The parts, with about `bytes_max` each at most. `None` when the plan has to be one entry, or one change is too large.
-    #[doc(hidden)]
     pub fn parts(&self, state: &ClusterState, bytes_max: usize) -> Option<Vec<PlanPart>> {
         let changes = &self.planned_write.changes;
         let is_step = |change: &Change| matches!(change, Change::Put(put) if FollowUp::of(&put.spec).is_some());

@@ -8,8 +8,7 @@ use parking_lot::{Mutex, MutexGuard};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use seedbed_host::released::Host;
-use seedbed_host::{HostError, StepContext};
+use seedbed_host::{HostError, MemberServices, StepContext};
 use seedbed_kinds::{self as kinds, Actuator, AnyActuator, Inputs, Intent, Kind, KindNames, Local, Need, Resource};
 use seedbed_model::{Key, PlacementPolicy};
 
@@ -96,7 +95,7 @@ impl Actuator for GuestNode {
         (!spec.profile.is_empty()).then(|| Key::new("profile", &spec.profile)).into_iter().collect()
     }
 
-    async fn observe(&self, _: &Host, local: &Local<GuestSpec>) -> Result<Option<String>, HostError> {
+    async fn observe(&self, _: &MemberServices, local: &Local<GuestSpec>) -> Result<Option<String>, HostError> {
         Ok(seen(&local.key.name))
     }
 
@@ -111,7 +110,7 @@ impl Actuator for GuestNode {
 
     async fn act(
         &self,
-        _: &Host,
+        _: &MemberServices,
         local: &Local<GuestSpec>,
         step: &Step,
         context: &StepContext,

@@ -37,10 +37,8 @@ pub struct Strangers {
     /// Those that took this server for a member of their cluster.
     pub misdirected: MisdirectedCalls,
     /// Members that still run bc97785.
-    #[doc(hidden)]
     pub format_0: Format0Members,
     /// What lets one of them have a private image.
-    #[doc(hidden)]
     pub image_secrets: ImageSecrets,
     requests: RateLimit,
     guesses: RateLimit,

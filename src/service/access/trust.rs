@@ -130,7 +130,6 @@ impl Trust {
     }
 
     /// Whether a caller has connected with a certificate of the type `plan`.
-    #[doc(hidden)]
     pub fn is_planner(&self, caller: &Caller) -> bool {
         let Caller::Client { fingerprint, scope } = caller else { return false };
         scope.is_restricted()

@@ -113,7 +113,6 @@ impl Replica {
     }
 
     /// Describes this member's replica as outdated for a reason.
-    #[doc(hidden)]
     pub fn outdated_by(&self, lack: StaleReason) -> Outdated {
         let node = self.node();
         let Freshness { age, open_for, .. } = node.store.freshness();

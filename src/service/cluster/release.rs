@@ -27,7 +27,6 @@ impl Release {
     }
 
     /// This program, blocked while its cluster is below `level_min`.
-    #[doc(hidden)]
     pub fn serving_from(level_min: Level) -> Self {
         Self { version: env!("CARGO_PKG_VERSION").to_owned(), level: Level::NEWEST, level_min }
     }

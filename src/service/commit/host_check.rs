@@ -11,7 +11,7 @@ use crate::peers::fanout;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, internal};
 use seedbed_host::RejectedSetting;
-use seedbed_kinds::{self as kinds, Local, MemberActuator};
+use seedbed_kinds::{self as kinds, Local};
 use seedbed_model::{Change, Config, Key, MemberName, Phase, PlacementPolicy, Put, Revision, Spec, Stage};
 
 /// The limit for each member, which runs a program for each object. A slower member reports the failure when it acts.
@@ -117,7 +117,7 @@ pub async fn check_here(server: &ServerCore, candidates: &[ProposedObject]) -> V
         let wanted = Local { key: key.clone(), uid, member, spec, config, known, declared, inputs };
         let stored = store.get(&key).ok().flatten().filter(|stored| stored.uid == uid);
         let before = stored.filter(|stored| stored.phase != Phase::Pending).and_then(|stored| Local::of(&stored, me));
-        match MemberActuator::new(actuator, &server.services()).preflight(&wanted, before.as_ref()).await {
+        match actuator.preflight(&server.services(), &wanted, before.as_ref()).await {
             Ok(Some(rejected)) => rejections.push(Rejection { key, rejected }),
             Ok(None) => {}
             // The check itself failed, not the change: the member reports it when it acts.

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use crate::peers::connections::Channel;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, internal};
-use seedbed_kinds::{self as kinds, Intent, MemberActuator, Work};
+use seedbed_kinds::{self as kinds, Intent, Work};
 use seedbed_model::{ClusterState, Key, MemberName, Object, Phase};
 use seedbed_plan::{Action, Plan};
 
@@ -74,9 +74,7 @@ pub async fn check_here(server: &ServerCore, objects: &[Object]) -> Vec<String> 
     for object in objects {
         let Some(actuator) = kinds::of(&object.key).and_then(|kind| kind.actuator()) else { continue };
         let Ok(Some(local)) = kinds::local_of(object, &node.name, |key| node.store.get(key)) else { continue };
-        if let Err(error) =
-            MemberActuator::new(actuator, &server.services()).dry_run(&Work { local, intent: Intent::Absent }).await
-        {
+        if let Err(error) = actuator.dry_run(&server.services(), &Work { local, intent: Intent::Absent }).await {
             obstacles.push(format!("{} on {}: {error}", object.key, node.name));
         }
     }

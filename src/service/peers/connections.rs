@@ -80,7 +80,6 @@ impl Peers {
     }
 
     /// Whether the certificate of a member is that of the cluster, as with the founder of a cluster of format 0.
-    #[doc(hidden)]
     pub fn has_shared_certificate(&self, peer: &Peer) -> bool {
         self.trust
             .certificate_at(&self.address_of(peer))

@@ -10,7 +10,7 @@ use crate::error::store_failed;
 use crate::rng::SystemRng;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember};
-use seedbed_kinds::{self as kinds, Intent, MemberActuator, Work};
+use seedbed_kinds::{self as kinds, Intent, Work};
 use seedbed_model::{
     AuditedAction, ChainedEntry, ClusterState, CollectMap as _, ConditionState, Key, MemberName, Object, PartialState,
     Phase, Placement, PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy,
@@ -41,7 +41,7 @@ pub async fn inspect_host(server: &ServerCore, only: Option<&Key>) -> Result<Vec
         let me = node.name.clone();
         observations.push(async move {
             let work = work_of(server, &object, &me)?;
-            let seen = MemberActuator::new(actor, &server.services()).dry_run(&work).await;
+            let seen = actor.dry_run(&server.services(), &work).await;
             let (steps, error) = match seen {
                 Ok(steps) => (steps, None),
                 Err(error) => (Vec::new(), Some(error.to_string())),

@@ -59,7 +59,6 @@ impl TraceExporter {
     }
 
     /// Follows the rollout in the background, and then exports the trace.
-    #[doc(hidden)]
     pub fn record(&self, replica: &Replica, apply: &TracedApply<'_>) {
         let Ok(permit) = Arc::clone(&self.open).try_acquire_owned() else {
             tracing::warn!("an apply is not traced: {OPEN_MAX} earlier traces are still open");

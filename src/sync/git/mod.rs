@@ -110,7 +110,6 @@ pub enum GitError {
 
 impl GitError {
     /// The credentials for a repository are not at hand.
-    #[doc(hidden)]
     pub fn without_access(url: &str, why: String) -> Self {
         Self::Fetch { what: url.to_owned(), cause: ProgramError::Failed("git".to_owned(), why) }
     }

@@ -9,7 +9,7 @@ use std::process::Child;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-use seedbed::host::fake::Faults;
+use seedbed_fake::Faults;
 use serde_json::{Value, json};
 
 use crate::instances::FURNITURE;

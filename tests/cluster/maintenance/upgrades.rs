@@ -2,7 +2,7 @@
 
 use std::sync::mpsc::channel;
 
-use seedbed::model::Level;
+use seedbed_model::Level;
 
 use super::programs::{NEXT, Program};
 use super::{

@@ -3,9 +3,9 @@
 use std::fs;
 use std::time::Duration;
 
-use seedbed::kinds::hold;
-use seedbed::model::Key;
+use seedbed_kinds::hold;
 use seedbed_kinds::tables::level::ORDERING;
+use seedbed_model::Key;
 use serde_json::{Value, json};
 
 use crate::lab::{Lab, Node, wait_for, with};

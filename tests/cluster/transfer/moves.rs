@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seedbed::host::fake::Faults;
+use seedbed_fake::Faults;
 use serde_json::json;
 
 use super::{ODD_FILES, described, pool, refused, root, run, sh, stored, with_cluster};

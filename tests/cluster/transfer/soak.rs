@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use seedbed::model::Object;
+use seedbed_model::Object;
 
 use super::{root, stored, with_cluster};
 use crate::chaos::rng::SplitMix;

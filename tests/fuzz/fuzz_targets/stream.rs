@@ -1,7 +1,7 @@
 //! See `streams::read`.
 #![no_main]
 
-use seedbed::simplestreams::{Stream, StreamIndex, parse};
+use seedbed_fuzz::simplestreams::{Stream, StreamIndex, parse};
 
 #[path = "../streams.rs"]
 mod streams;

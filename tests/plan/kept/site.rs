@@ -8,7 +8,7 @@ use seedbed_fake::{FakeBackups, FakeHost, FakeReplicas, FakeRepository};
 use seedbed_host::{Host, ImageMetadata, MemberServices, MetadataFile, StepContext, VolumeId};
 use seedbed_kinds::data::{self, KeptRecord};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
-use seedbed_kinds::{self as kinds, ActOutcome, Intent, MemberActuator, Rng, Work};
+use seedbed_kinds::{self as kinds, ActOutcome, Intent, Rng, Work};
 use seedbed_model::{
     Assignment, Change, ClusterState, Command, Condition, Expect, Key, Level, MemberName, Object, Phase,
     PlacementPhase, PlacementPolicy, PlacementReport, Report, SyncPolicy, Write,
@@ -128,7 +128,7 @@ impl Site {
         let state = self.world.state();
         let Some((object, work)) = self.taken.take() else {
             let placed = state.objects.values().flat_map(|it| it.placements.keys().map(move |member| (it, member)));
-            let due: Vec<_> = placed.filter(|(it, member)| seedbed::store::needs_action(it, member)).collect();
+            let due: Vec<_> = placed.filter(|(it, member)| seedbed_store::needs_action(it, member)).collect();
             let Some(&(object, member)) = due.get(self.rng.below(due.len().max(1) as u64) as usize) else {
                 return false;
             };
@@ -144,8 +144,7 @@ impl Site {
         services.cluster.retirements = Arc::clone(&self.services) as _;
         services.cluster.replication = Arc::clone(&self.services) as _;
         services.cluster.backup_catalog = Arc::clone(&self.services) as _;
-        let converge =
-            |it| self.runtime.block_on(MemberActuator::new(it, &services).converge(&work, &StepContext::detached()));
+        let converge = |it| self.runtime.block_on(it.converge(&services, &work, &StepContext::detached()));
         let phase = match kinds::of(&object.key).and_then(|kind| kind.actuator()).map(converge) {
             Some(ActOutcome::Gone) => None,
             Some(ActOutcome::Converged { .. }) | None => Some(PlacementPhase::Created),

@@ -1,7 +1,7 @@
 //! Warnings for valid changes that are unlikely to work as intended.
 
-use seedbed::model::{Config, Key, PlacementPolicy, SyncPolicy};
-use seedbed::plan::Mode;
+use seedbed_model::{Config, Key, PlacementPolicy, SyncPolicy};
+use seedbed_plan::Mode;
 use serde_json::json;
 
 use super::{POOL, ROOT, applied};

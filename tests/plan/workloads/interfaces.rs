@@ -1,7 +1,7 @@
 //! The MAC addresses of instances, as plans guard and announce them.
 
-use seedbed::model::SyncPolicy;
-use seedbed::plan::{ConsequenceKind, Mode};
+use seedbed_model::SyncPolicy;
+use seedbed_plan::{ConsequenceKind, Mode};
 
 use super::applied;
 use crate::impacts::with_users;

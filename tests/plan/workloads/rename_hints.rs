@@ -1,6 +1,6 @@
 //! The hint of SB078 for a declaration that stands for several objects.
 
-use seedbed::plan::{Action, Mode};
+use seedbed_plan::{Action, Mode};
 
 use super::{POOL, applied, with_source_on};
 use crate::world::manifest;

@@ -1,8 +1,8 @@
 //! The names under `after`, when the instances that they mean are renamed.
 
-use seedbed::model::{Change, Command, Key, SyncPolicy, Write};
-use seedbed::plan::lxd::{ApiRequest, Stamp, rename_instance};
-use seedbed::plan::{Mode, Plan, read_set};
+use seedbed_model::{Change, Command, Key, SyncPolicy, Write};
+use seedbed_plan::lxd::{ApiRequest, Stamp, rename_instance};
+use seedbed_plan::{Mode, Plan, read_set};
 
 use super::{applied, with_source};
 use crate::world::{World, manifest};
@@ -76,7 +76,7 @@ fn an_export_leaves_out_the_names_of_deleted_instances_and_changes_nothing() {
             expect: Vec::new(),
             changes,
         }));
-        let exported = seedbed::plan::export(world.state()).desired;
+        let exported = seedbed_plan::export(world.state()).desired;
         assert_eq!(exported.objects[&Key::new("instance", "web")].spec.0.get("after"), left.as_ref());
         let plan = world.plan(&exported, Mode::Declarative).expect("a plan");
         assert!(plan.changes.iter().all(|change| change.fields.is_empty()), "{:#?}", plan.changes);

@@ -1,7 +1,7 @@
 //! `prune: strict`.
 
-use seedbed::model::{Change, Command, Timestamp, Write};
-use seedbed::plan::{Action, Mode};
+use seedbed_model::{Change, Command, Timestamp, Write};
+use seedbed_plan::{Action, Mode};
 
 use super::{POOL, SITE, applied, instance_on, keys, with_source, with_source_on};
 use crate::world::{World, manifest};

@@ -1,8 +1,8 @@
 //! Renames, moves, rebuilds and restarts by manifest, as plans show them.
 
-use seedbed::kinds::instance::LAST_POWER;
-use seedbed::model::{Config, SyncPolicy};
-use seedbed::plan::{Action, ConsequenceKind, Mode, Plan};
+use seedbed_kinds::instance::LAST_POWER;
+use seedbed_model::{Config, SyncPolicy};
+use seedbed_plan::{Action, ConsequenceKind, Mode, Plan};
 
 use super::{applied, keys};
 use crate::impacts::with_users;
@@ -76,7 +76,7 @@ fn only_instances_that_allow_it_are_restarted() {
     let plan = shown(&mut site(), &text);
     let restarted: Vec<&str> =
         plan.changes.iter().filter(|it| it.restarts.contains("instance")).map(|it| it.key.name.as_str()).collect();
-    let text = plan.render(&seedbed::plan::RenderOptions { title: "", width: 120, paint: &|_, text| text.to_owned() });
+    let text = plan.render(&seedbed_plan::RenderOptions { title: "", width: 120, paint: &|_, text| text.to_owned() });
     assert!(restarted.contains(&"web") && !restarted.contains(&"db"), "{text}");
     assert!(text.contains("1 restarted"), "{text}");
     assert!(text.contains("config.environment.MODE: one -> two"), "a variable that is no secret is shown:\n{text}");

@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use seedbed::model::{Change, Command, Config, Key, MemberName, Put, Stage, SyncPolicy, Write};
-use seedbed::plan::Mode;
+use seedbed_model::{Change, Command, Config, Key, MemberName, Put, Stage, SyncPolicy, Write};
+use seedbed_plan::Mode;
 
 use super::applied;
 use crate::world::{World, manifest};

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed::model::{
+use seedbed_kinds::records::trial::Trial;
+use seedbed_model::{
     Command, Condition, Key, Placement, PlacementPhase, PlacementPolicy, PlacementReport, Report, Timestamp,
 };
-use seedbed::plan::Mode;
-use seedbed_kinds::records::trial::Trial;
+use seedbed_plan::Mode;
 use seedbed_plan::{ApplyVerdict, OpenApply};
 use serde_json::json;
 

@@ -4,7 +4,7 @@
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::net::UnixListener;
 
-use seedbed::client::Client;
+use seedbed_client::Client;
 use serde_json::{Value, json};
 
 const OPERATION: &str = "/1.0/operations/7";

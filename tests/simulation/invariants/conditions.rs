@@ -1,7 +1,7 @@
 //! Placements speak of generations that existed, and in words that fit their phase. A failed create leaves a reason
 //! and a message on the member that failed.
 
-use seedbed::model::{Assignment, ConditionState, Generation, Object, Phase, Placement, PlacementPhase};
+use seedbed_model::{Assignment, ConditionState, Generation, Object, Phase, Placement, PlacementPhase};
 
 use super::Checkpoint;
 

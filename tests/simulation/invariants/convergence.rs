@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::model::{ClusterState, Condition, MemberName, Object, Phase, Placement};
+use seedbed_model::{ClusterState, Condition, MemberName, Object, Phase, Placement};
 
 use super::Violation;
 use crate::log::Entry;

@@ -1,7 +1,7 @@
 //! Created means created: an object becomes Created only once every placement is, and a member that says so really
 //! holds it on its host, as of the generation that it speaks of.
 
-use seedbed::model::{Command, Object, Phase, PlacementPhase, PlacementPolicy};
+use seedbed_model::{Command, Object, Phase, PlacementPhase, PlacementPolicy};
 
 use super::Checkpoint;
 use crate::log::Changed;
@@ -24,7 +24,7 @@ fn everywhere(change: &Changed, after: &Object) -> Result<(), String> {
     if after.phase != Phase::Created || was_created {
         return Ok(());
     }
-    let is_made = |placement: &seedbed::model::Placement| {
+    let is_made = |placement: &seedbed_model::Placement| {
         placement.phase == PlacementPhase::Created && placement.observed == after.generation
     };
     match after.assigned().find(|(_, placement)| !is_made(placement)) {

@@ -1,6 +1,6 @@
 //! What is deleted vanishes from the hosts before its record does; nobody says that it has gone while it stands.
 
-use seedbed::model::{Assignment, Object, Phase};
+use seedbed_model::{Assignment, Object, Phase};
 
 use super::Checkpoint;
 

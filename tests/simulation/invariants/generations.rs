@@ -1,6 +1,6 @@
 //! A generation never goes back, every put makes a new one, and a new object of an old name has a new uid.
 
-use seedbed::model::{Change, Command, Object, Reply};
+use seedbed_model::{Change, Command, Object, Reply};
 
 use super::Checkpoint;
 

@@ -1,7 +1,7 @@
 //! No machine has anything of an object that is not in the log any more, or not yet. Looks at the machines
 //! themselves, not through the kinds.
 
-use seedbed::model::Key;
+use seedbed_model::Key;
 
 use super::Checkpoint;
 use crate::machine::Machine;

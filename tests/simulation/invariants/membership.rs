@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use seedbed::model::{Assignment, MemberName, Phase, Placement, PlacementPolicy};
+use seedbed_model::{Assignment, MemberName, Phase, Placement, PlacementPolicy};
 
 use super::Checkpoint;
 

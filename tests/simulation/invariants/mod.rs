@@ -16,7 +16,7 @@ mod waves;
 
 use std::collections::BTreeMap;
 
-use seedbed::model::{ClusterState, MemberName};
+use seedbed_model::{ClusterState, MemberName};
 
 pub use convergence::{check_end, check_quiet};
 

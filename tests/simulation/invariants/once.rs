@@ -1,7 +1,7 @@
 //! An instance runs on one machine at most. Looks at the machines themselves, whatever the state says.
 
-use seedbed::host::Power;
-use seedbed::model::{Key, MemberName};
+use seedbed_host::Power;
+use seedbed_model::{Key, MemberName};
 
 use super::Checkpoint;
 use crate::people;

@@ -1,6 +1,6 @@
 //! A write is applied only when everything that it relied on still held, and changes nothing when it is refused.
 
-use seedbed::model::{Command, Expect, Object, Reply};
+use seedbed_model::{Command, Expect, Object, Reply};
 
 use super::Checkpoint;
 

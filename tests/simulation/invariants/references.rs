@@ -1,8 +1,8 @@
 //! Nothing refers to what is not there, or is going: whoever removes an object has seen everybody who uses it. They are found
 //! by what the proposer of each entry has said of its references.
 
-use seedbed::kinds;
-use seedbed::model::{Object, Phase};
+use seedbed_kinds as kinds;
+use seedbed_model::{Object, Phase};
 
 use super::Checkpoint;
 

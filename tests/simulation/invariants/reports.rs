@@ -1,6 +1,6 @@
 //! A report changes only what it speaks of: its own member's placement, of the very object and generation.
 
-use seedbed::model::{Command, MemberName, PlacementReport};
+use seedbed_model::{Command, MemberName, PlacementReport};
 
 use super::Checkpoint;
 use crate::log::Changed;

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed::model::{Command, Generation, Key, MemberName, Object, Phase, PlacementPhase, Waves};
+use seedbed_model::{Command, Generation, Key, MemberName, Object, Phase, PlacementPhase, Waves};
 
 use super::Checkpoint;
 use crate::log::Entry;

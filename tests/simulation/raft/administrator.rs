@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use seedbed::kinds::Rng;
-use seedbed::model::{Level, MemberId};
-use seedbed::store::{Role, StoreError};
+use seedbed_kinds::Rng;
+use seedbed_model::{Level, MemberId};
+use seedbed_store::{Role, StoreError};
 use tokio::time::sleep;
 
 use super::member::{Life, peer, start, stop};

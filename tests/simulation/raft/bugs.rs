@@ -2,7 +2,7 @@
 //! simulation proves nothing about others.
 
 use bytes::Bytes;
-use seedbed::store::Rpc;
+use seedbed_store::Rpc;
 
 use super::world::World;
 

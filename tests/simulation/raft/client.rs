@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use seedbed::kinds::Rng;
-use seedbed::model::{
+use seedbed_kinds::Rng;
+use seedbed_model::{
     Change, ClusterState, Command, Expect, Key, PlacementPolicy, Put, Reply, Revision, Spec, Stage, Timestamp, Write,
 };
 use tokio::time::{Instant, sleep};
@@ -173,7 +173,7 @@ impl Client {
         if self.dice.percent(20) {
             changes.push(put(object((first + 1) % OBJECTS), &request));
         }
-        let version = |known: &ClusterState| known.get(&key).map(seedbed::model::Object::version);
+        let version = |known: &ClusterState| known.get(&key).map(seedbed_model::Object::version);
         let expect = known.filter(|_| self.dice.percent(70)).map(|known| Expect::at(key.clone(), version(known)));
         let (at, by) = (Timestamp(self.dice.below(1 << 40).cast_signed()), self.name.clone());
         Command::Write(Write { request, at, by, origin: None, expect: expect.into_iter().collect(), changes })

@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use rusqlite::Connection;
-use seedbed::kinds::Rng;
-use seedbed::store::BlockingIo;
+use seedbed_kinds::Rng;
+use seedbed_store::BlockingIo;
 
 use super::bugs::Flaw;
 use crate::rng::Seeded;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use seedbed::kinds::Rng;
+use seedbed_kinds::Rng;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 

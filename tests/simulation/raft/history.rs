@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::model::{ClusterState, Command, FailedPrecondition, Key, Reply, Revision, Version};
-use seedbed::store::MemoryState;
+use seedbed_model::{ClusterState, Command, FailedPrecondition, Key, Reply, Revision, Version};
+use seedbed_store::MemoryState;
 
 /// One thing that a client did, to its end: a write is repeated until somebody tells what became of it.
 pub struct Operation {
@@ -171,7 +171,7 @@ impl Versions {
     fn note(&mut self, revision: Revision, command: &Command, state: &ClusterState) {
         let Command::Write(write) = command else { return };
         for key in write.changes.iter().flat_map(super::client::keys) {
-            let version = state.get(key).map(seedbed::model::Object::version);
+            let version = state.get(key).map(seedbed_model::Object::version);
             self.0.entry(key.clone()).or_default().push((revision, version));
         }
     }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use seedbed::kinds::Rng;
-use seedbed::model::{Level, MemberId};
-use seedbed::store::{Peer, Store, StoreOptions, Timing};
+use seedbed_kinds::Rng;
+use seedbed_model::{Level, MemberId};
+use seedbed_store::{Peer, Store, StoreOptions, Timing};
 use tokio::sync::watch;
 use tokio::time::timeout;
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use seedbed::kinds::Rng;
-use seedbed::store::{BoxFuture, Peer, Rpc, Store, StoreError, Transport, TransportError};
+use seedbed_kinds::Rng;
+use seedbed_store::{BoxFuture, Peer, Rpc, Store, StoreError, Transport, TransportError};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 

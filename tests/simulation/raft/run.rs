@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use seedbed::kinds::Rng;
-use seedbed::model::{AuditCheck, Revision};
+use seedbed_kinds::Rng;
+use seedbed_model::{AuditCheck, Revision};
 use tokio::runtime::Builder;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};

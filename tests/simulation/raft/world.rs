@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use seedbed::model::Revision;
+use seedbed_model::Revision;
 use tokio::time::Instant;
 
 use super::bugs::{self, Flaw};

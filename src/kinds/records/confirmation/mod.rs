@@ -133,7 +133,6 @@ impl PendingConfirmation {
     }
 
     /// Whether a record of the history has a reason that [`why`](Self::why) has encoded.
-    #[doc(hidden)]
     pub fn is_rollback(apply: &Object) -> bool {
         [UNCONFIRMED, GIVEN_UP].iter().any(|reason| apply.spec.text("why").starts_with(reason))
     }

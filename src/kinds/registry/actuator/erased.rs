@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{ActOutcome, Actuator, Intent, Local, Notice, Work};
 use crate::registry::inputs::{ContentInput, Inputs};
 use crate::registry::start_order::StartOrder;
-use seedbed_host::{AfterStep, HostError, Lasting, MemberServices, RejectedSetting, StepContext, released};
+use seedbed_host::{HostError, Lasting, MemberServices, RejectedSetting, StepContext};
 use seedbed_model::{Config, Key, ReasonCode, Spec};
 
 /// The future of [`AnyActuator::converge`].
@@ -26,40 +26,38 @@ pub type UnmanagedFuture<'a> = Pin<Box<dyn Future<Output = Result<BTreeMap<Strin
 pub type DryRunFuture<'a> = Pin<Box<dyn Future<Output = Result<Vec<String>, HostError>> + Send + 'a>>;
 
 /// An actuator with its types erased.
-pub trait AnyActuator<H = released::Host>: Send + Sync {
+pub trait AnyActuator: Send + Sync {
     /// See [`Actuator::inputs`]; empty for a spec that does not parse.
     fn inputs(&self, key: &Key, spec: &Spec, found: &Inputs) -> Vec<Key>;
 
     /// See [`Actuator::depends_on`].
-    #[doc(hidden)]
-    fn depends_on(&self, _input: &ContentInput) -> bool {
-        true
-    }
+    fn depends_on(&self, input: &ContentInput) -> bool;
 
     /// Observes and computes the steps without executing them. Empty when the host is as desired.
-    fn dry_run<'a>(&'a self, host: &'a H, work: &'a Work) -> DryRunFuture<'a>;
+    fn dry_run<'a>(&'a self, member: &'a MemberServices, work: &'a Work) -> DryRunFuture<'a>;
 
     /// The outcome of an attempt that must not change the host.
-    #[doc(hidden)]
-    fn inspect<'a>(&'a self, host: &'a H, work: &'a Work) -> OutcomeFuture<'a> {
-        let steps = self.dry_run(host, work);
-        Box::pin(async move { steps.await.map_or_else(ActOutcome::Failed, |steps| inspected(steps, None)) })
-    }
+    fn inspect<'a>(&'a self, member: &'a MemberServices, work: &'a Work) -> OutcomeFuture<'a>;
 
     /// Observes, computes the steps, and checks whether the host would accept them instead of the configuration in
     /// `before`. Nothing is changed.
     fn preflight<'a>(
         &'a self,
-        host: &'a H,
+        member: &'a MemberServices,
         wanted: &'a Local<Spec>,
         before: Option<&'a Local<Spec>>,
     ) -> PreflightFuture<'a>;
 
     /// See [`Actuator::unmanaged`].
-    fn unmanaged<'a>(&'a self, host: &'a H) -> UnmanagedFuture<'a>;
+    fn unmanaged<'a>(&'a self, member: &'a MemberServices) -> UnmanagedFuture<'a>;
 
     /// Observes, computes the steps, executes them once, and observes again.
-    fn converge<'a>(&'a self, host: &'a H, work: &'a Work, context: &'a StepContext) -> OutcomeFuture<'a>;
+    fn converge<'a>(
+        &'a self,
+        member: &'a MemberServices,
+        work: &'a Work,
+        context: &'a StepContext,
+    ) -> OutcomeFuture<'a>;
 
     /// See [`Actuator::occupies`]; nothing for a spec that does not parse.
     fn occupies(&self, local: &Local<Spec>) -> Vec<String>;
@@ -69,33 +67,9 @@ pub trait AnyActuator<H = released::Host>: Send + Sync {
 
     /// See [`Actuator::parallel_max`].
     fn parallel_max(&self) -> usize;
-
-    /// The actuator behind [`BuiltIn`](super::BuiltIn), which needs no conversion of the host.
-    #[doc(hidden)]
-    fn built_in(&self) -> Option<&'static dyn AnyActuator<MemberServices>> {
-        None
-    }
 }
 
-/// What an actuator works on.
-pub trait ActuatorHost: Sync + 'static {
-    /// The hook that is called after each step.
-    fn after_step(&self) -> Option<&AfterStep>;
-}
-
-impl ActuatorHost for MemberServices {
-    fn after_step(&self) -> Option<&AfterStep> {
-        self.host.after_step.as_ref()
-    }
-}
-
-impl ActuatorHost for released::Host {
-    fn after_step(&self) -> Option<&AfterStep> {
-        self.after_step.as_ref()
-    }
-}
-
-impl<H: ActuatorHost, A: Actuator<H>> AnyActuator<H> for A {
+impl<A: Actuator> AnyActuator for A {
     fn inputs(&self, key: &Key, spec: &Spec, found: &Inputs) -> Vec<Key> {
         spec.read().map(|spec| Actuator::inputs(self, key, &spec, found)).unwrap_or_default()
     }
@@ -104,19 +78,19 @@ impl<H: ActuatorHost, A: Actuator<H>> AnyActuator<H> for A {
         Actuator::depends_on(self, input)
     }
 
-    fn dry_run<'a>(&'a self, host: &'a H, work: &'a Work) -> DryRunFuture<'a> {
+    fn dry_run<'a>(&'a self, member: &'a MemberServices, work: &'a Work) -> DryRunFuture<'a> {
         Box::pin(async move {
             let local = typed::<A::Spec>(&work.local)?;
-            let have = self.observe(host, &local).await?;
+            let have = self.observe(member, &local).await?;
             let steps = self.steps(&local, work.intent, have.as_ref())?;
             Ok(steps.iter().map(ToString::to_string).collect())
         })
     }
 
-    fn inspect<'a>(&'a self, host: &'a H, work: &'a Work) -> OutcomeFuture<'a> {
+    fn inspect<'a>(&'a self, member: &'a MemberServices, work: &'a Work) -> OutcomeFuture<'a> {
         let outcome = async move {
             let local = typed::<A::Spec>(&work.local)?;
-            let have = self.observe(host, &local).await?;
+            let have = self.observe(member, &local).await?;
             let steps = self.steps(&local, work.intent, have.as_ref())?.iter().map(ToString::to_string).collect();
             Ok(inspected(steps, have.and_then(|have| self.notice(&local, &have))))
         };
@@ -125,13 +99,13 @@ impl<H: ActuatorHost, A: Actuator<H>> AnyActuator<H> for A {
 
     fn preflight<'a>(
         &'a self,
-        host: &'a H,
+        member: &'a MemberServices,
         wanted: &'a Local<Spec>,
         before: Option<&'a Local<Spec>>,
     ) -> PreflightFuture<'a> {
         Box::pin(async move {
             let (local, before) = (typed::<A::Spec>(wanted)?, before.map(typed::<A::Spec>).transpose()?);
-            let have = self.observe(host, &local).await?;
+            let have = self.observe(member, &local).await?;
             let steps = match self.steps(&local, Intent::Present, have.as_ref()) {
                 Ok(steps) => steps,
                 // An object that exists already reports this error with its next observation.
@@ -142,20 +116,25 @@ impl<H: ActuatorHost, A: Actuator<H>> AnyActuator<H> for A {
                 }
                 Err(error) => return Err(error),
             };
-            match self.rejected_setting(host, &local, &steps).await? {
+            match self.rejected_setting(member, &local, &steps).await? {
                 Some(rejected_setting) => Ok(Some(rejected_setting)),
-                None => self.conflict(host, &local, before.as_ref()).await,
+                None => self.conflict(member, &local, before.as_ref()).await,
             }
         })
     }
 
-    fn unmanaged<'a>(&'a self, host: &'a H) -> UnmanagedFuture<'a> {
-        Box::pin(Actuator::unmanaged(self, host))
+    fn unmanaged<'a>(&'a self, member: &'a MemberServices) -> UnmanagedFuture<'a> {
+        Box::pin(Actuator::unmanaged(self, member))
     }
 
-    fn converge<'a>(&'a self, host: &'a H, work: &'a Work, context: &'a StepContext) -> OutcomeFuture<'a> {
+    fn converge<'a>(
+        &'a self,
+        member: &'a MemberServices,
+        work: &'a Work,
+        context: &'a StepContext,
+    ) -> OutcomeFuture<'a> {
         Box::pin(async move {
-            match drive(self, host, work, context).await {
+            match drive(self, member, work, context).await {
                 Ok(outcome) => outcome,
                 Err(error) => ActOutcome::Failed(error),
             }
@@ -183,40 +162,40 @@ fn inspected(steps: Vec<String>, notice: Option<Notice>) -> ActOutcome {
     }
 }
 
-async fn drive<H: ActuatorHost, A: Actuator<H>>(
+async fn drive<A: Actuator>(
     actuator: &A,
-    host: &H,
+    member: &MemberServices,
     work: &Work,
     context: &StepContext,
 ) -> Result<ActOutcome, HostError> {
     let local = typed::<A::Spec>(&work.local)?;
-    let mut have = actuator.observe(host, &local).await?;
+    let mut have = actuator.observe(member, &local).await?;
     let steps = actuator.steps(&local, work.intent, have.as_ref())?;
     // The existing configuration stays in use while the new one is invalid.
-    if let Some(rejected_setting) = actuator.rejected_setting(host, &local, &steps).await? {
+    if let Some(rejected_setting) = actuator.rejected_setting(member, &local, &steps).await? {
         return Err(rejected_setting.into());
     }
     for step in &steps {
         tracing::info!(object = %local.key, member = %local.member, %step, "acting");
-        let acting = actuator.act(host, &local, step, context);
+        let acting = actuator.act(member, &local, step, context);
         tokio::select! {
             biased;
             done = acting => done?,
             () = context.cancelled(), if actuator.is_cancellable(step) => return Ok(ActOutcome::Cancelled),
         }
-        host.after_step().iter().for_each(|hook| hook(&format!("{}: {step}", local.key)));
+        member.host.after_step.iter().for_each(|hook| hook(&format!("{}: {step}", local.key)));
         if actuator.changes_object(step) {
             return Ok(ActOutcome::Cancelled);
         }
     }
     if !steps.is_empty() {
-        have = actuator.observe(host, &local).await?;
+        have = actuator.observe(member, &local).await?;
         must_be_done(actuator, &local, work.intent, have.as_ref())?;
     }
     let steps = steps.iter().map(ToString::to_string).collect();
     Ok(match (work.intent, &have) {
         (Intent::Present, Some(have)) => {
-            actuator.converged(host, &work.local, have);
+            actuator.converged(member, &work.local, have);
             let (computed, notice) = (actuator.computed(&local, have), actuator.notice(&local, have));
             ActOutcome::Converged { computed, steps, notice }
         }
@@ -226,7 +205,7 @@ async fn drive<H: ActuatorHost, A: Actuator<H>>(
 }
 
 // Steps that remain after the attempt would keep the loop acting forever.
-fn must_be_done<H, A: Actuator<H>>(
+fn must_be_done<A: Actuator>(
     actuator: &A,
     local: &Local<A::Spec>,
     intent: Intent,

@@ -1,7 +1,6 @@
 //! Actuators: the part of a kind that changes hosts. Each member runs a loop of observe, compare and act; only `steps`
 //! decides, and it is pure.
 
-mod dispatch;
 mod erased;
 
 use std::collections::BTreeMap;
@@ -11,20 +10,16 @@ use std::future::Future;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-pub use self::dispatch::{BuiltIn, MemberActuator};
 pub(crate) use self::erased::typed;
 pub use self::erased::{AnyActuator, DryRunFuture, OutcomeFuture, PreflightFuture, UnmanagedFuture};
 use super::inputs::{ContentInput, Inputs};
 use super::start_order::StartOrder;
 use crate::follow_up::InstanceTurn;
-use seedbed_host::{HostError, RejectedSetting, StepContext, released};
+use seedbed_host::{HostError, MemberServices, RejectedSetting, StepContext};
 use seedbed_model::{Config, Generation, Key, MemberName, Object, Revision, Spec};
 
 /// The actuator of a kind, with the kind's spec as a type.
-///
-/// `H` is what it works on. The built-in kinds use [`MemberServices`](seedbed_host::MemberServices). The default is for
-/// the kinds of other programs.
-pub trait Actuator<H = released::Host>: Send + Sync + 'static {
+pub trait Actuator: Send + Sync + 'static {
     /// The kind's spec.
     type Spec: DeserializeOwned + Send + Sync;
     /// The observed state of the host.
@@ -41,7 +36,6 @@ pub trait Actuator<H = released::Host>: Send + Sync + 'static {
     }
 
     /// Whether an input that was read can change the object. One that cannot is left out of its inputs.
-    #[doc(hidden)]
     fn depends_on(&self, input: &ContentInput) -> bool {
         let _ = input;
         true
@@ -50,7 +44,7 @@ pub trait Actuator<H = released::Host>: Send + Sync + 'static {
     /// Observes the object on the host under its deterministic names; `None` when nothing exists.
     fn observe(
         &self,
-        host: &H,
+        member: &MemberServices,
         local: &Local<Self::Spec>,
     ) -> impl Future<Output = Result<Option<Self::Observed>, HostError>> + Send;
 
@@ -68,11 +62,11 @@ pub trait Actuator<H = released::Host>: Send + Sync + 'static {
     /// Validates these steps on the host without changing anything, and returns a setting that the host would refuse.
     fn rejected_setting(
         &self,
-        host: &H,
+        member: &MemberServices,
         local: &Local<Self::Spec>,
         steps: &[Self::Step],
     ) -> impl Future<Output = Result<Option<RejectedSetting>, HostError>> + Send {
-        let _ = (host, local, steps);
+        let _ = (member, local, steps);
         std::future::ready(Ok(None))
     }
 
@@ -80,25 +74,28 @@ pub trait Actuator<H = released::Host>: Send + Sync + 'static {
     /// Nothing is changed.
     fn conflict(
         &self,
-        host: &H,
+        member: &MemberServices,
         local: &Local<Self::Spec>,
         before: Option<&Local<Self::Spec>>,
     ) -> impl Future<Output = Result<Option<RejectedSetting>, HostError>> + Send {
-        let _ = (host, local, before);
+        let _ = (member, local, before);
         std::future::ready(Ok(None))
     }
 
     /// Unmanaged resources of this kind on the host, by name, in the form of LXD's API. LXD lists them beside the
     /// managed ones.
-    fn unmanaged(&self, host: &H) -> impl Future<Output = Result<BTreeMap<String, Value>, HostError>> + Send {
-        let _ = host;
+    fn unmanaged(
+        &self,
+        member: &MemberServices,
+    ) -> impl Future<Output = Result<BTreeMap<String, Value>, HostError>> + Send {
+        let _ = member;
         std::future::ready(Ok(BTreeMap::new()))
     }
 
     /// Executes one step. A long step reports its progress through `context`.
     fn act(
         &self,
-        host: &H,
+        member: &MemberServices,
         local: &Local<Self::Spec>,
         step: &Self::Step,
         context: &StepContext,
@@ -119,9 +116,8 @@ pub trait Actuator<H = released::Host>: Send + Sync + 'static {
     }
 
     /// Called after an attempt that has left the object as it is desired.
-    #[doc(hidden)]
-    fn converged(&self, host: &H, local: &Local<Spec>, have: &Self::Observed) {
-        let _ = (host, local, have);
+    fn converged(&self, member: &MemberServices, local: &Local<Spec>, have: &Self::Observed) {
+        let _ = (member, local, have);
     }
 
     /// The exclusive resources of the host that the object uses, such as a block device or an interface, under names
