@@ -331,7 +331,7 @@ fn kinds_refer_to_each_other_by_key_only(source: &Source) -> Vec<String> {
 }
 
 /// The rooms of `kinds` that belong to no kind.
-const SHARED_BY_KINDS: [&str; 4] = ["data", "records", "registry", "tables"];
+const SHARED_BY_KINDS: [&str; 5] = ["data", "holders", "records", "registry", "tables"];
 
 /// The folder of the kind that a file belongs to.
 fn kind_folder(source: &Source) -> Option<String> {
@@ -521,6 +521,17 @@ fn containers_are_built_on_volumes_and_volumes_on_pools() {
         }
     }
     assert_eq!(Vec::from_iter(directions), [("containers", "volumes"), ("volumes", "storage")]);
+}
+
+#[test]
+fn instances_build_on_data_and_data_knows_no_instance() {
+    let sources = sources("src/kinds/data");
+    assert!(!sources.is_empty());
+    for source in &sources {
+        let mut used = imports(source).into_iter().flat_map(|import| import.segments);
+        let upper = used.find(|segment| segment == "instance" || segment == "holders");
+        assert_eq!(upper, None, "{}", source.path);
+    }
 }
 
 #[test]

@@ -7,9 +7,10 @@ use crate::coverage::{is_instance, repository_of};
 use seedbed_api::ApiError;
 use seedbed_host::backups::{BackupCatalog, BackupRepository, RestoredVolume};
 use seedbed_host::{HostError, Retirements};
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::backup_target::BackupTarget;
 use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, arguments};
-use seedbed_kinds::{Resource as _, data};
+use seedbed_kinds::holders;
 use seedbed_model::{Key, MemberName, ReasonCode, Revision};
 use seedbed_service::{Replica, rfc3339, store_failed};
 
@@ -51,7 +52,7 @@ impl BackupCatalog for StoredTargets {
         let (state, mut parts) = (coverage::read(&self.0).map_err(unread)?, Vec::new());
         for (other, restore) in state.get(key).into_iter().flat_map(|it| coverage::restored_with(it, &state)) {
             let (from, keep_as) = (restore.tree(self)?, self.0.place(&other.key, other.uid, Some(restore.request))?);
-            parts.extend(data::volume_of(other, &state).map(|volume| RestoredVolume { from, volume, keep_as }));
+            parts.extend(holders::volume_of(other, &state).map(|volume| RestoredVolume { from, volume, keep_as }));
         }
         Ok(parts)
     }

@@ -245,7 +245,7 @@ mod tests {
     #[test]
     fn a_series_follows_a_rename_and_not_a_namesake() {
         let (first, mut renamed) = (object("instance/a", 7), object("instance/b", 9));
-        data::inherit(&mut renamed.spec, &first);
+        seedbed_kinds::holders::inherit(&mut renamed.spec, &first);
         let series = |object: &Object, cluster| BackupPart::of(object, cluster).series;
         assert_eq!(series(&renamed, "x"), series(&first, "x"));
         for (other, cluster) in [(object("instance/a", 8), "x"), (object("instance/c", 7), "x"), (first.clone(), "y")] {

@@ -137,9 +137,4 @@ impl FakeHost {
         self.containers.reboot();
         self.network.reboot();
     }
-
-    /// Removes all simulated failures.
-    pub fn mend(&self) {
-        self.faults.clear();
-    }
 }

@@ -16,6 +16,7 @@ pub mod exclusive;
 pub mod follow_up;
 pub mod format_0;
 pub mod hold;
+pub mod holders;
 pub mod host_access;
 pub mod image;
 pub mod image_spec;

@@ -54,8 +54,6 @@ pub struct RestoreRequest {
 impl RestoreRequest {
     /// Stands for the image of an instance, which comes before all snapshots: to bring it back is to rebuild the instance.
     pub const IMAGE: Revision = Revision(0);
-    /// The reason of a condition when that has failed, and the root is as it was.
-    pub const REBUILD_FAILED: &'static str = ReasonCode::RebuildFailed.as_str();
 }
 
 /// What is to be done with the snapshots of a volume that is made. `wanted` has their requests; `doing` is for errors.

@@ -43,15 +43,6 @@ pub enum ConditionState {
 const BEFORE_RETRY: &str = "; the next attempt follows ";
 
 impl Condition {
-    /// The reason of a placement whose drift the member has repaired.
-    pub const RESTORED: &str = ReasonCode::Restored.as_str();
-    /// The reason of a placement of which a part takes effect only after a restart.
-    pub const RESTART_NEEDED: &str = ReasonCode::RestartNeeded.as_str();
-    /// The reason of an instance with keys that do nothing.
-    pub const KEYS_IGNORED: &str = ReasonCode::KeysIgnored.as_str();
-    /// The reason of an instance that has lost a snapshot.
-    pub const SNAPSHOT_LOST: &str = ReasonCode::SnapshotLost.as_str();
-
     /// The message of a failure that the member retries.
     pub fn retried(cause: &dyn fmt::Display, when: &str) -> String {
         format!("{cause}{BEFORE_RETRY}{when}")

@@ -2,6 +2,7 @@
 
 use super::rewrite::changed;
 use seedbed_kinds::data::{self, DataId, KeptData, KeptRecord, KeptStage, LossCause, Retirement};
+use seedbed_kinds::holders;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::replication::ReplicatedPart;
 use seedbed_model::{ClusterState, Key, Object, Timestamp};
@@ -38,7 +39,7 @@ fn record(object: &Object, id: DataId, present: &ClusterState, at: Timestamp) ->
         object: object.key.clone(),
         uid: object.uid,
         member: member.clone(),
-        parts: vec![ReplicatedPart { key: object.key.clone(), volume: data::volume_of(object, present)? }],
+        parts: vec![ReplicatedPart { key: object.key.clone(), volume: holders::volume_of(object, present)? }],
         at,
         stage: KeptStage::Pending,
         bytes: None,

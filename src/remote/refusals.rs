@@ -16,7 +16,7 @@ use crate::{mapping, paths, records};
 use seedbed_host::RemoteImage;
 use seedbed_kinds::bucket_key::BucketKey;
 use seedbed_kinds::certificate::{Certificate, is_for_plans};
-use seedbed_kinds::data::guards::DELETE_PROTECTION;
+use seedbed_kinds::data::DELETE_PROTECTION;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{Instance, OciImage, PowerState, power};
 use seedbed_kinds::network::Network;

@@ -9,6 +9,7 @@ use seedbed_host::replication::{IncrementFormat, ReplicaContent, ReplicationServ
 use seedbed_host::transfer::{RemoteVolume, Transfer, VolumePart};
 use seedbed_host::{DesiredVolume, Held, Host, HostError, HostFuture, Locks, StepContext, VolumeId};
 use seedbed_kinds::data;
+use seedbed_kinds::holders;
 use seedbed_kinds::replication::{ReplicatedPart, Replication, ReplicationPhase};
 use tokio::sync::Notify;
 
@@ -64,7 +65,7 @@ impl IncomingVolume {
         // The archive of a volume that moves stops its users, so that no write is lost.
         let from =
             member_of(original).filter(|_| !original.is_moving() && data::copy_of(original, state).is_none())?.clone();
-        let source = ReplicatedPart { key: of.of.clone(), volume: data::volume_of(original, state)? };
+        let source = ReplicatedPart { key: of.of.clone(), volume: holders::volume_of(original, state)? };
         // The sender locks the pieces until the end, so the rounds of a standby would wait.
         let is_replicated = StoredReplication::all(state).flat_map(|it| it.it.parts).any(|part| part.key == of.of);
         (!is_replicated).then(|| Self { from, source, own: own.clone() })

@@ -8,8 +8,9 @@ use std::time::Duration;
 use crate::instances::replace;
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
-use seedbed_kinds::data::{self, earlier_images};
+use seedbed_kinds::data::earlier_images;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::holders;
 use seedbed_kinds::instance::{Instance, addressed_interfaces, machine_name};
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
@@ -115,7 +116,7 @@ async fn settle_image(server: &ServerCore, instance: &Object) -> Result<(), ApiE
     let kinds = [Profile::KIND.into(), Project::KIND.into()].into();
     let reads = ReadSet { kinds, ..ReadSet::default() };
     let state = server.replica.store().part(&|_| reads.clone()).map_err(store_failed)?;
-    let Some(volume) = data::volume_of(instance, &state) else { return Ok(()) };
+    let Some(volume) = holders::volume_of(instance, &state) else { return Ok(()) };
     let root = server.host.volumes.observe(&volume).await.map_err(failed)?;
     let Some(root) = root.filter(|root| root.is_made) else { return Ok(()) };
     commit_once(server, BY, cancelled::settlement(instance, root.fulfilled)).await.map(drop)

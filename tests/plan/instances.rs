@@ -197,7 +197,7 @@ fn a_snapshot_brings_back_the_configuration_and_starts_what_was_up() {
     world.commit(&command);
     let back = stored(&world);
     assert_eq!((back.config.value("limits.cpu"), back.state), (None, Some(PowerState::Running)));
-    assert_eq!(back.restore.map(|restore| restore.snapshot), Some(back.snapshots["s1"].request));
+    assert_eq!(back.data.restore.map(|restore| restore.snapshot), Some(back.snapshots["s1"].request));
     assert_eq!(world.own(WEB, home.as_str()).value(LAST_POWER), None);
     world.settle();
     assert!(
@@ -205,7 +205,7 @@ fn a_snapshot_brings_back_the_configuration_and_starts_what_was_up() {
         "no manifest takes snapshots away"
     );
     revise(&mut world, &SnapshotChange::Remove { name: "s1".to_owned() }).expect("it goes");
-    assert_eq!((stored(&world).restore, stored(&world).snapshots.len()), (None, 0));
+    assert_eq!((stored(&world).data.restore, stored(&world).snapshots.len()), (None, 0));
     let missing = ask(&world, WEB, &Spec::default(), &|ask| restore_snapshot(ask, "s1")).expect_err("it is gone");
     assert_eq!(missing.message, "Snapshot web/s1 does not exist");
 }
@@ -285,7 +285,7 @@ fn another_name_is_one_entry_that_removes_nothing_and_keeps_the_first_identity()
     let now: InstanceSpec = world.object("instance/db3").spec.read().expect("an instance");
     assert_eq!(now.first_name("db3"), "db");
     assert_eq!(now.first_uid(world.object("instance/db3").uid), first);
-    assert_eq!(now.origin.map(|origin| origin.other().name.clone()).as_deref(), Some("db2"));
+    assert_eq!(now.data.origin.map(|origin| origin.other().name.clone()).as_deref(), Some("db2"));
 }
 
 /// A volume without its member.

@@ -6,7 +6,7 @@ use crate::search::{ChosenBackup, NamedObject};
 use seedbed_api::ApiError;
 use seedbed_api::backup_targets::BackupRestorePost;
 use seedbed_kinds::backups::arguments;
-use seedbed_kinds::data::guards::DELETE_PROTECTION;
+use seedbed_kinds::data::DELETE_PROTECTION;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::power::is_up;
 use seedbed_model::{ClusterState, Key, Object, read_bool};

@@ -95,13 +95,13 @@ async fn patches_of_different_keys_all_stay() {
 /// Cuts off a follower: it hears nothing from the leader until it listens again.
 async fn deaf(machine: &Machine) {
     let server = machine.daemon.server();
-    server.lifecycle.listen(&seedbed_model::Config::default()).await.expect("a closed port");
+    server.listeners.set(&seedbed_model::Config::default()).await.expect("a closed port");
 }
 
 async fn hear(machine: &Machine) {
     let server = machine.daemon.server();
     let own = seedbed_service::configuration(&server.replica, &server.replica.node().name).expect("its keys");
-    server.lifecycle.listen(&own).await.expect("an open port");
+    server.listeners.set(&own).await.expect("an open port");
 }
 
 #[tokio::test(flavor = "multi_thread")]

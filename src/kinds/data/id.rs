@@ -9,16 +9,14 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::fields::{self, IDENTITY, LINEAGE, ORIGIN, Predecessor};
+use super::root::{INSTANCE, RootOrigin, machine_name};
 use super::state::{DataState, InstanceIdentity};
 use crate::custom_volume::VolumeName;
-use crate::instance::{Instance, RootOrigin, machine_name};
 use sha2::{Digest, Sha256};
 
 use crate::follow_up::{FOLLOW_UP, FollowUp};
 use data_encoding::HEXLOWER;
 use seedbed_model::{ClusterState, Key, Object, Phase, Revision, Spec};
-
-use crate::registry::Resource;
 
 /// Renames, moves, failovers, rebuilds and restores in place keep it. A copy gets a new one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -33,7 +31,7 @@ impl DataId {
 
     /// The same for an object that is not stored yet.
     pub fn in_spec(key: &Key, uid: Revision, spec: &Spec) -> Option<Self> {
-        let (name, uid) = if key.kind.as_str() == Instance::KIND {
+        let (name, uid) = if key.kind.as_str() == INSTANCE {
             inherited_identity(spec).unwrap_or_else(|| (machine_name(key), uid))
         } else {
             VolumeName::of(key)?;
@@ -45,7 +43,7 @@ impl DataId {
 
     /// Whether the objects of a key's kind have an id.
     pub fn applies_to(key: &Key) -> bool {
-        key.kind.as_str() == Instance::KIND || VolumeName::of(key).is_some()
+        key.kind.as_str() == INSTANCE || VolumeName::of(key).is_some()
     }
 }
 
@@ -56,7 +54,7 @@ impl fmt::Display for DataId {
 }
 
 /// The first name and uid in the spec of an instance that has taken them over from another one.
-fn inherited_identity(spec: &Spec) -> Option<(String, Revision)> {
+pub(crate) fn inherited_identity(spec: &Spec) -> Option<(String, Revision)> {
     if spec.0.contains_key(IDENTITY) {
         return fields::read(spec, IDENTITY).map(|identity: InstanceIdentity| (identity.name, identity.uid));
     }
@@ -117,20 +115,9 @@ pub fn includes(object: &Object, key: &Key, uid: Revision) -> bool {
     through(object).iter().any(|it| it.uid == uid && it.key.unlocated() == key.unlocated())
 }
 
-/// Gives a spec the id of `old`, whose data it takes over.
-pub fn inherit(spec: &mut Spec, old: &Object) {
-    let needs_identity = old.key.kind.as_str() == Instance::KIND && inherited_identity(spec).is_none();
-    DataState::edit(spec, |data| {
-        data.lineage = through(old);
-        if needs_identity && let Ok(typed) = old.spec.read() {
-            data.identity = Some(InstanceIdentity::of(old, &typed));
-        }
-    });
-}
-
 /// Gives an object of LXD or Incus, which store no uids, its `earlier` holders and the id of data that was created as `first`.
 pub fn set_origin(object: &mut Object, first: &Predecessor, earlier: &[Predecessor]) {
-    let is_instance = object.key.kind.as_str() == Instance::KIND;
+    let is_instance = object.key.kind.as_str() == INSTANCE;
     DataState::edit(&mut object.spec, |data| {
         data.lineage = [std::slice::from_ref(first), earlier].concat();
         if is_instance {

@@ -5,8 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::data::{DataId, KeptRestore, KeptUse, earlier_images};
-use crate::instance::machine_name;
+use crate::data::{DataId, KeptRestore, KeptUse, earlier_images, machine_name};
 use crate::records::history::PriorObjects;
 use crate::replication::ReplicatedPart;
 use crate::storage_pool::StoragePool;

@@ -3,8 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::directives::IMAGE;
-use crate::instance::{IMAGE_KEYS, without_image_keys};
 use seedbed_model::{Config, Object, Revision, Spec, Version};
+
+/// What stands before the name of an image's property, in the keys of an instance.
+pub const IMAGE_KEYS: &str = "image.";
 
 /// The image of a root, with the keys `image.*` that it has given to the instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,4 +44,12 @@ impl RootImage {
         }
         spec
     }
+}
+
+/// The configuration of an instance without those keys `image.*` that no manifest declares.
+pub fn without_image_keys(instance: &Object) -> Config {
+    let declared = instance.applied.as_ref().map(Spec::config).unwrap_or_default();
+    let mut config = instance.spec.config();
+    config.retain(|key, _| !key.starts_with(IMAGE_KEYS) || declared.contains_key(key));
+    config
 }

@@ -1,7 +1,8 @@
 //! What a declaration leaves open: which image an alias stands for, and the architecture and the keys `image.*` of that.
 
-use super::image_keys::{IMAGE_KEYS, keys_of_image};
+use super::image_keys::keys_of_image;
 use super::{InstanceSpec, PowerState};
+use crate::data::IMAGE_KEYS;
 use crate::follow_up::InstanceTurn;
 use crate::image_spec::{self, DeclaredImageSpec, ImageSpec, NoImage};
 use crate::registry::Completion;

@@ -3,11 +3,9 @@
 
 use serde_json::Value;
 
+use crate::data::{IMAGE_KEYS, without_image_keys};
 use seedbed_host::HostError;
-use seedbed_model::{CollectMap as _, Config, Key, Object, ReasonCode, Spec, read_bool};
-
-/// What stands before the name of a property.
-pub const IMAGE_KEYS: &str = "image.";
+use seedbed_model::{CollectMap as _, Config, Key, Object, ReasonCode, read_bool};
 
 /// The keys that an image gives to its instances.
 pub fn keys_of_image(image: &Object) -> Config {
@@ -23,14 +21,6 @@ pub fn keys_of_image(image: &Object) -> Config {
 /// manifest declares stay, so that a rebuild is no drift.
 pub fn rebuilt_config(instance: &Object, image: Option<&Object>) -> Config {
     image.map(keys_of_image).unwrap_or_default().overlaid(&without_image_keys(instance))
-}
-
-/// The configuration of an instance without those keys `image.*` that no manifest declares.
-pub fn without_image_keys(instance: &Object) -> Config {
-    let declared = instance.applied.as_ref().map(Spec::config).unwrap_or_default();
-    let mut config = instance.spec.config();
-    config.retain(|key, _| !key.starts_with(IMAGE_KEYS) || declared.contains_key(key));
-    config
 }
 
 /// Refuses to start an instance whose image cannot run with this expanded configuration, or on this machine.
@@ -65,6 +55,8 @@ pub(super) fn check_requirements(instance: &Key, config: &Config, has_cgroup_v1:
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+
+    use seedbed_model::Spec;
 
     use super::*;
 

@@ -76,6 +76,7 @@ use seedbed_model::{
     Timestamp,
 };
 
+pub use super::data::{IMAGE_KEYS, OtherInstance, RootOrigin, machine_name, without_image_keys};
 pub use super::follow_up::ReplacedInstance;
 pub use actuator::written_root;
 pub use actuator::{cloud_init_id, reserved_addresses};
@@ -85,12 +86,10 @@ pub use complete::{image_of, is_fingerprint};
 pub use desired::{ROOT_ELSEWHERE, start_obstacle};
 pub use evacuation::{EvacuationPolicy, switches_over};
 pub use expand::{Expanded, expand, expand_with};
-pub use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_image_keys};
+pub use image_keys::{keys_of_image, rebuilt_config};
 pub use names::dns_name;
-pub use names::machine_name;
 pub use networking::leases::{concerns_lease, outdates_lease};
 pub use oci::OciImage;
-pub use origin::{OtherInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
 pub use readiness::addressed_interfaces;
 pub use snapshots::Snapshot;

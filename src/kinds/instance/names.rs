@@ -7,11 +7,6 @@ use sha2::{Digest, Sha256};
 use seedbed_host::Mac;
 use seedbed_model::{Key, Revision};
 
-/// The name of an instance's container and root volume, as LXD has it: `web1`, and `shop_web1` in the project `shop`.
-pub fn machine_name(key: &Key) -> String {
-    if key.project.is_default() { key.name.clone() } else { format!("{}_{}", key.project, key.name) }
-}
-
 /// The name under which other instances of its networks find it, as LXD has it: `web1`, and `web1.shop` in the project `shop`.
 pub fn dns_name(key: &Key) -> String {
     if key.project.is_default() { key.name.clone() } else { format!("{}.{}", key.name, key.project) }
@@ -36,6 +31,7 @@ fn digest(uid: Revision, container: &str, device: &str) -> [u8; 32] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::data::machine_name;
 
     #[test]
     fn names_are_those_of_lxd() {

@@ -1,46 +1,10 @@
 //! Instances that begin with the root of another one on the same member: copies, and those that had another name. Pure.
 
-use serde::{Deserialize, Serialize};
-
 use super::InstanceSpec;
-use super::names::machine_name;
-use crate::data::{DataState, InstanceIdentity};
+use crate::data::{DataState, InstanceIdentity, OtherInstance, RootOrigin, machine_name};
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
 use seedbed_model::{Object, ReasonCode, Revision, Spec};
-
-/// Where the root of an instance comes from, when it is neither an image nor empty. It matters until the root is made.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum RootOrigin {
-    /// It is a copy.
-    Copy {
-        /// Of this one.
-        of: OtherInstance,
-        /// The request for the snapshot that is copied; `None` for the root as it is.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        snapshot: Option<Revision>,
-    },
-    /// It had another name, and takes over what it had under that.
-    Renamed {
-        /// What it was.
-        from: OtherInstance,
-        /// The [`uid`](seedbed_model::Object::uid) that it had at first. Its interfaces keep the addresses that follow from it.
-        first: Revision,
-        /// The name that its container had at first, for the same purpose.
-        #[serde(default)]
-        first_name: String,
-    },
-}
-
-/// Another instance, as its member finds it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OtherInstance {
-    /// The name of its container.
-    pub name: String,
-    /// Tells it from a later one of the name.
-    pub uid: Revision,
-}
 
 impl InstanceIdentity {
     /// The identity of a stored instance.

@@ -10,7 +10,7 @@ use super::InstanceSpec;
 use super::check::{is_off, is_on};
 use super::evacuation::shutdown_timeout_s;
 use super::expand::Expanded;
-use super::names::machine_name;
+use crate::data::machine_name;
 use crate::device::unsupported::{NODE_TYPES, QUERY_TYPES};
 use crate::registry::Local;
 use crate::tables::value::read_size;

@@ -82,7 +82,7 @@ impl Replication {
 
     /// The key of the record of an instance.
     pub fn key(instance: &Key) -> Key {
-        Key::new(Self::KIND, &crate::instance::machine_name(instance))
+        Key::new(Self::KIND, &crate::data::machine_name(instance))
     }
 
     /// The content of a record; `None` for any other object.

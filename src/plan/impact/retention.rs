@@ -4,7 +4,7 @@ use crate::change::PlannedChange;
 use crate::overlay::Overlay;
 use seedbed_kinds::backups::{KEEP, Retention, TARGET};
 use seedbed_kinds::data::DataId;
-use seedbed_kinds::data::guards::{DATABASE_KEEP, PROTECTED_BACKUPS, effective_config, protected_backups};
+use seedbed_kinds::holders::guards::{DATABASE_KEEP, PROTECTED_BACKUPS, effective_config, protected_backups};
 use seedbed_model::{ClusterState, Object, Spec};
 
 /// How each such message begins.

@@ -1,6 +1,7 @@
 //! New objects that begin with a copy of kept data, beside those that had it.
 
 use seedbed_kinds::data::{KeptData, KeptRecord, KeptUse, LossCause};
+use seedbed_kinds::holders;
 use seedbed_kinds::{self as kinds, data, secrets};
 use seedbed_model::{ClusterState, Code, Config, Key, Object, Put, Stage};
 use serde_json::{Value, json};
@@ -31,7 +32,7 @@ pub fn of(record: &KeptRecord<'_>, name: &str, state: &ClusterState) -> Result<V
     }
     let (first, volumes) = puts.split_first_mut().ok_or_else(unknown)?;
     // The copy must not write to the volumes that the original has now.
-    for (key, (device, config)) in data::attached_volumes(&objects[0], &record.kept.member, state) {
+    for (key, (device, config)) in holders::attached_volumes(&objects[0], &record.kept.member, state) {
         let copied = record.kept.parts[1..].iter().zip(&*volumes).find(|(part, _)| part.key == key);
         let attached =
             copied.and_then(|(_, copy)| VolumeName::of(&copy.key)).map(|it| config.overlaid(&it.as_device_keys()));

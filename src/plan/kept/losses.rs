@@ -12,9 +12,10 @@ use seedbed_model::{Change, ClusterState, Key, MemberName, Object, Phase, Put, R
 use crate::impact::consequence::{Consequence, ConsequenceKind};
 use crate::membership::has_member_in_id;
 use seedbed_kinds::data;
-use seedbed_kinds::data::guards::{self, DELETE_PROTECTION};
+use seedbed_kinds::data::DELETE_PROTECTION;
 use seedbed_kinds::directives::{self, REBUILD};
 use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
+use seedbed_kinds::holders::guards;
 
 /// The field of a change that says how long its lost data is kept.
 const KEPT_FOR: &str = "kept_for";

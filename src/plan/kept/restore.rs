@@ -1,6 +1,7 @@
 //! Gives kept data back: to the object that had it, or as a copy to a new one.
 
 use seedbed_kinds::data::DataState;
+use seedbed_kinds::holders;
 use std::collections::BTreeSet;
 
 use crate::change::unchanged;
@@ -90,7 +91,7 @@ pub fn reattached(record: &KeptRecord<'_>, state: &ClusterState) -> Option<Objec
     });
     earlier_images::unsettle(&mut spec, &old);
     spec.0.remove(FOLLOW_UP);
-    data::inherit(&mut spec, &old);
+    holders::inherit(&mut spec, &old);
     record.request(0, KeptUse::Reattach)?.write(&mut spec);
     let mut placement = Placement { assignment: Assignment::Assigned, ..old.placements.values().next()?.clone() };
     placement.config.remove(LAST_POWER);
@@ -144,7 +145,7 @@ fn undeleted(record: &KeptRecord<'_>, state: &ClusterState) -> Result<Put, Strin
 /// The kept data of the volumes that a pruned instance attaches, and that were pruned with it or later.
 fn volumes_pruned_with<'a>(record: &KeptRecord<'_>, state: &'a ClusterState) -> Result<Vec<KeptRecord<'a>>, String> {
     let objects = record.objects(state);
-    let attached = objects.iter().flat_map(|it| data::attached_volumes(it, &record.kept.member, state));
+    let attached = objects.iter().flat_map(|it| holders::attached_volumes(it, &record.kept.member, state));
     let is_pruned_since =
         |it: &KeptRecord<'_>| it.kept.cause() == Some(LossCause::Deleted) && it.record.uid >= record.record.uid;
     let mut all = Vec::new();
@@ -162,7 +163,7 @@ fn volumes_pruned_with<'a>(record: &KeptRecord<'_>, state: &'a ClusterState) -> 
 
 /// Whether an object would look for its files in the pool of the kept ones. A profile may name another pool by now.
 pub(super) fn has_pool_of(record: &KeptRecord<'_>, object: &Object, state: &ClusterState) -> bool {
-    data::volume_of(object, state)
+    holders::volume_of(object, state)
         .is_none_or(|volume| record.kept.parts.iter().all(|it| it.volume.id.pool == volume.id.pool))
 }
 
@@ -176,7 +177,8 @@ fn must_be_idle(holder: &Object, member: &MemberName, state: &ClusterState) -> R
         return Err(format!("{key} is being restored, rebuilt or moved; see: seedbed status {key}"));
     }
     let mut running = state.objects.values().filter(|it| it.placements.contains_key(member) && power::is_up(it));
-    match running.find(|it| it.key == *key || data::attached_volumes(it, member, state).iter().any(|(it, _)| it == key))
+    match running
+        .find(|it| it.key == *key || holders::attached_volumes(it, member, state).iter().any(|(it, _)| it == key))
     {
         Some(Object { key: user, .. }) => {
             Err(format!("{user} is running; stop it first: seedbed stop {}{}", user.name, user.project.option()))

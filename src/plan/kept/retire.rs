@@ -11,6 +11,7 @@ use crate::rules::references::add_references;
 use seedbed_kinds::data::{DataId, KeptData, KeptRecord, KeptStage, LossCause, Retirement};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::hold::{self, Hold};
+use seedbed_kinds::holders;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::replication::ReplicatedPart;
@@ -142,7 +143,7 @@ impl RetirementTerms<'_> {
         };
         let mut members = object.placements.iter().filter(|(_, it)| it.assignment != Assignment::Lost);
         let Some((member, _)) = members.find(|(member, _)| has_only_copy(member, object)) else { return Ok(None) };
-        let volume = data::volume_of(object, self.before).ok_or_else(|| {
+        let volume = holders::volume_of(object, self.before).ok_or_else(|| {
             format!(
                 "{} has no root disk, so its files cannot be kept: nothing was changed; add the disk again",
                 object.key

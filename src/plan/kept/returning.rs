@@ -8,6 +8,7 @@ use crate::succession::namesakes::named;
 use crate::{Action, FieldChange, MemberRow, Overlay, Plan, PlannedChange, PriorState};
 use seedbed_kinds::data::{DataId, KEPT_DATA_PATH, KeptData, KeptRecord, KeptStage, LossCause};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::holders;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
@@ -214,7 +215,7 @@ impl<'a> Returning<'a> {
         if !after.get(key).is_some_and(|it| has_pool_of(&self.record, it, &after)) {
             return Err(elsewhere());
         }
-        let volumes = after.get(key).map(|it| data::attached_volumes(it, member, &after)).unwrap_or_default();
+        let volumes = after.get(key).map(|it| holders::attached_volumes(it, member, &after)).unwrap_or_default();
         let is_required = |device: &Config| device.value("required").and_then(read_bool) != Some(false);
         if let Some((volume, _)) =
             volumes.iter().find(|(it, (_, device))| after.get(it).is_none() && is_required(device))

@@ -3,7 +3,7 @@
 use super::situation::Situation;
 use crate::scheduler::{self, Load, Request, SchedulerInput};
 use seedbed_kinds::Kind;
-use seedbed_kinds::data::attached_volumes;
+use seedbed_kinds::holders::attached_volumes;
 use seedbed_kinds::instance::{EvacuationPolicy, Instance, switches_over};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::replication::{Replication, Takeover};

@@ -6,6 +6,7 @@ use crate::rollback::history::spec_of;
 use seedbed_kinds as kinds;
 use seedbed_kinds::data;
 use seedbed_kinds::data::{DeletionOrders, KeptData};
+use seedbed_kinds::holders;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::replication::{MEMBERS, Replication};
@@ -100,7 +101,7 @@ pub fn rename_in_records(from: &MemberName, to: &MemberName, state: &ClusterStat
 fn with_new_name(object: &Object, from: &MemberName, to: &MemberName) -> Option<Put> {
     if from != to && has_member_in_id(object, from) {
         let mut put = redeclared(object, from, to);
-        data::inherit(&mut put.spec, object);
+        holders::inherit(&mut put.spec, object);
         return Some(put);
     }
     let mut put = as_stored(object);

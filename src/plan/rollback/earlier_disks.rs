@@ -6,6 +6,7 @@ use crate::diff::subject::ObjectFinding;
 use crate::overlay::Overlay;
 use crate::report::Plan;
 use seedbed_kinds::data::{self, DataId};
+use seedbed_kinds::holders;
 use seedbed_model::{ClusterState, Code, Key, Object};
 
 /// The volume that a device of an instance had.
@@ -19,7 +20,7 @@ pub struct EarlierDisk {
 
 /// The volumes of an instance, each with the name of its device.
 fn attached(instance: &Object, state: &ClusterState) -> Vec<(Key, String)> {
-    let all = instance.assigned().next().map(|(member, _)| data::attached_volumes(instance, member, state));
+    let all = instance.assigned().next().map(|(member, _)| holders::attached_volumes(instance, member, state));
     all.unwrap_or_default().into_iter().map(|(key, (device, _))| (key, device)).collect()
 }
 

@@ -7,12 +7,12 @@ use crate::kept::roots;
 use crate::rules::effective::is_instance;
 use crate::succession::with_new_name;
 use seedbed_kinds::data::DataId;
+use seedbed_kinds::holders;
 use seedbed_kinds::instance::service::order;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_model::{ClusterState, Key, MemberName, Object, Phase};
 
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::data;
 
 /// Gives each instance and volume of `past` the key that it is to have after the rollback. `holders` has the present object of each
 /// id, or the one that would return with its kept data. Returns the objects that cannot follow. With `keeps_chains`, a chain of
@@ -92,7 +92,7 @@ fn anchored(
         else {
             continue;
         };
-        let attached = was.assigned().flat_map(|(then, _)| data::attached_volumes(was, then, state));
+        let attached = was.assigned().flat_map(|(then, _)| holders::attached_volumes(was, then, state));
         let holder_of = |key: &Key| holders.get(by_id.iter().find(|(_, all)| all.iter().any(|it| it.key == *key))?.0);
         let volumes: Vec<(&Object, Key)> = attached.filter_map(|(key, _)| Some((*holder_of(&key)?, key))).collect();
         let is_barred =
@@ -142,7 +142,7 @@ impl DisplacedData<'_> {
             return remaining(format!("another object has its name, and its data is {data}"));
         }
         let mut object = Object { key: key.clone(), ..was.clone() };
-        data::inherit(&mut object.spec, was);
+        holders::inherit(&mut object.spec, was);
         if self.stays || key.location != was.key.location {
             object.placements.clone_from(&holder.placements);
         }

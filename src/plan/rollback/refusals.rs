@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_kinds::data;
+use seedbed_kinds::holders;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_model::{ClusterState, Key, Object, PlacementPolicy};
 
@@ -58,7 +58,7 @@ fn keep_name(past: &mut PriorState, was: &Object, state: &ClusterState) -> Key {
     past.take(&was.key);
     if let Some(now) = state.get(&last).filter(|_| is_instance(&last)) {
         let mut object = Object { key: last.clone(), placements: now.placements.clone(), ..was.clone() };
-        data::inherit(&mut object.spec, was);
+        holders::inherit(&mut object.spec, was);
         past.set(declared_as(now, object));
     }
     rename_in_users(past, was, &last, state);

@@ -21,10 +21,10 @@ use crate::maintenance::held;
 use crate::overlay::Overlay;
 use crate::rules::{effective, start_order};
 use seedbed_kinds::Problem;
-use seedbed_kinds::data::guards::is_protected;
 use seedbed_kinds::data::holds_data;
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RESTART};
 use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
+use seedbed_kinds::holders::guards::is_protected;
 use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_model::{
     Change, ClusterState, Code, Declared, Finding, Generation, Key, MemberName, Object, Phase, ReasonCode, Spec,

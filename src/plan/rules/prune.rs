@@ -14,9 +14,11 @@ use crate::kept::returning::Returning;
 use crate::overlay::Overlay;
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::certificate::{Certificate, is_declared_only_for_lxd, is_for_plans};
-use seedbed_kinds::data::guards::{DELETE_PROTECTION, is_protected};
+use seedbed_kinds::data::DELETE_PROTECTION;
 use seedbed_kinds::data::{KeptRecord, KeptRestore, KeptStage};
 use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::holders;
+use seedbed_kinds::holders::guards::is_protected;
 use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
 use seedbed_kinds::storage_pool::StoragePool;
@@ -251,7 +253,7 @@ fn keep_occupied_pools(pruned: &mut BTreeMap<Key, &Object>, state: &ClusterState
     let leaving: Vec<&Object> = pruned.values().copied().filter(|object| data::holds_data(object)).collect();
     let mut pools = BTreeMap::new();
     for object in leaving.into_iter().filter(|object| !object.is_lost()) {
-        let Some(pool) = data::volume_of(object, state).map(|volume| StoragePool::key(&volume.id.pool)) else {
+        let Some(pool) = holders::volume_of(object, state).map(|volume| StoragePool::key(&volume.id.pool)) else {
             continue;
         };
         if pruned.remove(&pool).is_some() {

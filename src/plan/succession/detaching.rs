@@ -3,7 +3,8 @@
 use crate::rules::effective::read_inherited;
 use crate::rules::references::relied_upon;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::data::{attached_volumes, predecessors, through};
+use seedbed_kinds::data::{predecessors, through};
+use seedbed_kinds::holders::attached_volumes;
 use seedbed_kinds::profile::is_heritable;
 use seedbed_model::{ClusterState, Generation, Key, MemberName, Object, PartialState, Phase, ReadSet, ReasonCode};
 

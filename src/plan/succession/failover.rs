@@ -1,11 +1,12 @@
 //! The succession of a failover or a switchover: an instance and its volumes continue from their replicas on the standby.
 
 use seedbed_kinds::data::DataState;
+use seedbed_kinds::holders;
 use seedbed_kinds::snapshots::RestoreRequest;
 use serde_json::Value;
 
 use seedbed_kinds::data::InstanceIdentity;
-use seedbed_kinds::data::{self, KeptData, KeptStage};
+use seedbed_kinds::data::{KeptData, KeptStage};
 use seedbed_kinds::instance::{PowerState, power, with_power};
 use seedbed_kinds::replication::{ReplicatedPart, Takeover};
 use seedbed_model::{Change, Config, Expect, Key, Management, MemberName, Object, Put, Spec, Timestamp};
@@ -85,7 +86,7 @@ fn promoted(ReplicatedObject { object, takeover, .. }: &ReplicatedObject<'_>, fr
             put.spec.0.remove("snapshots");
         }
     }
-    data::inherit(&mut put.spec, object);
+    holders::inherit(&mut put.spec, object);
     put
 }
 

@@ -4,6 +4,7 @@
 //! [ends it](crate::lxd::end_move), whoever has begun it.
 
 use seedbed_kinds::data::DataState;
+use seedbed_kinds::holders;
 use serde_json::json;
 
 use seedbed_kinds::custom_volume::VolumeName;
@@ -12,7 +13,7 @@ use seedbed_kinds::directives::prunes_strictly;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
 use seedbed_kinds::instance::RootOrigin;
 use seedbed_kinds::storage_volume::{OtherVolume, VolumeOrigin};
-use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, data};
+use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart};
 use seedbed_model::{Change, CollectMap as _, Key, Management, Object, PlacementPolicy, Put};
 
 use super::failover::forget_earlier_members;
@@ -60,7 +61,7 @@ impl Succession<'_> {
             data.origin = origin.or(data.origin.take());
         });
         if self.has_files() {
-            data::inherit(spec, old);
+            holders::inherit(spec, old);
         }
 
         if self.is_copied() {

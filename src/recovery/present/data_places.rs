@@ -7,6 +7,7 @@ use crate::rewrite::without_rebuild;
 use seedbed_kinds::backups::BackupStatus;
 use seedbed_kinds::data::{DataId, DataState, KeptData, KeptRecord, LossCause, RootImage, earlier_images};
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
+use seedbed_kinds::holders;
 use seedbed_kinds::instance::expanded;
 use seedbed_kinds::replication::Replication;
 use seedbed_kinds::storage_pool::StoragePool;
@@ -78,7 +79,7 @@ pub fn follow(state: &mut ClusterState, present: &ClusterState) {
 
 /// Adds the newer pools that have roots, volumes or kept data.
 fn keep_pools(state: &mut ClusterState, present: &ClusterState) {
-    let in_use = data::holders(present).into_values().filter_map(|object| data::volume_of(object, present));
+    let in_use = data::holders(present).into_values().filter_map(|object| holders::volume_of(object, present));
     let kept = KeptRecord::all(present).flat_map(|record| record.kept.parts).map(|part| part.volume);
     for pool in in_use.chain(kept).filter_map(|volume| present.get(&StoragePool::key(&volume.id.pool))) {
         if state.get(&pool.key).is_none_or(|old| old.uid != pool.uid) {
@@ -91,7 +92,7 @@ fn keep_pools(state: &mut ClusterState, present: &ClusterState) {
 
 /// An instance whose root is in another pool by `now`, with a root disk of its own in that pool; `None` for any other object.
 fn with_present_root(old: &Object, state: &ClusterState, now: &Object, present: &ClusterState) -> Option<Object> {
-    let pool = data::volume_of(now, present).filter(|_| VolumeName::of(&now.key).is_none())?.id.pool;
+    let pool = holders::volume_of(now, present).filter(|_| VolumeName::of(&now.key).is_none())?.id.pool;
     let devices = expanded(&old.key, &old.spec.read().ok()?, state).devices;
     let is_elsewhere =
         |disk: &Config| disk.value("path") == Some("/") && disk.value("pool").is_some_and(|its| its != pool);

@@ -1,8 +1,9 @@
 //! Leaves protection, the rules for copies, holds and owners as they are now. Pure.
 
 use seedbed_kinds::Resource as _;
-use seedbed_kinds::data::{self, DataId, guards};
+use seedbed_kinds::data::{self, DataId};
 use seedbed_kinds::hold::Hold;
+use seedbed_kinds::holders::guards;
 use seedbed_kinds::source::SourceKind;
 use seedbed_model::{ClusterState, Key, Object, Spec};
 use serde_json::Value;

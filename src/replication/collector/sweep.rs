@@ -11,6 +11,7 @@ use crate::state::ReplicationService;
 use seedbed_api::{ApiError, internal};
 use seedbed_host::VolumeId;
 use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::holders;
 use seedbed_kinds::replication::{ReplicatedPart, Replication, ReplicationPhase, ReplicationSettings, Takeover};
 use seedbed_kinds::standby::{InstanceFiles, part_of_volume};
 use seedbed_kinds::storage_pool::StoragePool;
@@ -162,7 +163,7 @@ fn needed(me: &MemberName, state: &ClusterState) -> BTreeSet<VolumeId> {
     parts.extend(moving.filter_map(part_of_volume));
     let promoted = own().filter(|object| !object.may_hold_data()).filter_map(Takeover::of).map(|it| it.replica);
     let copied = own().filter(|it| !it.may_hold_data() && data::DataState::of(&it.spec).transfer.is_some());
-    let copied = copied.filter_map(|it| Some(data::volume_of(it, state)?.id));
+    let copied = copied.filter_map(|it| Some(holders::volume_of(it, state)?.id));
     parts.into_iter().map(|part| part.volume.id).chain(promoted).chain(copied).collect()
 }
 
@@ -179,7 +180,7 @@ mod tests {
         let spec = json!({"config": {"replication.members": "node1,node2"}, "devices": {"root": root}});
         let mut renamed = Object { phase: Phase::Created, ..Object::blank(Key::new("instance", "new")) };
         renamed.spec = Spec::of(&spec).expect("a spec");
-        data::inherit(&mut renamed.spec, &Object::blank(Key::new("instance", "old")));
+        holders::inherit(&mut renamed.spec, &Object::blank(Key::new("instance", "old")));
         for (phase, names) in [(PlacementPhase::Pending, "new old"), (PlacementPhase::Created, "new")] {
             let condition = json!({"state": "ready", "reason": "", "since": 0});
             let placement = json!({"config": {}, "phase": phase, "observed": 0, "condition": condition});

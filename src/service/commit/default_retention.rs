@@ -7,6 +7,7 @@ use crate::error::store_failed;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds::data::{self, KeptData, KeptStage};
+use seedbed_kinds::holders;
 use seedbed_model::{ClusterState, Expect, Key, Object};
 use seedbed_plan::{Action, Plan};
 
@@ -58,7 +59,7 @@ pub async fn give_up_in_plan(server: &ServerCore, by: &str, plan: &Plan, state: 
     // The hosts refuse to remove a pool that still has a root or a volume, so its kept data stays too.
     let is_in_use = |pool: &Key| {
         let of_data = state.objects.values().filter(|object| data::DataId::applies_to(&object.key));
-        let mut volumes = of_data.filter_map(|object| data::volume_of(object, state));
+        let mut volumes = of_data.filter_map(|object| holders::volume_of(object, state));
         volumes.any(|volume| volume.id.pool == pool.name)
     };
     give_up(server, by, &|kept| deleted.iter().any(|key| kept.is_in_pool(key) && !is_in_use(key))).await

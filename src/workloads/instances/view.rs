@@ -10,7 +10,7 @@ use seedbed_api::{
     InterfaceAddress, InterfaceCounters, MemoryUsage, NEVER,
 };
 use seedbed_host::{ContainerState, Counters, Link, LinkAddress, Power};
-use seedbed_kinds::data::guards::DELETE_PROTECTION;
+use seedbed_kinds::data::DELETE_PROTECTION;
 use seedbed_kinds::instance::{Expanded, InstanceSpec, Snapshot, cloud_init_id, expand};
 use seedbed_kinds::{Inputs, Local, local_of};
 use seedbed_model::{

@@ -6,6 +6,7 @@ use seedbed_host::StepContext;
 use seedbed_host::backups::BackupUpload;
 use seedbed_kinds::Rng;
 use seedbed_kinds::data::{self, KeptRecord};
+use seedbed_kinds::holders;
 use seedbed_kinds::replication::{ReplicatedPart, Takeover};
 use seedbed_model::{Change, Management, Object};
 use seedbed_plan::failover::{self, ReplicatedObject};
@@ -35,7 +36,7 @@ pub fn displace(site: &mut Site) -> bool {
     }
     let (state, hosts) = (site.world.state(), &site.services.hosts);
     let volumes: Vec<&Object> =
-        data::attached_volumes(&object, &from, state).iter().filter_map(|(key, _)| state.get(key)).collect();
+        holders::attached_volumes(&object, &from, state).iter().filter_map(|(key, _)| state.get(key)).collect();
     if volumes.is_empty() && site.rng.below(2) == 0 {
         return site.request(&object.key, |request| lxd::move_with_restart(request, &to));
     }
@@ -45,7 +46,7 @@ pub fn displace(site: &mut Site) -> bool {
     }
     println!("by a failover");
     let all = [&object].into_iter().chain(volumes).map(|object| {
-        let volume = data::volume_of(object, state).expect("a volume");
+        let volume = holders::volume_of(object, state).expect("a volume");
         let content = site.runtime.block_on(replicate(&volume, &hosts[&from], &hosts[&to])).expect("a replica");
         let takeover = Takeover {
             member: to.clone(),
@@ -79,7 +80,7 @@ pub fn restore_backup(site: &mut Site, keeps: bool) {
     let (host, context, later) =
         (&site.services.hosts[&place.0], StepContext::detached(), format!("written at {revision}"));
     let backup = site.runtime.block_on(async {
-        let volumes = Vec::from_iter(data::volume_of(&object, site.world.state()));
+        let volumes = Vec::from_iter(holders::volume_of(&object, site.world.state()));
         let captured = host.backups.capture(&volumes, &context).await.expect("a capture");
         host.metadata.write(&place.1, &witness_file(), Some(later.as_bytes())).await.expect("it is written");
         let (directory, tags, member, parent) = Default::default();

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use seedbed_kinds::Rng;
 use seedbed_kinds::data::{self, DataId, KeptRecord, KeptStage};
+use seedbed_kinds::holders;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_model::{Change, Command, Level, Object, PriorObject, Spec};
@@ -103,7 +104,7 @@ impl Tried {
 fn views(site: &Site) -> BTreeMap<DataId, Vec<String>> {
     let (state, witnesses) = (site.world.state(), site.witnesses());
     let view = |holder: &Object| {
-        let volumes = data::attached_volumes(holder, &site.place(holder).0, state);
+        let volumes = holders::attached_volumes(holder, &site.place(holder).0, state);
         let all = [holder].into_iter().chain(volumes.iter().map(|(key, _)| &state.objects[key]));
         all.map(|it| witnesses[&site.place(it)].clone()).collect()
     };

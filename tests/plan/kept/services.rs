@@ -8,6 +8,7 @@ use seedbed_host::replication::{ReplicaContent, ReplicationServices, WantedVolum
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, Host, HostError, HostFuture, Retirements, StepContext};
 use seedbed_kinds::data::{self, FilesGivenUp};
+use seedbed_kinds::holders;
 use seedbed_model::{Assignment, ClusterState, Key, Level, MemberName, Revision};
 
 pub struct Services {
@@ -59,7 +60,7 @@ impl Services {
             _ => (state.get(key)?, Assignment::Withdrawn),
         };
         let (member, _) = object.placements.iter().find(|(_, it)| it.assignment == role)?;
-        Some((&self.hosts[member], data::volume_of(object, &state)?))
+        Some((&self.hosts[member], holders::volume_of(object, &state)?))
     }
 }
 

@@ -8,6 +8,7 @@ use seedbed_fake::{FakeBackups, FakeHost, FakeReplicas, FakeRepository};
 use seedbed_host::{Host, ImageMetadata, MemberServices, MetadataFile, StepContext, VolumeId};
 use seedbed_kinds::data::{self, KeptRecord};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::holders;
 use seedbed_kinds::{self as kinds, ActOutcome, Intent, Rng, Work};
 use seedbed_model::{
     Assignment, Change, ClusterState, Command, Condition, Expect, Key, Level, MemberName, Object, Phase,
@@ -144,7 +145,9 @@ impl Site {
         services.cluster.retirements = Arc::clone(&self.services) as _;
         services.cluster.replication = Arc::clone(&self.services) as _;
         services.cluster.backup_catalog = Arc::clone(&self.services) as _;
-        let converge = |it| self.runtime.block_on(it.converge(&services, &work, &StepContext::detached()));
+        let converge = |actuator: &dyn kinds::AnyActuator| {
+            self.runtime.block_on(actuator.converge(&services, &work, &StepContext::detached()))
+        };
         let phase = match kinds::of(&object.key).and_then(|kind| kind.actuator()).map(converge) {
             Some(ActOutcome::Gone) => None,
             Some(ActOutcome::Converged { .. }) | None => Some(PlacementPhase::Created),
@@ -177,7 +180,7 @@ impl Site {
             self.world.state().of_kind("instance").filter(|instance| kept::cancelled::can_be_settled(instance));
         let entries = unsettled.filter_map(|instance| {
             let volumes = &self.services.hosts[&self.place(instance).0].volumes;
-            let root = self.runtime.block_on(volumes.observe(&data::volume_of(instance, self.world.state())?));
+            let root = self.runtime.block_on(volumes.observe(&holders::volume_of(instance, self.world.state())?));
             Some(kept::cancelled::settlement(instance, root.expect("it is observed")?.fulfilled))
         });
         let entry = Vec::from_iter(entries).pop();
@@ -214,7 +217,7 @@ impl Site {
     /// Where the files of an object are.
     pub fn place(&self, object: &Object) -> Place {
         let (member, _) = object.assigned().next().expect("a member");
-        (member.clone(), data::volume_of(object, self.world.state()).expect("a volume").id)
+        (member.clone(), holders::volume_of(object, self.world.state()).expect("a volume").id)
     }
 
     /// The witness in each volume on the disk. A volume without one gets a new one.

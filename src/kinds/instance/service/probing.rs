@@ -1,7 +1,7 @@
 //! The health of an instance on its member.
 
 use super::output;
-use crate::instance::names::machine_name;
+use crate::data::machine_name;
 use crate::instance::steps::Step;
 use crate::instance::{InstanceSpec, PowerState};
 use crate::registry::{Local, Notice};

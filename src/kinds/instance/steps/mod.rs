@@ -10,11 +10,11 @@ use super::autostart::Autostart;
 use super::check::is_on;
 use super::desired::{ROOT_ELSEWHERE, desired, doing, reservations, root};
 use super::expand::expand;
-use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
 use super::{readiness, snapshots};
+use crate::data::DELETE_PROTECTION;
 use crate::data::DataSource;
-use crate::data::guards::DELETE_PROTECTION;
+use crate::data::RootOrigin;
 use crate::registry::{Local, Notice};
 use seedbed_host::health::CheckReport;
 use seedbed_host::{

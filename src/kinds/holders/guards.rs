@@ -8,14 +8,12 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::retention::{KEEP_DELETED, read_retention};
 use crate::backups::KEEP;
+use crate::data::{DELETE_PROTECTION, KEEP_DELETED, read_retention};
 use crate::instance::{Instance, InstanceSpec, expanded};
 use crate::registry::Resource as _;
 use seedbed_model::{ClusterState, Config, Object, Spec, read_bool};
 
-/// The key of an instance or a profile that protects the instance.
-pub const DELETE_PROTECTION: &str = "security.protection.delete";
 /// The field of a backup target with the ids of the backups that no rule deletes.
 pub const PROTECTED_BACKUPS: &str = "protected_backups";
 /// The field of a backup target with the rules for the backups of the database.
