@@ -103,7 +103,7 @@ pub use rollback::revert::{applies_since, revert, revert_for_lxd};
 pub use rollback::trial::TrialLosses;
 pub use rollback::trial::{add_known, of_known};
 pub use rollback::undo::{RecordedApply, Undo, UndoTerms, roll_back_for_lxd};
-pub use rollback::witnesses::{add_witnesses, of_witnesses};
+pub use rollback::witnesses::{TrialReach, add_witnesses, of_witnesses};
 pub use rollout::parts::PlanPart;
 pub use rollout::planned_waves::PlannedWaves;
 pub use rollout::progress::{RolloutProgress, may_act};

@@ -111,6 +111,32 @@ fn the_client_rolls_back_a_failed_trial_with_its_files() {
 }
 
 #[test]
+fn a_pruned_instance_survives_a_check_that_fails_after_its_first_good_probes() {
+    // The check passes twice after /late has appeared: when the trial begins, and once the database is stopped.
+    const CLIENT: &str = "storage_pools: [{name: data, driver: dir}]
+profiles: [{name: default, devices: {root: {type: disk, path: /, pool: data}}}]
+instances:
+- name: late-client
+  image: tiny
+  state: running
+  health:
+    exec: [sh, -c, 'test ! -e /late || { echo >>/late; test $(wc -l </late) -le 2; }']
+    interval: 1s
+    timeout: 1m
+    failures: 1
+";
+    with(|server| {
+        server.import_image("tiny");
+        server.apply(&format!("{CLIENT}- {{name: late-db, image: tiny, delete: allow}}"), "--source site --prune");
+        server.sh("echo orders | lxc file push - late-db/orders; lxc exec late-client -- touch /late");
+        server.write("site.yaml", CLIENT);
+        let said = server.seedbed(1, "apply site.yaml --source site --prune --rollback");
+        assert_has(&said, &["the apply was rolled back", "the health check of instance/late-client fails"]);
+        assert_eq!(server.sh("lxc file pull late-db/orders -"), "orders\n");
+    });
+}
+
+#[test]
 fn a_rollback_restores_a_file_that_is_no_longer_declared() {
     with(|server| {
         server.import_image("tiny");

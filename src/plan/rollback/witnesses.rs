@@ -1,6 +1,7 @@
 //! The instances that a trial watches beside the changed objects.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use seedbed_kinds::data::DataId;
 use seedbed_kinds::follow_up::InstanceTurn;
@@ -10,7 +11,7 @@ use seedbed_kinds::instance::{Instance, power};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::{Resource as _, network};
-use seedbed_model::{Change, ClusterState, Key, Object, PartialState, Put, ReadSet};
+use seedbed_model::{Change, ClusterState, Key, Object, PartialState, Put, ReadSet, Spec};
 use serde_json::Value;
 
 use crate::change::{Action, PlannedChange};
@@ -25,37 +26,62 @@ pub fn of_witnesses(known: &PartialState) -> ReadSet {
     ReadSet { kinds: named.chain([&Instance::KIND]).map(|kind| (*kind).into()).collect(), ..ReadSet::default() }
 }
 
+/// The objects that a plan may harm. The leader of a cluster and the client of an LXD or Incus watch them equally long.
+pub struct TrialReach {
+    /// The changed objects and their users.
+    reached: BTreeSet<Key>,
+    /// The instances that start after one of those.
+    dependents: BTreeSet<Key>,
+    /// Whether the plan may harm any instance. Instances may need each other without saying so.
+    reaches_all: bool,
+}
+
+impl TrialReach {
+    /// `state` is from before the plan.
+    pub fn of(plan: &Plan, state: &ClusterState) -> Self {
+        let reached = with_users(plan.changes.iter().map(PlannedChange::stored_key).collect(), state);
+        let dependents = dependents(&reached, state);
+        let puts = plan.puts();
+        let reaches_all = plan.changes.iter().any(|change| costs_data(change) || reaches_network(change, &puts, state));
+        Self { reached, dependents, reaches_all }
+    }
+
+    /// How long a witness is watched once the changed objects are healthy. `is_probed_anew` says that its check has had to pass
+    /// again after all that could harm it.
+    pub fn watch_time(&self, witness: &Key, spec: &Spec, is_probed_anew: bool) -> Duration {
+        let Ok(Some(check)) = HealthCheck::of(spec).policy() else { return Duration::ZERO };
+        let may_be_harmed = self.reaches_all || self.dependents.contains(witness);
+        if check.min_healthy.is_zero() && (is_probed_anew || !may_be_harmed) {
+            return Duration::ZERO;
+        }
+        check.min_healthy.max(check.detection_time())
+    }
+}
+
 /// Adds the [witnesses](Trial::witnesses) of a plan to its trial. `state` is from before the plan.
 pub fn add_witnesses(trial: &mut Trial, plan: &Plan, state: &ClusterState) {
-    let reached = with_users(plan.changes.iter().map(|it| it.stored_key()).collect(), state);
+    let reach = TrialReach::of(plan, state);
     let has_turn = |key: &Key| {
         plan.planned_write
             .changes
             .iter()
             .any(|it| matches!(it, Change::Put(put) if put.key == *key && InstanceTurn::waits(&put.spec)))
     };
-    let dependents = dependents(&reached, state);
-    // Instances may need each other without saying so.
-    let puts = plan.puts();
-    let watches_all = plan.changes.iter().any(|change| costs_data(change) || reaches_network(change, &puts, state));
     let sources: BTreeSet<&String> =
         plan.changes.iter().filter_map(|it| state.get(&it.stored_key())?.management.source.as_ref()).collect();
     for instance in state.of_kind(Instance::KIND).filter(|it| power::is_up(it) && it.is_converged()) {
         let key = &instance.key;
-        let is_concerned = reached.contains(key)
-            || dependents.contains(key)
+        let is_concerned = reach.reached.contains(key)
+            || reach.dependents.contains(key)
             || instance.management.source.as_ref().is_some_and(|it| *it == trial.source || sources.contains(it));
         let is_healthy = instance.assigned().all(|(member, it)| !it.lacks_health() && !trial.silent.contains(member));
-        let Some(check) =
-            HealthCheck::of(&instance.spec).policy().ok().flatten().filter(|_| is_concerned && is_healthy)
-        else {
+        let has_check = matches!(HealthCheck::of(&instance.spec).policy(), Ok(Some(_)));
+        if !(has_check && is_concerned && is_healthy) {
             continue;
-        };
+        }
         trial.witnesses.insert(key.clone());
         // A dependent with a turn is probed anew, after those that it depends on.
-        if !check.min_healthy.is_zero() || (watches_all || dependents.contains(key)) && !has_turn(key) {
-            trial.watch_time = trial.watch_time.max(check.min_healthy).max(check.detection_time());
-        }
+        trial.watch_time = trial.watch_time.max(reach.watch_time(key, &instance.spec, has_turn(key)));
     }
 }
 

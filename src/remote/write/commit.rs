@@ -25,7 +25,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::source::SourceKind;
 use seedbed_model::{ClusterState, Code, Finding, Key, Revision, Severity};
-use seedbed_plan::{Action, Plan, PlannedChange, effective};
+use seedbed_plan::{Action, Plan, PlannedChange, TrialReach, effective};
 use seedbed_sync::{TargetError, TargetErrorKind};
 
 /// How many failed objects of one apply the inventory keeps.
@@ -157,6 +157,7 @@ async fn locked(
     let undone_since = request.back_to.zip(history_key.as_ref());
     let earlier_merges = undone_since.map(|(revision, key)| inventory.merged_at(revision, key)).unwrap_or_default();
     let moved = plan.moved_paths(&state);
+    let reach = control.is_on_trial().then(|| TrialReach::of(&plan, &state));
     drop(state);
     if plan.changes.iter().any(|it| effective::is_instance(&it.key)) {
         earlier_files::add(
@@ -169,9 +170,19 @@ async fn locked(
         .await;
     }
     *tried = control.is_on_trial().then(|| prior.clone());
-    let (revision, mut after) =
-        write_steps((link, control), (&request, &apply.reason), (&plan, prior, steps), (snapshot, inventory), progress)
-            .await?;
+    let trial = match &reach {
+        Some(reach) => Some(ClientTrial::begin((link, control), &request.desired, &plan, reach, &snapshot).await),
+        None => None,
+    };
+    let (revision, mut after) = write_steps(
+        (link, control),
+        (&request, &apply.reason),
+        (&plan, prior, steps),
+        (snapshot, inventory),
+        trial,
+        progress,
+    )
+    .await?;
     let further = FurtherInput::read(link, (&request, undone), &after).await?;
     let (rest, state) = planning::plan(&request, &after, &further)?;
     verify(&rest, &plan, &link.server)?;
@@ -186,6 +197,7 @@ async fn write_steps(
     (request, reason): (&PlanRequest, &str),
     (plan, prior, steps): (&Plan, PriorObjects, Vec<WriteStep<'_>>),
     (before, mut inventory): (ServerSnapshot, Inventory),
+    trial: Option<ClientTrial<'_>>,
     progress: &mut ApplyProgress,
 ) -> Result<(Revision, ServerSnapshot), TargetError> {
     let at = before.at;
@@ -200,11 +212,6 @@ async fn write_steps(
     apply.undo = encrypted((link, control), &inventory, revision, &record);
     inventory.journal = Some(ApplyJournal { apply, ..ApplyJournal::default() });
     progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
-    let trial = if control.is_on_trial() {
-        Some(ClientTrial::begin((link, control), (&request.desired, plan), &before).await)
-    } else {
-        None
-    };
     let setting = ApplySetting { link, control, desired: &request.desired, before: &before, trial: trial.as_ref() };
     let (stored, ended) = run::all(&steps, setting, &mut inventory, progress).await;
     if ended.is_ok() || trial.is_some() && control.check().is_ok() {

@@ -36,6 +36,12 @@ impl ApplyControl {
         self.deadline.lock().is_some()
     }
 
+    /// As much of this time as is left of the trial.
+    pub fn within_trial(&self, time: Duration) -> Duration {
+        let deadline = *self.deadline.lock();
+        deadline.map_or(time, |deadline| time.min(deadline.saturating_duration_since(std::time::Instant::now())))
+    }
+
     /// Like [`Self::check`], and fails once a trial has waited too long for an instance.
     pub fn check_deadline(&self, instance: &seedbed_model::Key) -> Result<(), TargetError> {
         let deadline = *self.deadline.lock();

@@ -12,7 +12,7 @@ use seedbed_kinds::instance::service::file_disks::{NEW_DISK, not_restorable};
 use seedbed_kinds::instance::service::file_record::SyncRecord;
 use seedbed_kinds::instance::service::file_sync::FileSync;
 use serde_json::Value;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep_until};
 
 use super::control::ApplyControl;
 use super::files::{ServerGuest, StoredInventory};
@@ -63,16 +63,19 @@ impl<'a> InstanceService<'a> {
 
     async fn wait_for_file_server(&self, last_use: Instant) -> Result<(), TargetError> {
         let (key, seconds) = (self.guest.instance, FILE_SERVER_IDLE.as_secs());
-        let idle = async {
-            while last_use.elapsed() < FILE_SERVER_IDLE {
-                self.control.check()?;
-                sleep(CANCEL_INTERVAL).await;
-            }
-            Ok(())
-        };
+        let idle = self.pause_until(last_use + FILE_SERVER_IDLE);
         self.control
             .reporting(format!("Waiting up to {seconds} s for the server to release the root of {key}."), idle)
             .await
+    }
+
+    /// Fails as soon as the apply is interrupted.
+    async fn pause_until(&self, end: Instant) -> Result<(), TargetError> {
+        while Instant::now() < end {
+            self.control.check()?;
+            sleep_until(end.min(Instant::now() + CANCEL_INTERVAL)).await;
+        }
+        Ok(())
     }
 
     /// Writes and deletes files. A new root needs no commands: its programs have not read the files yet.
@@ -193,24 +196,33 @@ impl<'a> InstanceService<'a> {
     /// Waits until the check passes or has failed. An instance without a check, or one that does not run, is not waited for.
     pub async fn wait_for_health(&self) -> Result<(), TargetError> {
         let Some(policy) = HealthCheck::of(self.spec).policy().ok().flatten() else { return Ok(()) };
-        self.wait_for(policy).await.map(drop)
+        self.watch(policy, Instant::now()).await.map(drop)
     }
 
-    /// The same for any check. Returns whether the instance runs.
-    pub async fn wait_for(&self, policy: ProbePolicy) -> Result<bool, TargetError> {
+    /// The same for any check, which also has to pass until `until`. Returns whether the instance runs.
+    pub async fn watch(&self, policy: ProbePolicy, until: Instant) -> Result<bool, TargetError> {
         let Some(secrets) = self.secrets_if_running().await? else { return Ok(false) };
-        let (key, mut tracker) = (self.guest.instance, HealthTracker::new(policy.clone(), Instant::now()));
+        let key = self.guest.instance;
+        let mut tracker = HealthTracker::new(policy.clone(), Instant::now());
         let probing = async {
             loop {
-                tracker.record(self.guest.probe(&policy.probe, policy.timeout).await, Instant::now());
+                let result = self.guest.probe(&policy.probe, policy.timeout).await;
+                let has_passed = result.is_ok();
+                let now = Instant::now();
+                tracker.record(result, now);
+                let mut next_probe = now + tracker.pause();
                 match tracker.report().state {
-                    HealthState::Healthy => return Ok(true),
+                    HealthState::Healthy if has_passed && now >= until => return Ok(true),
+                    HealthState::Healthy if has_passed => next_probe = next_probe.min(until),
+                    // Only the next probes tell whether this failure counts.
+                    HealthState::Healthy => {}
                     HealthState::Unhealthy(failure) => {
                         return Err(failed(format!("the health check of {key} fails: {}", quoted(&failure, &secrets))));
                     }
                     HealthState::Starting => self.control.check_deadline(key)?,
                 }
-                sleep(tracker.pause()).await;
+                self.control.check()?;
+                self.pause_until(next_probe).await?;
             }
         };
         self.control.reporting(format!("Waiting for the health check of {key}."), probing).await
