@@ -149,11 +149,6 @@ pub fn escape(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
-/// The path of an apply, which is rolled back unless it is healthy within `rollback_ms`.
-pub fn apply(rollback_ms: Option<u64>) -> String {
-    rollback_ms.map_or_else(|| APPLY.to_owned(), |ms| format!("{APPLY}?rollback_ms={ms}"))
-}
-
 /// The path of a drift report for which no member inspects its host.
 pub fn drift_without_hosts() -> String {
     format!("{DRIFT}?hosts=0")

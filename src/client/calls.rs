@@ -106,7 +106,7 @@ impl Client {
 
     /// Applies a manifest as one log entry. With `expect` only if the plan still has this digest.
     pub async fn apply(&self, request: &ApplyRequest) -> Result<ApplyReply, ClientError> {
-        self.post(paths::APPLY, request).await
+        self.post(&request.path(), request).await
     }
 
     /// Bootstraps, joins or applies, and waits until all of it is done.

@@ -19,7 +19,7 @@ use seedbed_manifest::{self as manifest, Options, Source};
 use seedbed_model::{Outdated, StaleReason};
 use seedbed_remote::info::Info;
 use seedbed_remote::{LxdTarget, product};
-use seedbed_sync::TargetErrorKind::{PartlyDone, Refused, Stale, Unavailable};
+use seedbed_sync::TargetErrorKind::{PartlyDone, Refused, Stale, TrialFailed, Unavailable};
 use seedbed_sync::target::Target;
 use seedbed_sync::{Outage, RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::exit::Exit;
@@ -313,20 +313,23 @@ pub fn cause_of(failure: &Failure) -> Option<&TargetError> {
 
 fn described(error: TargetError) -> Failure {
     let kind = error.kind;
-    let details = finding_lines(&error.findings, &error.message);
+    let left = error.rollback.iter().flat_map(|rollback| &rollback.left);
+    let left = left.map(|change| format!("{} was not rolled back: {}", change.key, change.why));
+    let details = left.chain(finding_lines(&error.findings, &error.message)).collect();
     let failure = Failure { details, ..Failure::new(exit_of(kind), &error.message) };
     let failure = Failure { cause: Some(Box::new(error)), ..failure };
     match kind {
         Stale => failure.hint("it was changed in the meantime: check it and try again"),
         Unavailable(Outage::NoDaemon(hint)) => failure.hint(hint),
         Unavailable(Outage::TimedOut) => failure.hint("the result is unknown: check it with `seedbed status`"),
+        TrialFailed => failure.hint("to see the state now: seedbed status --watch"),
         Refused(_) | PartlyDone(_) | Unavailable(Outage::Failed | Outage::NotReady) => failure,
     }
 }
 
 fn exit_of(kind: TargetErrorKind) -> Exit {
     match kind {
-        Refused(RefusalKind::Invalid | RefusalKind::TooEarly) => Exit::Failed,
+        Refused(RefusalKind::Invalid | RefusalKind::TooEarly) | TrialFailed => Exit::Failed,
         Refused(RefusalKind::Conflict | RefusalKind::Denied | RefusalKind::Locked) => Exit::Refused,
         Stale => Exit::Stale,
         PartlyDone(outage) | Unavailable(outage) => match outage {

@@ -23,6 +23,7 @@ use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
+use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::{Resource as _, SeededRng};
 use seedbed_model::{ClusterState, Code, Desired, Finding, Key, OrderBy as _, Severity, SyncPolicy, printable};
@@ -94,9 +95,12 @@ impl FurtherInput {
         (snapshot, inventory): (&ServerSnapshot, &Inventory),
         state: &mut ClusterState,
         context: &Context<'_>,
+        left: &mut Vec<RemainingChange>,
     ) -> Result<(Plan, Vec<Finding>), TargetError> {
-        let (mut earlier, mut findings, rng) =
-            (past.objects.desired(state), past.warnings.clone(), &mut SeededRng::new(0));
+        let mut earlier = past.objects.desired(state);
+        let mut findings: Vec<Finding> = past.left.iter().map(past::not_rolled_back).collect();
+        let rng = &mut SeededRng::new(0);
+        left.extend_from_slice(&past.left);
         refusals::unknown_members(&earlier, state, snapshot)?;
         for (key, path) in
             past.absent.iter().flat_map(|(key, paths)| paths.keys().map(move |path| (key, printable(path))))
@@ -114,6 +118,7 @@ impl FurtherInput {
         let plan = if self.is_partial {
             let rollback = roll_back_for_lxd(past.objects.clone(), state, context, rng).map_err(TargetError::barred)?;
             findings.extend(rollback.left.iter().map(past::not_rolled_back));
+            left.extend(rollback.left);
             rollback.plan
         } else {
             revert_for_lxd(&past.objects, state, context, rng)
@@ -127,12 +132,21 @@ impl FurtherInput {
     }
 }
 
-/// The plan, with its errors in `barred`, and the state that it was made on.
+/// A plan for a server.
+pub struct ServerPlan {
+    /// It has its errors in `barred`.
+    pub plan: Plan,
+    /// The state that it was made on.
+    pub state: ClusterState,
+    /// What it cannot undo, if it is a rollback.
+    pub left: Vec<RemainingChange>,
+}
+
 pub fn plan(
     request: &PlanRequest,
     snapshot: &ServerSnapshot,
     further @ FurtherInput { files, .. }: &FurtherInput,
-) -> Result<(Plan, ClusterState), TargetError> {
+) -> Result<ServerPlan, TargetError> {
     let server = snapshot.info.display_name();
     refuse_options(request, &server)?;
     let mode = if request.merge { Mode::Merge } else { Mode::Declarative };
@@ -174,6 +188,7 @@ pub fn plan(
     let mut sync_policy = SyncPolicy { prune, ..request.sync_policy.clone() };
     let (here, liveness) = (snapshot.here(), state::liveness(snapshot));
     let context = Context { here: &here, liveness: &liveness, mode, sync_policy: None };
+    let mut left = Vec::new();
     let plan = match &further.past {
         None => loop {
             let context = Context { sync_policy: Some(&sync_policy), ..context };
@@ -186,7 +201,7 @@ pub fn plan(
             }
         },
         Some(past) => {
-            let (plan, more) = further.revert(past, (snapshot, &inventory), &mut state, &context)?;
+            let (plan, more) = further.revert(past, (snapshot, &inventory), &mut state, &context, &mut left)?;
             findings.extend(more);
             plan
         }
@@ -226,7 +241,7 @@ pub fn plan(
     let retyped: Vec<Finding> = refusals::retyped(&request.desired, &state).into_iter().filter(is_new).collect();
     plan.barred.extend(findings.into_iter().chain(retyped));
     plan.digest = plan.digest();
-    Ok((plan, state))
+    Ok(ServerPlan { plan, state, left })
 }
 
 /// The digest of a plan as release 0e951351 and earlier ones saved it: their generations covered secrets.

@@ -76,11 +76,6 @@ impl LxdTarget {
         self.control.listen(Box::new(listener));
     }
 
-    /// Makes the next commit a trial: it is rolled back unless all is healthy within this time.
-    pub fn begin_trial(&self, time: Duration) {
-        self.control.begin_trial(time);
-    }
-
     /// Ends the running apply after its current step, and refuses later ones. Returns when that apply has ended, so its future has
     /// to be polled meanwhile.
     pub async fn interrupt(&self) {

@@ -116,7 +116,9 @@ fn snapshot(objects: &[(&str, Value)], inventory: Option<&str>) -> ServerSnapsho
 
 fn plan(manifest: &str, snapshot: &ServerSnapshot) -> Plan {
     let desired = load(&[Source::new("a.yaml", manifest)], &Options::default()).desired;
-    planning::plan(&PlanRequest { desired, ..PlanRequest::default() }, snapshot, &Default::default()).expect("a plan").0
+    planning::plan(&PlanRequest { desired, ..PlanRequest::default() }, snapshot, &Default::default())
+        .expect("a plan")
+        .plan
 }
 
 #[test]

@@ -39,7 +39,7 @@ impl Target for StoreTarget<'_> {
     }
 
     fn commit<'a>(&'a self, request: &'a ApplyRequest) -> TargetFuture<'a, ApplyReply> {
-        Box::pin(hand_over(self.server, self.by, request).err_into())
+        Box::pin(hand_over(self.server, self.by, request.clone()).err_into())
     }
 
     fn wait<'a>(&'a self, keys: &'a [Key], after: Revision, limit: Duration) -> TargetFuture<'a, ObjectsReply> {

@@ -43,7 +43,7 @@ pub use seedbed_manifest::included::FileStamps;
 pub use seedbed_manifest::{FileOutlines, OmittedObjects};
 pub use set::{Recipe, load, load_with_progress};
 pub use sops::SopsKeys;
-pub use target_error::{Outage, RefusalKind, TargetError, TargetErrorKind};
+pub use target_error::{Outage, RefusalKind, TargetError, TargetErrorKind, TrialRollback};
 pub use tracker::{Elapsed, Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
 pub use tree::{Digest, GitLock, RawSource, ReadOutcome, Tree, TreeRead};
 pub use unfinished::{GitOperation, open_git_operation};

@@ -2,6 +2,7 @@
 
 use seedbed_api::ApiError;
 use seedbed_client::ClientError;
+use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_model::{Code, Finding};
 
 use super::refusal;
@@ -17,6 +18,17 @@ pub struct TargetError {
     pub message: String,
     /// The errors of the manifests, or the progress of an unfinished apply.
     pub findings: Vec<Finding>,
+    /// The rollback after a [failed trial](TargetErrorKind::TrialFailed), unless that has failed too.
+    pub rollback: Option<Box<TrialRollback>>,
+}
+
+/// The verdict on an apply that has failed its trial.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TrialRollback {
+    /// The object that has failed, with its message.
+    pub cause: String,
+    /// The changes that remain.
+    pub left: Vec<RemainingChange>,
 }
 
 /// What has become of a failed request.
@@ -30,6 +42,8 @@ pub enum TargetErrorKind {
     PartlyDone(Outage),
     /// The target has failed or did not answer. A change may have been committed.
     Unavailable(Outage),
+    /// The changes were in force, and have failed their trial.
+    TrialFailed,
 }
 
 /// Why a target has refused a request.
@@ -60,12 +74,12 @@ pub enum Outage {
     TimedOut,
 }
 
-use TargetErrorKind::{PartlyDone, Refused, Stale, Unavailable};
+use TargetErrorKind::{PartlyDone, Refused, Stale, TrialFailed, Unavailable};
 
 impl TargetError {
     /// An error without findings.
     pub fn new(kind: TargetErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into(), findings: Vec::new() }
+        Self { kind, message: message.into(), findings: Vec::new(), rollback: None }
     }
 
     /// The error of a request that has errors.
@@ -80,7 +94,15 @@ impl TargetError {
 
     /// The error for findings that prevent a plan.
     pub fn barred(findings: Vec<Finding>) -> Self {
-        Self { kind: Refused(refusal_kind(&findings)), message: refusal::BARRED.to_owned(), findings }
+        Self::new(Refused(refusal_kind(&findings)), refusal::BARRED).with_findings(findings)
+    }
+
+    /// The error of an apply that was rolled back.
+    pub fn rolled_back(rollback: TrialRollback) -> Self {
+        let outcome =
+            if rollback.left.is_empty() { "was rolled back" } else { "has failed, and was rolled back where possible" };
+        let message = format!("the apply {outcome}: {}", rollback.cause);
+        Self { rollback: Some(Box::new(rollback)), ..Self::new(TrialFailed, message) }
     }
 
     /// The same error with findings.
@@ -97,7 +119,7 @@ impl TargetError {
     /// Whether a round gives its set up, or tries it again.
     pub fn verdict(&self) -> Verdict {
         match self.kind {
-            Refused(RefusalKind::Invalid | RefusalKind::Conflict) => Verdict::Bad,
+            Refused(RefusalKind::Invalid | RefusalKind::Conflict) | TrialFailed => Verdict::Bad,
             Refused(RefusalKind::Denied | RefusalKind::Locked | RefusalKind::TooEarly) => Verdict::Later,
             Stale | PartlyDone(_) | Unavailable(_) => Verdict::Later,
         }
@@ -111,6 +133,7 @@ impl TargetErrorKind {
         match self {
             Refused(_) | Stale => PartlyDone(Outage::Failed),
             PartlyDone(outage) | Unavailable(outage) => PartlyDone(outage),
+            TrialFailed => TrialFailed,
         }
     }
 }
@@ -145,7 +168,7 @@ impl From<ApiError> for TargetError {
             _ => Unavailable(Outage::Failed),
         };
         let is_partial = findings.iter().any(|finding| finding.code == Code::PartlyApplied);
-        Self { kind: if is_partial { kind.after_changes() } else { kind }, message, findings }
+        Self::new(if is_partial { kind.after_changes() } else { kind }, message).with_findings(findings)
     }
 }
 

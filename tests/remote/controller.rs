@@ -318,6 +318,35 @@ fn a_controller_that_was_stopped_does_not_undo_a_rollback() {
 }
 
 #[test]
+fn a_trial_that_an_outage_has_prevented_is_repeated_and_not_left_to_repairs() {
+    with(|server| {
+        server.sh("mkdir site");
+        server.write("site/a.yaml", &(manifest(1) + "- {name: old}\n"));
+        let _watch = server.spawn("watch.log", "watch site --source site --prune --rollback --interval 1s");
+        let count = |text: &str| server.read("watch.log").matches(text).count();
+        eventually("the first set", || count("applied 2 objects") == 1);
+
+        // The lock keeps the controller between its plan and its commit, until the server ends.
+        let record = serde_json::json!({"holder": "another", "until": 4_000_000_000_u64});
+        server.sh(&format!(
+            "lxc profile create seedbed-lock-9000; lxc profile set seedbed-lock-9000 user.seedbed.record='{record}'"
+        ));
+        server.write("site/a.yaml", &manifest(2));
+        eventually("its commit", || count("for the lock of another apply") > 0);
+        server.kill_member(1);
+        eventually("the failure", || server.read("watch.log").contains("trying again"));
+        server.start_member(1);
+        eventually("the end of the lock", || server.try_on(1, "lxc profile delete seedbed-lock-9000").0 == 0);
+
+        eventually("the second set", || server.read("watch.log").matches("applied 2 objects").count() == 2);
+        assert_eq!(cpu(server), "2");
+        assert!(!server.has("/1.0/profiles/old"));
+        let log = server.read("watch.log");
+        assert!(!log.contains("repaired profile/"), "{log}");
+    });
+}
+
+#[test]
 fn a_rollback_waits_for_a_controller_that_has_its_lease_and_no_report_yet() {
     with(|server| {
         server.apply(&manifest(1), "--source site");

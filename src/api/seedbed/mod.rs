@@ -76,9 +76,26 @@ pub struct ApplyRequest {
     /// Reverts the apply after this time in milliseconds unless it is confirmed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub confirm_ms: Option<u64>,
+    /// Rolls the apply back unless its objects are healthy within this time. It travels in the [path](Self::path), where
+    /// the members of all releases read it: one that ignored a field of the body would apply without the trial.
+    #[serde(skip)]
+    pub trial: Option<std::time::Duration>,
     /// Why it is applied, for the history: one line of at most 200 characters.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub reason: String,
+}
+
+impl ApplyRequest {
+    /// The parameter of the query that has the time of the trial, in milliseconds.
+    pub const TRIAL_PARAMETER: &'static str = "rollback_ms";
+
+    /// The path that it is posted to.
+    pub fn path(&self) -> String {
+        match self.trial {
+            Some(time) => format!("{}?{}={}", crate::paths::APPLY, Self::TRIAL_PARAMETER, time.as_millis()),
+            None => crate::paths::APPLY.to_owned(),
+        }
+    }
 }
 
 /// The outcome of an apply.

@@ -61,9 +61,9 @@ fn backups() -> Vec<Endpoint> {
 fn changes() -> Vec<Endpoint> {
     let (plans, plan, confirm) = (at("/seedbed/plans"), at("/seedbed/plans/{plan}"), at("/seedbed/confirm"));
     let wait = [("wait", "boolean", "Respond when the members are done."), ("timeout_ms", "integer", "Or after this.")];
+    let trial = ("rollback_ms", "integer", "Roll it back if it fails, or has not converged within this time.");
     let within = [
         ("confirm_ms", "integer", "Revert it unless it is confirmed within this time."),
-        ("rollback_ms", "integer", "Roll it back if it fails, or has not converged within this time."),
         ("reason", "string", "Why, for the history."),
     ];
     vec![
@@ -76,7 +76,7 @@ fn changes() -> Vec<Endpoint> {
         at("/seedbed/plan").post("Plan a desired state").takes::<api::PlanRequest>().returns::<InlineObject>(),
         at("/seedbed/apply")
             .post("Apply a desired state")
-            .query(&wait)
+            .query(&[wait[0], wait[1], trial])
             .takes::<api::ApplyRequest>()
             .returns::<api::ApplyReply>(),
         at("/seedbed/manage").post("Change owners and protection").takes::<api::ManageRequest>().done(),

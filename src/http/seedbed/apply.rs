@@ -10,14 +10,14 @@ use axum::extract::State;
 use crate::server::query::RequestQuery;
 use crate::server::requests::CollectionRequest;
 use crate::server::response::{ApiResponse, ApiResult};
-use seedbed_api::{ApiError, ClusterTime, ProblemsReply};
+use seedbed_api::{ApiError, ApplyRequest, ClusterTime, ProblemsReply};
 use seedbed_model::{Key, Revision};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::blocking;
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::listing;
 use seedbed_service::objects::sight::Sight;
-use seedbed_service::plans::requests::{self, ApplyTimes};
+use seedbed_service::plans::requests;
 use seedbed_service::plans::trial;
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
@@ -90,7 +90,7 @@ pub async fn apply((State(server), Extension(caller), query): CollectionRequest,
     let request = blocking::plan(|| parse(&body)).await?;
     let wait = query.is_set("wait").then(|| query.number("timeout_ms").unwrap_or(WAIT_MS).min(WAIT_MS_MAX));
     // A value that is no number must not apply without the rollback.
-    let rollback = trial::time(query.value("rollback_ms").map(|text| text.parse().unwrap_or(0)))?;
-    let times = ApplyTimes { wait: wait.map(Duration::from_millis), rollback };
-    ApiResponse::of(&requests::apply(&server, request, &caller.audit(), times).await?)
+    let trial_ms = query.value(ApplyRequest::TRIAL_PARAMETER).map(|text| text.parse().unwrap_or(0));
+    let request = ApplyRequest { trial: trial::time(trial_ms)?, ..request };
+    ApiResponse::of(&requests::apply(&server, request, &caller.audit(), wait.map(Duration::from_millis)).await?)
 }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::server::query::RequestQuery;
 use crate::server::response::{ApiResponse, ApiResult};
-use seedbed_api::{ApiError, paths};
+use seedbed_api::{ApiError, ApplyRequest, paths};
 use seedbed_kinds::records::saved_plan::SavedPlan;
 use seedbed_model::Object;
 use seedbed_service::access::caller::Caller;
@@ -89,6 +89,9 @@ async fn apply(
     body: Bytes,
 ) -> ApiResult {
     caller.trusted()?;
+    if query.value(ApplyRequest::TRIAL_PARAMETER).is_some() {
+        return Err(ApiError::bad_request("a saved plan cannot be put on trial: apply its manifests"));
+    }
     let limit = confirm::limit(query.number("confirm_ms"))?;
     let reason = query.value("reason").unwrap_or_default();
     ApiResponse::of(&saved_requests::apply(&server, &caller, &name, &body, limit, reason).await?)

@@ -13,7 +13,7 @@ use crate::duration;
 use crate::follow::{Ended, Followed, Goal, follow};
 use crate::session::Session;
 use crate::status_view::{DisplayTime, RenderStatus as _, StatusView, rfc3339};
-use seedbed_api::{ApplyReply, ApplyRequest, paths};
+use seedbed_api::{ApplyReply, ApplyRequest};
 use seedbed_kinds::instance::service::AFTER;
 use seedbed_model::{Key, Revision, Timestamp, millis};
 use seedbed_plan::Plan;
@@ -91,18 +91,13 @@ async fn send(plan: &Plan, invocation: &Invocation, session: &Session) -> Result
         back_to: invocation.back_to,
         sync_policy: invocation.sync_policy.clone(),
         confirm_ms: invocation.confirm.map(millis),
+        trial: invocation.rollback,
         reason: invocation.reason.clone(),
         ..ApplyRequest::default()
     };
     let committed = session.target().commit(&request);
     let reply = match session.lxd() {
-        Some(lxd) => {
-            invocation.rollback.into_iter().for_each(|time| lxd.begin_trial(time));
-            interruptible(committed, lxd, session.screen).await?
-        }
-        None if invocation.rollback.is_some() => {
-            session.client.post(&paths::apply(invocation.rollback.map(millis)), &request).await.map_err(Into::into)
-        }
+        Some(lxd) => interruptible(committed, lxd, session.screen).await?,
         None => committed.await,
     };
     reply.map_err(|error| refused(error, &invocation.sources))

@@ -21,4 +21,4 @@ pub use commit::{Done, commit, execute, report, wait_for};
 pub use invocation::{ApplySelection, How, Invocation};
 pub use plan::{barred, plan, rest_after, show, text, whole};
 pub use secrets::{resolved, resolver};
-pub use trial::{RollbackArgs, rollback_warnings};
+pub use trial::{RollbackArgs, resume_trial, rollback_warnings};

@@ -17,7 +17,7 @@ pub fn refused(error: TargetError, sources: &[Source]) -> Failure {
         // The headline above findings says that nothing was changed.
         TargetErrorKind::Refused(_) if has_findings => failed,
         TargetErrorKind::Refused(_) => failed.untouched("Nothing was changed."),
-        TargetErrorKind::PartlyDone(_) | TargetErrorKind::Unavailable(_) => failed,
+        TargetErrorKind::PartlyDone(_) | TargetErrorKind::Unavailable(_) | TargetErrorKind::TrialFailed => failed,
     }
 }
 

@@ -141,7 +141,9 @@ fn refused(error: ClientError) -> Failure {
     let failed = match kind {
         TargetErrorKind::Refused(RefusalKind::Locked) => return refusal::locked(failed),
         // The plan may have been committed.
-        TargetErrorKind::PartlyDone(_) | TargetErrorKind::Unavailable(_) => return failed,
+        TargetErrorKind::PartlyDone(_) | TargetErrorKind::Unavailable(_) | TargetErrorKind::TrialFailed => {
+            return failed;
+        }
         TargetErrorKind::Stale => Failure { hints: Vec::new(), ..failed },
         TargetErrorKind::Refused(_) => failed,
     };

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use clap::Args;
-use seedbed_model::{Code, Finding, Revision};
+use seedbed_model::{Finding, Revision};
 use seedbed_plan::{Plan, TrialLosses};
-use seedbed_sync::TargetError;
+use seedbed_sync::{TargetError, TrialRollback};
 
 use super::invocation::Invocation;
 use crate::session::{Session, failure};
@@ -61,10 +61,8 @@ pub async fn passed(revision: Revision, session: &Session) -> Result<(), Failure
             continue;
         }
         let Some(trial) = reply.objects.first().and_then(|record| record.spec.read::<Trial>().ok()) else {
-            return Err(Failure::new(
-                Exit::Failed,
-                "the apply was committed, but this daemon is too old to roll it back",
-            ));
+            let message = format!("revision {revision} was committed, but the cluster has no record of its trial");
+            return Err(Failure::new(Exit::Failed, message).hint("to undo it: seedbed rollback"));
         };
         match trial.verdict {
             None => seen = reply.revision,
@@ -73,19 +71,22 @@ pub async fn passed(revision: Revision, session: &Session) -> Result<(), Failure
                 return Ok(());
             }
             Some(TrialVerdict::RolledBack { cause, left }) => {
-                let outcome =
-                    if left.is_empty() { "was rolled back" } else { "has failed, and was rolled back where possible" };
-                let error = TargetError::invalid(format!("the apply {outcome}: {cause}"));
-                let mut failure = failure(error.clone());
-                // As on an LXD or Incus, a finding with this code tells a rollback from a refusal.
-                let remains = left.iter().map(|change| format!("{} was not rolled back: {}", change.key, change.why));
-                let notes = remains.chain([format!("the apply {outcome}")]).map(|text| Code::NoRollback.warning(text));
-                failure.cause = Some(Box::new(error.with_findings(notes.collect())));
-                let failure = left
-                    .iter()
-                    .fold(failure, |all, it| all.detail(format!("{} was not rolled back: {}", it.key, it.why)));
-                return Err(failure.hint("to see the state now: seedbed status --watch"));
+                return Err(failure(TargetError::rolled_back(TrialRollback { cause, left })));
             }
         }
     }
+}
+
+/// Waits for the verdict of an open trial with this reason, whose client has lost its connection. A plan would find nothing to
+/// change meanwhile.
+///
+/// # Errors
+/// When it is rolled back.
+pub async fn resume_trial(reason: &str, session: &Session) -> Result<(), Failure> {
+    let reply = session.target().read(&[Trial::key("")]).await.map_err(failure)?;
+    let trial = reply.objects.first().and_then(|record| record.spec.read::<Trial>().ok());
+    if trial.is_some_and(|trial| trial.verdict.is_none() && trial.reason == reason) {
+        passed(reply.revision, session).await?;
+    }
+    Ok(())
 }

@@ -45,7 +45,8 @@ pub(crate) async fn plan(
     };
     let (steps, findings) = decision::decide(servers, &request.desired, snapshot)?;
     let further = FurtherInput::read(link, (request, None), snapshot).await?;
-    let (mut plan, state) = planning::plan(request, &projection::formed(snapshot, &steps), &further)?;
+    let planning::ServerPlan { mut plan, state, .. } =
+        planning::plan(request, &projection::formed(snapshot, &steps), &further)?;
     plan.barred.extend(inquiry::of_plan(link, &snapshot.info, &plan, &state).await?);
     step::add_to(&mut plan, &steps);
     plan.notes.extend(findings);
@@ -109,7 +110,7 @@ fn unfinished(error: TargetError, done: &[FormationStep]) -> TargetError {
 /// An error of the apply that follows the joins. It must not claim that nothing was changed.
 pub(crate) fn after_forming(error: TargetError) -> TargetError {
     match error.kind {
-        TargetErrorKind::PartlyDone(_) | TargetErrorKind::Unavailable(_) => error,
+        TargetErrorKind::PartlyDone(_) | TargetErrorKind::Unavailable(_) | TargetErrorKind::TrialFailed => error,
         TargetErrorKind::Refused(_) | TargetErrorKind::Stale => TargetError {
             kind: TargetErrorKind::PartlyDone(Outage::NotReady),
             message: "the cluster is formed, and has changed before the rest was applied: apply again".to_owned(),

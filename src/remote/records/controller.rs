@@ -204,10 +204,11 @@ impl ControllerRecords {
             masked(&mut report.status.message);
             report.status.findings.iter_mut().for_each(|finding| masked(&mut finding.message));
         }
-        if let Some(TrialVerdict::RolledBack { cause, .. }) =
+        if let Some(TrialVerdict::RolledBack { cause, left }) =
             report.trial.as_mut().and_then(|trial| trial.verdict.as_mut())
         {
             masked(cause);
+            left.iter_mut().for_each(|change| masked(&mut change.why));
         }
         self.write(&self.status_key(name), &json!(StatusRecord { spec: spec.clone(), report })).await
     }

@@ -23,7 +23,7 @@ pub struct ServerPast {
     /// The paths that did not exist, each with its `on_change`, by the present keys of their instances.
     pub absent: BTreeMap<Key, BTreeMap<String, Vec<String>>>,
     /// What does not return.
-    pub warnings: Vec<Finding>,
+    pub left: Vec<RemainingChange>,
 }
 
 /// The records of the applies after a revision.
@@ -69,7 +69,9 @@ pub fn since(
 
 /// The objects before these applies, with their files.
 pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPast {
-    let (holders, mut warnings, mut paths) = (data::holders(state), Vec::new(), BTreeMap::<Key, EarlierFiles>::new());
+    let holders = data::holders(state);
+    let mut left = Vec::new();
+    let mut paths = BTreeMap::<Key, EarlierFiles>::new();
     let present_key = |object: &Object| {
         DataId::of(object).and_then(|id| Some(holders.get(&id)?.key.clone())).unwrap_or_else(|| object.key.clone())
     };
@@ -81,9 +83,8 @@ pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPas
             let Some((files, devices)) = earlier_files::take(&mut object.spec) else {
                 // A trial deletes nothing before its verdict.
                 let is_spared = action == "delete" && DataId::of(object).is_some_and(|id| holders.contains_key(&id));
-                warnings.extend(
-                    keep_service(object, state.get(&object.key)).filter(|it| !is_spared && !warnings.contains(it)),
-                );
+                let kept = keep_service(object, state.get(&object.key));
+                left.extend(kept.filter(|change| !is_spared && !left.contains(change)));
                 continue;
             };
             let known = paths.entry(present_key(object)).or_default();
@@ -108,10 +109,12 @@ pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPas
     for object in applies.iter_mut().flat_map(|it| &mut it.objects).filter_map(|it| it.object.as_mut()) {
         let (key, mut declared) = (present_key(object), serde_json::Map::new());
         for (path, (undo, file)) in paths.remove(&key).unwrap_or_default() {
-            warnings.extend(
-                (undo == PathUndo::Impossible)
-                    .then(|| Code::NoRollback.warning(format!("{key}: {} is not rolled back", printable(&path)))),
-            );
+            if undo == PathUndo::Impossible {
+                left.push(RemainingChange {
+                    key: key.clone(),
+                    why: format!("{} is not rolled back", printable(&path)),
+                });
+            }
             if undo == PathUndo::Delete {
                 absent.entry(key.clone()).or_default().insert(path, file.on_change);
             } else {
@@ -121,9 +124,10 @@ pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPas
         object.spec.0.extend((!declared.is_empty()).then(|| (FILES.to_owned(), declared.into())));
     }
     let applies = applies.into_iter().map(|before| RecordedApply { before, after: Vec::new() }).collect();
-    let (objects, left) = Undo::of(applies).target(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, state);
-    warnings.extend(left.iter().map(not_rolled_back));
-    ServerPast { objects, absent, warnings }
+    let (objects, unmerged) =
+        Undo::of(applies).target(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, state);
+    left.extend(unmerged);
+    ServerPast { objects, absent, left }
 }
 
 pub fn not_rolled_back(change: &RemainingChange) -> Finding {
@@ -150,7 +154,7 @@ fn reused_name<'a>(
 }
 
 /// The record of a deleted instance, or of an earlier release, has neither the texts of files nor health checks, so those stay as they are declared now.
-fn keep_service(prior: &mut Object, now: Option<&Object>) -> Option<Finding> {
+fn keep_service(prior: &mut Object, now: Option<&Object>) -> Option<RemainingChange> {
     let mut is_service = false;
     for field in [FILES, HEALTH, AFTER] {
         let declared = now.and_then(|it| it.applied.as_ref()?.0.get(field));
@@ -160,6 +164,6 @@ fn keep_service(prior: &mut Object, now: Option<&Object>) -> Option<Finding> {
             applied.0.extend(declared.map(|value| (field.to_owned(), value.clone())));
         }
     }
-    let text = format!("{}: its `files`, `health` and `after` are not rolled back", prior.key);
-    is_service.then(|| Code::NoRollback.warning(text).helping("apply its earlier manifest"))
+    let why = "its `files`, `health` and `after` are not rolled back; apply its earlier manifest".to_owned();
+    is_service.then(|| RemainingChange { key: prior.key.clone(), why })
 }

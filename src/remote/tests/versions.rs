@@ -34,8 +34,9 @@ fn clustered(mut server: ServerSnapshot) -> ServerSnapshot {
 /// The paths and bodies of the writes of a manifest.
 fn writes(manifest: &str, server: &ServerSnapshot) -> Vec<(String, Value)> {
     let desired = load(&[Source::new("a.yaml", manifest)], &Options::default()).desired;
-    let (plan, state) = planning::plan(&PlanRequest { desired, ..PlanRequest::default() }, server, &Default::default())
-        .expect("a plan");
+    let planning::ServerPlan { plan, state, .. } =
+        planning::plan(&PlanRequest { desired, ..PlanRequest::default() }, server, &Default::default())
+            .expect("a plan");
     assert_eq!(plan.barred, []);
     let calls = order::of(&plan, &state, &server.info).expect("an order").into_iter().flat_map(|step| step.calls);
     let body = |request| match request {

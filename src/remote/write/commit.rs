@@ -11,7 +11,7 @@ use super::{intent, order};
 use crate::checks::inquiry;
 use crate::extensions::listed;
 use crate::link::{LastRead, ServerLink};
-use crate::planning::FurtherInput;
+use crate::planning::{FurtherInput, ServerPlan};
 use crate::records::earlier_files;
 use crate::records::history::{ApplyEnding, PastApply};
 use crate::records::inventory::{Inventory, ServiceRecord};
@@ -19,14 +19,15 @@ use crate::records::journal::{ApplyFailure, ApplyJournal};
 use crate::records::undo::{self, HistoryKey};
 use crate::records::values_in_place::ValuesInPlace;
 use crate::snapshot::ServerSnapshot;
+use crate::state::past;
 use crate::{planning, state};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{ClusterState, Code, Finding, Key, Revision, Severity};
+use seedbed_model::{ClusterState, Code, Finding, Key, Revision};
 use seedbed_plan::{Action, Plan, PlannedChange, TrialReach, effective};
-use seedbed_sync::{TargetError, TargetErrorKind};
+use seedbed_sync::{TargetError, TargetErrorKind, TrialRollback};
 
 /// How many failed objects of one apply the inventory keeps.
 const FAILURES_MAX: usize = 50;
@@ -43,8 +44,9 @@ pub async fn commit(
     let (_running, mut progress) = (control.begin().await, ApplyProgress::default());
     let work = async {
         let mut prior = None;
+        let trial = request.trial.map(|time| control.begin_trial(time));
         let outcome = Box::pin(locked((link, control), (request, None), last, (&mut progress, &mut prior))).await;
-        control.end_trial();
+        drop(trial);
         match (outcome, prior.filter(|_| !progress.has_passed && control.check().is_ok())) {
             (Err(cause), Some(prior)) => {
                 Err(Box::pin(roll_back((link, control), request, (&cause, &prior), std::mem::take(&mut progress)))
@@ -72,8 +74,7 @@ async fn roll_back(
         ApplyProgress::default(),
     );
     let rolled_back = async {
-        let (mut reply, after) =
-            locked((link, control), (&request, Some(prior)), None, (&mut progress, &mut None)).await?;
+        let (reply, after) = locked((link, control), (&request, Some(prior)), None, (&mut progress, &mut None)).await?;
         let mut inventory = Inventory::of(&after)?;
         // A new object that has failed stays, and so does its failure.
         let is_undone = |key: &&Key| {
@@ -89,20 +90,18 @@ async fn roll_back(
                 ApplyFailure { at: after.at, message, source: Some(source.clone()), ..ApplyFailure::default() };
             inventory.failures.insert(SourceKind::key(source).to_string(), failure);
         }
-        reply.notes.retain(|it| it.code == Code::NoRollback);
         link.store(&inventory.text()).await.map(|()| reply.notes)
     };
     match rolled_back.await {
-        Ok(left) if left.is_empty() => {
-            let note = Code::NoRollback.warning("its changes were in force until then: see `seedbed history`");
-            TargetError::invalid(format!("the apply was rolled back: {cause}"))
-                .with_findings(vec![Finding { severity: Severity::Note, ..note }])
+        Ok(mut notes) => {
+            let reported: Vec<Finding> = progress.left.iter().map(past::not_rolled_back).collect();
+            notes.retain(|note| note.code == Code::NoRollback && !reported.contains(note));
+            let rollback = TrialRollback { cause: cause.message.clone(), left: progress.left };
+            TargetError::rolled_back(rollback).with_findings(notes)
         }
-        Ok(left) => TargetError::invalid(format!("the apply has failed, and was rolled back where possible: {cause}"))
-            .with_findings(left),
         Err(error) => {
-            TargetError::invalid(format!("{cause}; its rollback has failed too: {error}; apply the earlier manifests"))
-                .with_findings(progress.explain(error).findings)
+            let message = format!("{cause}; its rollback has failed too: {error}; apply the earlier manifests");
+            TargetError::new(TargetErrorKind::TrialFailed, message).with_findings(progress.explain(error).findings)
         }
     }
 }
@@ -139,7 +138,8 @@ async fn locked(
     };
     let snapshot = at_rest(snapshot, link, control).await?;
     let further = FurtherInput::read(link, (&request, undone), &snapshot).await?;
-    let (mut plan, state) = planning::plan(&request, &snapshot, &further)?;
+    let ServerPlan { mut plan, state, left } = planning::plan(&request, &snapshot, &further)?;
+    progress.left = left;
     plan.barred.extend(inquiry::of_plan(link, &snapshot.info, &plan, &state).await?);
     check(&plan, apply)?;
     if plan.is_empty() {
@@ -184,7 +184,7 @@ async fn locked(
     )
     .await?;
     let further = FurtherInput::read(link, (&request, undone), &after).await?;
-    let (rest, state) = planning::plan(&request, &after, &further)?;
+    let ServerPlan { plan: rest, state, .. } = planning::plan(&request, &after, &further)?;
     verify(&rest, &plan, &link.server)?;
     let in_place = ValuesInPlace::of(&request, &rest, &state, after.at);
     store_digests((link, control), &in_place, earlier_merges, &mut after).await?;

@@ -23,13 +23,19 @@ pub struct ApplyControl {
     listener: Mutex<Option<WaitListener>>,
 }
 
-impl ApplyControl {
-    pub fn begin_trial(&self, time: Duration) {
-        *self.deadline.lock() = Some(std::time::Instant::now() + time);
-    }
+/// A trial lasts for as long as its apply keeps this, so that no later apply inherits its deadline.
+pub struct RunningTrial<'a>(&'a ApplyControl);
 
-    pub fn end_trial(&self) {
-        self.deadline.lock().take();
+impl Drop for RunningTrial<'_> {
+    fn drop(&mut self) {
+        self.0.deadline.lock().take();
+    }
+}
+
+impl ApplyControl {
+    pub fn begin_trial(&self, time: Duration) -> RunningTrial<'_> {
+        *self.deadline.lock() = Some(std::time::Instant::now() + time);
+        RunningTrial(self)
     }
 
     pub fn is_on_trial(&self) -> bool {

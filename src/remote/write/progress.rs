@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::extensions::listed;
+use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_model::{Code, Key};
 use seedbed_sync::{Outage, TargetError, TargetErrorKind};
 
@@ -24,6 +25,8 @@ pub struct ApplyProgress {
     pub remarks: Vec<String>,
     /// Whether its trial has passed.
     pub has_passed: bool,
+    /// What it cannot undo, if it is a rollback.
+    pub left: Vec<RemainingChange>,
 }
 
 impl ApplyProgress {
@@ -53,7 +56,7 @@ impl ApplyProgress {
         }));
         let finding =
             help.into_iter().fold(Code::PartlyApplied.error(error.message.clone()), |it, line| it.helping(line));
-        TargetError { kind, message: error.message, findings: vec![finding] }
+        TargetError::new(kind, error.message).with_findings(vec![finding])
     }
 }
 

@@ -1,46 +1,28 @@
 //! An apply that begins inside a member, such as that of a source.
 
-use std::time::Duration;
-
 use http_body_util::BodyExt as _;
 use hyper::Method;
 use hyper::body::Bytes;
 use serde_json::Value;
 
-use super::requests::{self, ApplyTimes};
+use super::requests;
 use crate::peers::forward;
 use crate::server::ServerCore;
-use seedbed_api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, paths};
-use seedbed_model::{decode, millis};
+use seedbed_api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind};
+use seedbed_model::decode;
 
 /// Applies manifests in the name of `by`. The leader plans and commits, as for any client.
 ///
 /// # Errors
 /// Those of the apply, and when the leader is unreachable.
-pub async fn hand_over(server: &ServerCore, by: &str, request: &ApplyRequest) -> Result<ApplyReply, ApiError> {
-    hand_over_on_trial(server, by, request.clone(), None).await
-}
-
-/// The same. With `rollback`, the apply is rolled back unless it is healthy within that time.
-///
-/// # Errors
-/// Those of [`hand_over`].
-pub async fn hand_over_on_trial(
-    server: &ServerCore,
-    by: &str,
-    request: ApplyRequest,
-    rollback: Option<Duration>,
-) -> Result<ApplyReply, ApiError> {
-    let times = ApplyTimes { wait: None, rollback };
+pub async fn hand_over(server: &ServerCore, by: &str, request: ApplyRequest) -> Result<ApplyReply, ApiError> {
     if server.replica.store().leadership().borrow().is_me {
-        return requests::apply(server, request, by, times).await;
+        return requests::apply(server, request, by, None).await;
     }
     let body = serde_json::to_vec(&request)
         .map_err(|cause| ApiError::failed(format!("cannot write the desired state as JSON: {cause}")))?;
-    let Some(response) =
-        forward::to_leader(server, Method::POST, &paths::apply(rollback.map(millis)), by, Bytes::from(body)).await?
-    else {
-        return requests::apply(server, request, by, times).await;
+    let Some(response) = forward::to_leader(server, Method::POST, &request.path(), by, Bytes::from(body)).await? else {
+        return requests::apply(server, request, by, None).await;
     };
     let unread = |cause| ApiError::unavailable(format!("the leader's response was cut off: {cause}"));
     let answer = response.into_body().collect().await.map_err(unread)?.to_bytes();

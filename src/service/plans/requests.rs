@@ -146,16 +146,7 @@ fn with_users(replica: &Replica, plan: Plan, state: &mut ClusterState, sight: Si
     Ok(plan)
 }
 
-/// The time limits of an apply that its request has in the query.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct ApplyTimes {
-    /// The apply returns when members have done what was committed, or after this time.
-    pub wait: Option<Duration>,
-    /// It is rolled back unless its objects are healthy within this time.
-    pub rollback: Option<Duration>,
-}
-
-/// Plans and commits in the name of `by`.
+/// Plans and commits in the name of `by`. With `wait`, it returns when the members have done what was committed, or after that time.
 ///
 /// # Errors
 /// Findings, a stale plan, and failures of the store.
@@ -163,15 +154,17 @@ pub async fn apply(
     server: &ServerCore,
     request: ApplyRequest,
     by: &str,
-    ApplyTimes { wait, rollback }: ApplyTimes,
+    wait: Option<Duration>,
 ) -> Result<ApplyReply, ApiError> {
-    let ApplyRequest { desired, yaml, merge, selection, sync_policy, back_to, expect, confirm_ms, reason } = request;
-    if confirm_ms.is_some() && rollback.is_some() {
+    let ApplyRequest { desired, yaml, merge, selection, sync_policy, back_to, expect, confirm_ms, trial, reason } =
+        request;
+    if confirm_ms.is_some() && trial.is_some() {
         return Err(ApiError::bad_request("an apply takes only one of `confirm_ms` and `rollback_ms`"));
     }
     // Only the round of a source has this origin.
     let source = request_origin::now().map(|origin| origin.source).unwrap_or_default();
-    let (confirm, trial) = (confirm::limit(confirm_ms)?, rollback.map(|time| TrialTerms { source: &source, time }));
+    let confirm = confirm::limit(confirm_ms)?;
+    let trial = trial.map(|time| TrialTerms { source: &source, time });
     let options = ApplyOptions { expect: expect.as_deref(), confirm, trial, reason: &reason, ..ApplyOptions::by(by) };
     let replica = &server.replica;
     let desired = match yaml {

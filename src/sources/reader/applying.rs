@@ -6,7 +6,7 @@ use crate::handover::PruningSource;
 use seedbed_api::{ApplyRequest, PlanRequest};
 use seedbed_model::{Desired, Finding, Origin, SyncPolicy};
 use seedbed_service::peers::request_origin;
-use seedbed_service::plans::hand_over::hand_over_on_trial;
+use seedbed_service::plans::hand_over::hand_over;
 use seedbed_service::target::StoreTarget;
 use seedbed_sync::round::{CommittedSet, RepairOrder, RepairReport, RepairRequest, RoundState, SourceSet, repair};
 use seedbed_sync::target::SecretsInPlan;
@@ -72,8 +72,10 @@ impl Reader {
 
     async fn commit(&self, desired: Desired, rules: SetRules, reason: String) -> Result<CommittedSet, TargetError> {
         let RoundPolicy { sync_policy, mut postponed } = self.policy(&desired, rules).await?;
-        let request = ApplyRequest { desired, merge: rules.merge, sync_policy, reason, ..ApplyRequest::default() };
-        let reply = match hand_over_on_trial(&self.server, &self.author(), request, self.spec.rollback()).await {
+        let trial = self.spec.rollback();
+        let request =
+            ApplyRequest { desired, merge: rules.merge, sync_policy, trial, reason, ..ApplyRequest::default() };
+        let reply = match hand_over(&self.server, &self.author(), request).await {
             Ok(reply) => reply,
             // The set may be refused only because an object stays. With the reasons, it is tried again.
             Err(error) => {
@@ -83,7 +85,7 @@ impl Reader {
             }
         };
         // This member has to see the trial that the leader has opened.
-        if let Some(revision) = reply.revision.filter(|_| self.spec.rollback().is_some()) {
+        if let Some(revision) = reply.revision.filter(|_| trial.is_some()) {
             let mut applied = self.server.replica.store().applied();
             let _ends_with_the_store = applied.wait_for(|applied| *applied >= revision).await.is_ok();
         }

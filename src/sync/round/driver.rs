@@ -356,6 +356,11 @@ impl<H: LoopHost> SyncLoop<H> {
     /// Restores the status of the set that was evaluated last, because that set is back.
     async fn restore(&mut self, digest: Option<&Digest>) {
         if self.is_client() && self.is_evaluated_in_force {
+            // A later set may have replaced it in part, and has no verdict.
+            if self.rounds.in_force().is_none() {
+                self.due = Some(RoundCause::Requested);
+                return;
+            }
             self.rounds.restored();
         }
         if let Some(digest) = digest {

@@ -1,6 +1,7 @@
 //! What the rounds of one source remember, and what they decide from it. Pure: the time is an argument.
 //!
 //! - A set is in force once the target has committed it, or a part of it. Repairs from an older set would undo that part.
+//! - A set with a trial is in force only once it has passed.
 //! - A repair deletes nothing and interrupts no service, except to finish what the apply of the newest set has left open.
 //! - A repair leaves out the objects that cannot be repaired now, and repairs the others.
 
@@ -173,7 +174,7 @@ impl<S> RoundState<S> {
             Ok(_) | Err(TargetErrorKind::PartlyDone(_)) => true,
             // The commit may have happened. Without a plan, the set may also be one that the target refuses.
             Err(TargetErrorKind::Unavailable(_)) => !changes.is_empty(),
-            Err(TargetErrorKind::Refused(_) | TargetErrorKind::Stale) => false,
+            Err(TargetErrorKind::Refused(_) | TargetErrorKind::Stale | TargetErrorKind::TrialFailed) => false,
         };
         if !self.is_newest {
             return;
@@ -184,6 +185,21 @@ impl<S> RoundState<S> {
             self.objects.record(changes, true, now);
         }
         (self.failures, self.due) = (0, self.objects.next_after(now));
+    }
+
+    /// The same for a commit with a trial. One that has ended without a verdict leaves no set in force until it is repeated: a
+    /// repair would finish the new set without a trial, or undo its open trial.
+    pub fn tried(
+        &mut self,
+        set: S,
+        changes: &[PlannedChange],
+        outcome: Result<&[Finding], &TargetError>,
+        now: Instant,
+    ) {
+        self.applied(set, changes, outcome, now);
+        if self.is_unfinished() {
+            *self = Self::new(self.interval);
+        }
     }
 
     fn remember(&mut self, notes: &[Finding]) {

@@ -267,7 +267,7 @@ impl<H: LoopHost> Round<'_, H> {
         let now = self.host.now();
         let accepted = match accepted {
             Ok(accepted) => accepted,
-            Err(error) => return self.failed(error, &name, trial_before.as_ref(), &secret_digest),
+            Err(error) => return self.failed(error, &name, &secret_digest),
         };
 
         let trial = self.host.trial().map(|trial| outcome::without_late_rollback(trial, trial_before.as_ref()));
@@ -285,16 +285,10 @@ impl<H: LoopHost> Round<'_, H> {
         RoundResult { verdict: Verdict::Good, status: with_findings(status, findings), is_healed: accepted.is_healed() }
     }
 
-    /// The result after an error of the target. For a client that may be the verdict of a trial.
-    fn failed(
-        &mut self,
-        error: TargetError,
-        name: &str,
-        trial_before: Option<&Trial>,
-        secret_digest: &Digest,
-    ) -> RoundResult {
+    /// The result after an error of the target, which may be the verdict of a trial.
+    fn failed(&mut self, error: TargetError, name: &str, secret_digest: &Digest) -> RoundResult {
         let now = self.host.now();
-        if let Some(trial) = self.host.trial().filter(|trial| self.is_client() && Some(trial) != trial_before)
+        if let Some(trial) = self.host.trial().filter(|_| error.rollback.is_some())
             && let Some((status, left)) = outcome::rolled_back(&trial, name, self.status(), now)
         {
             *self.tried = Some(TriedSet::new(&trial, secret_digest));
@@ -325,7 +319,10 @@ impl<H: LoopHost> Round<'_, H> {
         }
         let SetApplyOutcome { changes, result } = self.host.apply(desired, &mut set).await;
         let notes = result.as_ref().map(|committed| committed.notes.as_slice());
-        self.rounds.applied(set, &changes, notes, Instant::now());
+        match self.settings.spec.rollback() {
+            Some(_) => self.rounds.tried(set, &changes, notes, Instant::now()),
+            None => self.rounds.applied(set, &changes, notes, Instant::now()),
+        }
         result.map(|committed| AcceptedSet {
             revision: committed.revision,
             notes: committed.notes,

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::{RoundState, Withheld, retry_delay};
-use crate::TargetErrorKind::{PartlyDone, Refused, Stale, Unavailable};
+use crate::TargetErrorKind::{PartlyDone, Refused, Stale, TrialFailed, Unavailable};
 use crate::{Outage, RefusalKind, TargetError};
 use seedbed_model::{Code, Finding, Key};
 use seedbed_plan::{Plan, PlannedChange, Summary};
@@ -91,6 +91,25 @@ fn a_set_is_in_force_once_a_part_of_it_may_have_been_committed() {
         state.applied("new", &changes, Err(&TargetError::new(kind, "no")), now);
         assert_eq!((state.in_force(), state.settled()), (Some(&in_force), None), "{kind:?}");
         assert_eq!((state.is_unfinished(), state.may_prune()), (in_force == "new", in_force == "new"), "{kind:?}");
+    }
+}
+
+#[test]
+fn no_repair_finishes_or_undoes_a_trial_that_has_no_verdict() {
+    for (kind, is_planned, in_force) in [
+        (Unavailable(Outage::NotReady), true, None),
+        (PartlyDone(Outage::Failed), true, None),
+        (Unavailable(Outage::NotReady), false, Some("old")),
+        (TrialFailed, true, Some("old")),
+    ] {
+        let Rounds { mut state, now } = Rounds::new(&[]);
+        let changes = if is_planned { vec![edit()] } else { Vec::new() };
+        state.tried("new", &changes, Err(&TargetError::new(kind, "no")), now);
+        assert_eq!(state.in_force().copied(), in_force, "{kind:?}");
+        assert!(!state.is_unfinished() && !state.may_prune(), "{kind:?}");
+
+        state.tried("new", &changes, Ok(&[]), now);
+        assert_eq!(state.settled(), Some(&"new"), "{kind:?}");
     }
 }
 

@@ -10,10 +10,10 @@ use crate::follow::Ended;
 use crate::session::{cause_of, failure_in};
 use crate::status_view::DisplayTime;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_model::{Code, Desired};
+use seedbed_model::Desired;
 use seedbed_plan::Plan;
 use seedbed_sync::round::{CommittedSet, LoopHost as _, SetApplyOutcome, SourceSet};
-use seedbed_sync::{TargetError, Verdict};
+use seedbed_sync::{TargetError, TrialRollback, Verdict};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
@@ -29,6 +29,16 @@ impl WatchHost<'_> {
             variables: set.details.variables.clone(),
             ..Invocation::new(desired, set.details.sources.clone(), &self.title(), &self.how(set.rules))
         };
+        if invocation.rollback.is_some()
+            && !self.args.dry_run
+            && session.lxd().is_none()
+            && let Err(failure) = apply::resume_trial(&invocation.reason, session).await
+        {
+            return SetApplyOutcome {
+                changes: Vec::new(),
+                result: Err(self.report_failed_apply(&failure, &invocation)),
+            };
+        }
         let mut plan = match invocation.plan(false, session).await {
             Ok(plan) => plan,
             Err(error) => {
@@ -57,31 +67,26 @@ impl WatchHost<'_> {
                 self.board.record(ChangeCause::Apply, set, &done.plan, done.revision);
                 Ok(CommittedSet { revision: done.revision, notes: done.plan.notes })
             }
-            Err(failure) => {
-                let error = cause_of(&failure).cloned().unwrap_or_else(|| TargetError::not_ready(&failure.message));
-                self.note_rollback(&error, &invocation);
-                self.show_failure(error.verdict(), &failure);
-                Err(invocation.located(error))
-            }
+            Err(failure) => Err(self.report_failed_apply(&failure, &invocation)),
         };
         SetApplyOutcome { changes, result }
     }
 
-    /// Keeps the verdict, if an error is that of a trial.
-    fn note_rollback(&mut self, error: &TargetError, invocation: &Invocation) {
-        let has_verdict = error.findings.iter().any(|finding| finding.code == Code::NoRollback);
-        if invocation.rollback.is_none() || error.verdict() != Verdict::Bad || !has_verdict {
-            return;
+    /// Shows a failure, keeps its verdict if it is that of a trial, and returns its cause.
+    fn report_failed_apply(&mut self, failure: &Failure, invocation: &Invocation) -> TargetError {
+        let error = cause_of(failure).cloned().unwrap_or_else(|| TargetError::not_ready(&failure.message));
+        if let Some(TrialRollback { cause, left }) = error.rollback.as_deref().cloned() {
+            let trial = Trial {
+                source: self.subject.name.clone(),
+                reason: invocation.reason.clone(),
+                until: self.now(),
+                verdict: Some(TrialVerdict::RolledBack { cause, left }),
+                ..Trial::default()
+            };
+            self.rolled_back = Some((trial, self.requested()));
         }
-        let cause = error.message.strip_prefix("the apply was rolled back: ").unwrap_or(&error.message).to_owned();
-        let trial = Trial {
-            source: self.subject.name.clone(),
-            reason: invocation.reason.clone(),
-            until: self.now(),
-            verdict: Some(TrialVerdict::RolledBack { cause, left: Vec::new() }),
-            ..Trial::default()
-        };
-        self.rolled_back = Some((trial, self.requested()));
+        self.show_failure(error.verdict(), failure);
+        invocation.located(error)
     }
 
     /// A plan that an earlier attempt has shown is not repeated.
