@@ -24,6 +24,8 @@ mod decoders;
 mod disposal;
 #[path = "architecture/literals.rs"]
 mod literals;
+#[path = "architecture/seam.rs"]
+mod seam;
 #[path = "architecture/test_runner.rs"]
 mod test_runner;
 #[path = "architecture/tour.rs"]
@@ -468,6 +470,7 @@ const OF_PRODUCT: &[Rule] = &[
     decoders::json_has_two_decoders,
     disposal::every_entry_passes_the_check_of_losses,
     disposal::only_one_module_destroys_data,
+    seam::commands_do_not_ask_for_the_product,
     disposal::the_state_of_data_has_one_home,
     nothing_unwraps_outside_tests,
     typed_codes::codes_and_reasons_are_typed,

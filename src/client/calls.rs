@@ -35,12 +35,9 @@ pub enum Waited {
 
 #[expect(clippy::missing_errors_doc, reason = "`ClientError` describes the errors of all calls")]
 impl Client {
-    /// The public access that waits for a confirmation. Earlier releases have no such list.
+    /// The public access that waits for a confirmation.
     pub async fn unconfirmed_access(&self) -> Result<Vec<UnconfirmedAccess>, ClientError> {
-        match self.get(paths::PUBLIC_ACCESS).await {
-            Err(ClientError::Api { status: 404, .. }) => Ok(Vec::new()),
-            listed => listed,
-        }
+        self.get(paths::PUBLIC_ACCESS).await
     }
 
     /// The server with its configuration and environment.

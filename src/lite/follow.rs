@@ -162,7 +162,7 @@ impl Progress {
         {
             return;
         }
-        let mut steps = session.client.steps().await.unwrap_or_default();
+        let mut steps = session.target().running_steps().await.unwrap_or_default();
         steps.retain(|step| view.rows.iter().any(|row| row.key == step.key));
         self.steps_read = Instant::now();
         self.steps.observe(steps, self.steps_read);

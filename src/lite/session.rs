@@ -11,16 +11,18 @@ use serde_json::Value;
 use super::remote::{RemoteArgs, is_url};
 use super::status_view::{DisplayTime, Skew, spoken};
 use crate::refusals::finding_lines;
-use crate::remote::REMOTES;
+use crate::remote::{REMOTES, of_members};
 use seedbed_api::{ClusterTime, paths};
 use seedbed_client::{BufferedResponse, Client, ClientError};
 use seedbed_kinds::certificate::PLAN_TYPE;
+use seedbed_kinds::tables::dialect::Product;
+use seedbed_manifest::sites::SiteProduct;
 use seedbed_manifest::{self as manifest, Options, Source};
 use seedbed_model::{Outdated, StaleReason};
 use seedbed_remote::info::Info;
 use seedbed_remote::{LxdTarget, product};
 use seedbed_sync::TargetErrorKind::{PartlyDone, Refused, Stale, TrialFailed, Unavailable};
-use seedbed_sync::target::Target;
+use seedbed_sync::target::{Capability, Target};
 use seedbed_sync::{Outage, RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -118,16 +120,52 @@ impl Session {
             false => "LXD is not running: start its service",
         };
         let client = self.client.socket().map_or(self.client.clone(), |it| Client::foreign_unix_with_hint(it, hint));
-        let key = REMOTES.history_key();
-        Ok(Self {
-            lxd: Some(Arc::new(LxdTarget::new(&client, info, product, holder()).with_history_key(key))),
-            ..self.clone()
-        })
+        let lxd = LxdTarget::new(&client, info, product, holder()).with_history_key(REMOTES.history_key());
+        let screen = self.screen;
+        lxd.on_wait(move |line| screen.say(line));
+        Ok(Self { lxd: Some(Arc::new(lxd)), ..self.clone() })
     }
 
-    /// The server, when [`detected`](Self::detected) has found an LXD or an Incus.
-    pub fn lxd(&self) -> Option<&LxdTarget> {
+    /// A session for plans on another server, which has answered with `info`. `None` unless that is an LXD or an Incus.
+    pub(crate) fn for_plans_on(&self, client: &Client, info: &Info) -> Option<Self> {
+        let lxd = LxdTarget::new(client, info.clone(), product::of(info)?, holder());
+        Some(Self { client: client.clone(), lxd: Some(Arc::new(lxd)), ..self.clone() })
+    }
+
+    /// The server, when [`detected`](Self::detected) has found an LXD or an Incus. Only `export` and `migrate` may ask, because
+    /// they translate what is peculiar to these products. Other commands use the [target](Self::target).
+    pub(crate) fn lxd(&self) -> Option<&LxdTarget> {
         self.lxd.as_deref()
+    }
+
+    /// Whether the target can do this.
+    pub fn can(&self, capability: Capability) -> bool {
+        self.target().capabilities().has(capability)
+    }
+
+    /// The name of the server, if it is another product than a site declares.
+    pub(crate) fn name_unless(&self, declared: SiteProduct) -> Option<String> {
+        let (found, name) = match self.lxd() {
+            None => (SiteProduct::Seedbed, "a Seedbed cluster".to_owned()),
+            Some(lxd) if lxd.product == Product::Incus => (SiteProduct::Incus, lxd.info.display_name()),
+            Some(lxd) => (SiteProduct::Lxd, lxd.info.display_name()),
+        };
+        (found != declared).then_some(name)
+    }
+
+    /// Lets plans and applies reach the remotes of this machine, to [form a cluster](Capability::FormsFromManifests) of them.
+    pub(crate) fn allow_forming(&self) {
+        if let Some(lxd) = self.lxd() {
+            lxd.allow_forming(of_members());
+        }
+    }
+
+    /// Removes Seedbed's records from a server that works without them.
+    pub(crate) async fn release(&self) -> Result<(), Failure> {
+        match self.lxd() {
+            Some(lxd) => lxd.release().await.map_err(failure),
+            None => Err(Failure::usage("name the LXD or Incus to release: seedbed remote release NAME")),
+        }
     }
 
     /// Whether the cluster reports that the client's certificate has the type `plan`.
@@ -139,13 +177,15 @@ impl Session {
         answer.is_ok_and(|server| server["auth_certificate_type"] == PLAN_TYPE)
     }
 
-    /// Fails for an option that LXD and Incus cannot serve, if the server is one of them.
+    /// Fails for an option that needs a capability which the target lacks, and which every Seedbed cluster has.
     ///
     /// # Errors
     /// A usage error with this hint.
-    pub fn needs_seedbed(&self, option: &str, hint: &str) -> Result<(), Failure> {
-        let Some(lxd) = self.lxd() else { return Ok(()) };
-        Err(Failure::usage(format!("{option} needs a Seedbed cluster, and this is {}", lxd.info.display_name()))
+    pub fn require(&self, capability: Capability, option: &str, hint: &str) -> Result<(), Failure> {
+        if self.can(capability) {
+            return Ok(());
+        }
+        Err(Failure::usage(format!("{option} needs a Seedbed cluster, and this is {}", self.target().name()))
             .hint(hint))
     }
 

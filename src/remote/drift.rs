@@ -30,18 +30,9 @@ use seedbed_plan::as_stored;
 use seedbed_plan::masked_text;
 
 use secret_comparison::{SecretComparison, SecretFindings};
-
-pub use secret_comparison::{UncomparedReason, UncomparedSecret};
+use seedbed_sync::target::ServerDrift;
 
 const SECRET: &str = "(secret)";
-
-/// A report, and what it cannot say.
-pub struct ServerDrift {
-    /// What differs.
-    pub report: DriftReport,
-    /// The secrets that are set, and may have changed unseen.
-    pub uncompared_secrets: Vec<UncomparedSecret>,
-}
 
 pub fn report(
     request: &DriftRequest,

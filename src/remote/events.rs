@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, StreamExt as _};
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -12,6 +13,7 @@ use seedbed_api::Socket;
 use seedbed_api::paths::escape;
 use seedbed_client::{Client, ClientError};
 use seedbed_model::ProjectName;
+use seedbed_sync::target::{ChangeStream, ServerChange};
 
 const PATH: &str = "/1.0/events?type=lifecycle";
 
@@ -23,15 +25,6 @@ const HARMLESS: [&str; 8] =
 pub struct ServerEvents {
     socket: Socket,
     stale: Arc<Mutex<StaleProfiles>>,
-}
-
-/// A change on a server.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ServerChange {
-    /// The object; its path when no manifest can declare it.
-    pub object: String,
-    /// The user or the certificate, where the server tells it.
-    pub by: Option<String>,
 }
 
 impl ServerEvents {
@@ -48,26 +41,27 @@ impl ServerEvents {
         self.assume_lost();
         self
     }
+}
 
-    /// Assumes that events were lost, so that the next plan reads the whole server.
-    pub fn assume_lost(&self) {
-        *self.stale.lock() = StaleProfiles::All;
+impl ChangeStream for ServerEvents {
+    fn next(&mut self) -> BoxFuture<'_, Option<ServerChange>> {
+        Box::pin(async move {
+            loop {
+                let message = self.socket.next().await?.ok()?;
+                let event = serde_json::from_slice(&message.into_data()).unwrap_or_default();
+                if let Some(change) = change(&event, &mut self.stale.lock()) {
+                    return Some(change);
+                }
+            }
+        })
     }
 
-    /// The result of [`next`](Self::next), if that needs no wait.
-    pub fn next_if_ready(&mut self) -> Option<Option<ServerChange>> {
+    fn next_if_ready(&mut self) -> Option<Option<ServerChange>> {
         self.next().now_or_never()
     }
 
-    /// The next change; `None` when the connection is lost. Cancel-safe.
-    pub async fn next(&mut self) -> Option<ServerChange> {
-        loop {
-            let message = self.socket.next().await?.ok()?;
-            let event = serde_json::from_slice(&message.into_data()).unwrap_or_default();
-            if let Some(change) = change(&event, &mut self.stale.lock()) {
-                return Some(change);
-            }
-        }
+    fn assume_lost(&self) {
+        *self.stale.lock() = StaleProfiles::All;
     }
 }
 
@@ -87,5 +81,5 @@ fn change(event: &Value, stale: &mut StaleProfiles) -> Option<ServerChange> {
         return None;
     }
     stale.add(action, key.as_ref());
-    Some(ServerChange { object: key.map_or_else(|| source.to_owned(), |key| key.to_string()), by })
+    Some(ServerChange { object: Some(key.map_or_else(|| source.to_owned(), |key| key.to_string())), by })
 }

@@ -25,7 +25,6 @@ mod maintenance;
 mod mapping;
 mod moves;
 mod omissions;
-mod ownership;
 mod paths;
 mod planned;
 mod planning;
@@ -41,14 +40,9 @@ mod view;
 mod write;
 
 pub use checks::roots::lost_roots;
-pub use drift::{ServerDrift, UncomparedReason, UncomparedSecret};
-pub use events::{ServerChange, ServerEvents};
 pub use formation::MemberRemotes;
 pub use formation::pins::ClusterPins;
-pub use mapping::respelled;
 pub use paths::{below_object, of_collection};
-pub use records::controller::{ControllerRecords, ControllerRequests, StoredController};
-pub use records::lease::ServerLock;
 pub use target::LxdTarget;
 
 #[cfg(test)]

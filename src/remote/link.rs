@@ -22,7 +22,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::service::FILES;
 use seedbed_kinds::project::Project;
 use seedbed_model::{Desired, Key, ProjectName};
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// The time limit of a read.
 pub const READ_LIMIT: Duration = Duration::from_secs(60);

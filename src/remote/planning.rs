@@ -31,7 +31,7 @@ use seedbed_plan::{
     Action, ConsequenceKind, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd,
     roll_back_for_lxd, select,
 };
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// What a plan needs besides the lists of a server.
 #[derive(Default)]
@@ -242,16 +242,6 @@ pub fn plan(
     plan.barred.extend(findings.into_iter().chain(retyped));
     plan.digest = plan.digest();
     Ok(ServerPlan { plan, state, left })
-}
-
-/// The digest of a plan as release 0e951351 and earlier ones saved it: their generations covered secrets.
-pub fn released_digest(plan: &Plan, snapshot: &ServerSnapshot) -> String {
-    let mut plan = plan.clone();
-    for change in plan.changes.iter_mut().filter(|change| change.precondition.is_some()) {
-        let stored = state::object_in(&change.stored_key(), snapshot);
-        change.precondition = stored.map(|object| object.generation).or(change.precondition);
-    }
-    plan.digest()
 }
 
 /// The generations of a server cannot tell a saved plan that an object was replaced by an equal one. These ids can.

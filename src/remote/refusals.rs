@@ -26,7 +26,7 @@ use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity, read_bool};
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange, effective};
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// The hint for a declared member that a plan does not add.
 pub(crate) const HOW_TO_JOIN: &str = "`seedbed apply` of the whole manifest adds the members that have a `remote`";

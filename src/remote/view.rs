@@ -20,7 +20,7 @@ use seedbed_model::{
     Assignment, CollectMap as _, Condition, ConditionState, Config, Desired, Generation, Key, Object, Phase, Placement,
     PlacementPhase, Policy, ProjectName, ReasonCode, Spec, Timestamp,
 };
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// The objects with these keys, or all objects for none, without their secrets.
 pub fn reply(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[Key]) -> ObjectsReply {

@@ -6,12 +6,12 @@ use futures_util::TryFutureExt as _;
 
 use crate::objects::listing;
 use crate::plans::hand_over::hand_over;
-use crate::plans::{drift_report, requests};
+use crate::plans::requests;
 use crate::server::ServerCore;
-use seedbed_api::{ApplyReply, ApplyRequest, DriftReport, DriftRequest, ObjectsReply, PlanRequest};
+use seedbed_api::{ApplyReply, ApplyRequest, ObjectsReply, PlanRequest};
 use seedbed_model::{Key, Revision};
 use seedbed_plan::Plan;
-use seedbed_sync::target::{SecretsInPlan, Target, TargetCapabilities, TargetFuture};
+use seedbed_sync::target::{SecretsInPlan, TargetCore, TargetFuture};
 
 /// The cluster of this member.
 pub struct StoreTarget<'a> {
@@ -21,21 +21,13 @@ pub struct StoreTarget<'a> {
     pub by: &'a str,
 }
 
-impl Target for StoreTarget<'_> {
-    fn capabilities(&self) -> TargetCapabilities {
-        TargetCapabilities::default()
-    }
-
+impl TargetCore for StoreTarget<'_> {
     fn read<'a>(&'a self, keys: &'a [Key]) -> TargetFuture<'a, ObjectsReply> {
         Box::pin(async move { Ok(listing::of_keys(self.server, keys, None)?) })
     }
 
     fn plan(&self, request: PlanRequest, secrets: SecretsInPlan) -> TargetFuture<'_, Plan> {
         Box::pin(requests::planned(self.server, request, secrets == SecretsInPlan::Shown).err_into())
-    }
-
-    fn drift<'a>(&'a self, request: &'a DriftRequest) -> TargetFuture<'a, DriftReport> {
-        Box::pin(drift_report::report(self.server, request).err_into())
     }
 
     fn commit<'a>(&'a self, request: &'a ApplyRequest) -> TargetFuture<'a, ApplyReply> {

@@ -23,7 +23,7 @@ use seedbed_sync::controller::{
     ControllerAnswer, ControllerCall, ControllerOrders, ControllerReport, LEASE, taken_over, without_controller,
     without_undone_set,
 };
-use seedbed_sync::round::TriedSet;
+use seedbed_sync::target::TriedSet;
 
 /// How often the leader checks a lease.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

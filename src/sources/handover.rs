@@ -14,7 +14,7 @@ use seedbed_plan::{Action, with_management};
 use seedbed_service::target::StoreTarget;
 use seedbed_service::{ServerCore, commit_once, store_failed, typed};
 use seedbed_sync::TargetError;
-use seedbed_sync::target::{SecretsInPlan, Target as _};
+use seedbed_sync::target::{SecretsInPlan, TargetCore as _};
 
 /// A source that is about to prune.
 pub struct PruningSource<'a> {

@@ -34,10 +34,11 @@ use seedbed_service::plans::trial;
 use seedbed_service::{ServerCore, last_of_source, store_failed};
 use seedbed_sync::forge::{CommitGate, ForgeRoute};
 use seedbed_sync::round::{
-    FetchedCommit, HostObjection, HostSignal, KnownFiles, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet,
-    RepairOrder, RepairReport, RoundState, SetApplyOutcome, SourceSet, StoredRounds, SyncLoop, TriedSet,
+    FetchedCommit, HostAbilities, HostObjection, HostSignal, KnownFiles, LoopEvent, LoopHost, LoopSettings, ParsedSet,
+    RepairOrder, RepairReport, RoundState, SetApplyOutcome, SourceSet, StoredRounds, SyncLoop,
 };
 use seedbed_sync::site::{SetDefinition, SetFiles, SitesParser};
+use seedbed_sync::target::TriedSet;
 use seedbed_sync::{
     Exec, FileStamps, ParserFailure, Recipe, Resolver, SecretFiles, SecretNames, SetRules, SopsKeys, TargetError, Tree,
     Verdict, git,
@@ -125,7 +126,7 @@ impl Reader {
             generation: self.generation,
             spec: self.spec.clone(),
             interval: Duration::from_millis(self.spec.interval_ms()),
-            position: LoopPosition::Member,
+            abilities: HostAbilities { tracks_drift: true, awaits_verdicts: false, target_decides_keys: false },
         };
         SyncLoop::new(self, settings).run().await;
     }

@@ -17,7 +17,7 @@ use seedbed_service::replica::Replica;
 use seedbed_service::server::ServerCore;
 use seedbed_store::Store;
 use seedbed_sync::push_hook;
-use seedbed_sync::round::TriedSet;
+use seedbed_sync::target::TriedSet;
 
 pub fn find(store: &Store, name: &str) -> Result<Object, ApiError> {
     ObjectPath::new(&SourceKind, ProjectName::default(), name).object(store)

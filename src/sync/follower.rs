@@ -9,9 +9,10 @@ use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use super::hints::Hints;
 use super::kept_tree::KeptTree;
 use super::scan::{Failed, IgnoreScope, Roots, Scan, ScanFailure};
-use super::tracker::{Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
+use super::tracker::{Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, WatchTiming};
 use super::tree::{Digest, GitLock, Scanned, Tree, TreeRead, listed, scan};
 use super::unfinished::{UNSETTLED_MAX, being_written, open_for_writing};
+use crate::target::Verdict;
 
 /// How often a tree is read in a row because new directories keep appearing. The next round covers the rest.
 const READS_MAX: usize = 3;

@@ -6,8 +6,6 @@
 //! missing is never applied: the last good set stays in force.
 
 pub mod child_protocol;
-mod client_target;
-pub mod controller;
 pub mod convergence;
 mod follower;
 pub mod forge;
@@ -18,7 +16,6 @@ mod loader;
 mod program;
 pub mod push_hook;
 mod references;
-pub mod refusal;
 mod retry;
 pub mod round;
 mod scan;
@@ -27,7 +24,6 @@ mod set;
 pub mod site;
 mod sops;
 pub mod target;
-mod target_error;
 mod tracker;
 mod tree;
 mod unfinished;
@@ -43,8 +39,8 @@ pub use seedbed_manifest::included::FileStamps;
 pub use seedbed_manifest::{FileOutlines, OmittedObjects};
 pub use set::{Recipe, load, load_with_progress};
 pub use sops::SopsKeys;
-pub use target_error::{Outage, RefusalKind, TargetError, TargetErrorKind, TrialRollback};
-pub use tracker::{Elapsed, Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
+pub use target::{Outage, RefusalKind, TargetError, TargetErrorKind, TrialRollback, Verdict, controller, refusal};
+pub use tracker::{Elapsed, Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, WatchTiming};
 pub use tree::{Digest, GitLock, RawSource, ReadOutcome, Tree, TreeRead};
 pub use unfinished::{GitOperation, open_git_operation};
 

@@ -28,17 +28,15 @@ mod state;
 mod take;
 #[cfg(test)]
 mod tests;
-mod tried;
 
 pub use crate::retry::retry_delay;
 pub use driver::SyncLoop;
 pub use host::{
-    CommittedSet, FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet,
-    RepairOrder, SetApplyOutcome, StoredRounds,
+    CommittedSet, FetchedCommit, HostAbilities, HostObjection, HostSignal, LoopEvent, LoopHost, LoopSettings,
+    ParsedSet, RepairOrder, SetApplyOutcome, StoredRounds,
 };
 pub use outcome::{names_unhealed, waits_for_first_commit};
 pub use reach::{FileDigests, KnownFiles, ReachedFiles, StoredChanges, is_read_by_plans};
 pub use repair::{RepairReport, RepairRequest, repair, subjects};
 pub use source_set::SourceSet;
 pub use state::{RoundState, Withheld, interrupts};
-pub use tried::TriedSet;

@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use super::tree::Digest;
+use crate::target::Verdict;
 
 /// Monotonic time since the start.
 pub type Elapsed = Duration;
@@ -60,17 +61,6 @@ pub enum Observation {
     Moving,
     /// There is nothing to load: no directory, no manifest, or no permission.
     Nothing,
-}
-
-/// The outcome of a load.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
-    /// The set is applied.
-    Good,
-    /// The set is invalid: only a change of its files helps.
-    Bad,
-    /// A temporary failure, such as a missing leader: the load is tried again.
-    Later,
 }
 
 /// The next action of the caller.

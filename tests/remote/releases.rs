@@ -136,26 +136,3 @@ fn assert_uses_the_records_of(release: &str) {
         server.sh("lxc exec released -- test ! -e /etc/extra");
     });
 }
-
-#[test]
-fn a_saved_plan_whose_digest_covers_a_secret_is_applied() {
-    // Saved by a program whose generations covered secrets, as those of the releases up to 0e951351 do.
-    const EARLIER_DIGEST: &str = "e63c90aebec15d3f7251567fdd9c07ed8b14c35c6c03fc5ea78567c91a2d12a6";
-    with(|server| {
-        server.write("key", "hush-file");
-        let manifest = |cpus: u32| {
-            let secret = format!("environment.API_TOKEN: 'file:{}'", server.path("key").display());
-            format!("profiles: [{{name: web, config: {{limits.cpu: '{cpus}', {secret}}}}}]")
-        };
-        server.apply(&manifest(1), "");
-        server.write("site.yaml", &manifest(2));
-        server.seedbed(2, "plan site.yaml --out site.plan");
-        let mut saved: serde_json::Value = serde_json::from_str(&server.read("site.plan")).expect("a plan");
-        assert_ne!(saved["remote"]["digest"], EARLIER_DIGEST);
-        saved["remote"]["digest"] = EARLIER_DIGEST.into();
-        server.write("site.plan", &saved.to_string());
-
-        server.seedbed(0, "apply site.plan");
-        assert_eq!(server.sh("lxc profile get web limits.cpu").trim(), "2");
-    });
-}

@@ -79,24 +79,8 @@ pub async fn restore(args: &RestoreArgs, session: &Session) -> Result<Exit, Fail
         return whole.run(file, session).await;
     }
     let (name, snapshot) = (name.as_deref().unwrap_or_default(), snapshot.as_deref().unwrap_or_default());
-    if *disk_only {
-        require_disk_only(session).await?;
-    }
     let body = json!({ "restore": snapshot, "disk_only": disk_only });
     operate(session, (Method::PUT, &place.one(name, "", &[])), &body, &format!("Restoring {name}")).await?;
     session.screen.say(&format!("{}{name} is restored to {snapshot}", if *disk_only { "The root of " } else { "" }));
     Ok(Exit::Done)
-}
-
-/// Refuses a daemon that would ignore `disk_only`, and so replace the configuration.
-async fn require_disk_only(session: &Session) -> Result<(), Failure> {
-    let (server, _) = session.fetch(paths::SERVER).await?;
-    match server["environment"]["server_version"].as_str() {
-        Some(version @ ("0.1.0" | "0.2.0")) => {
-            Err(Failure::new(Exit::Refused, format!("the daemon has version {version}, and --disk-only needs 0.3.0"))
-                .untouched("Nothing was changed.")
-                .hint("upgrade it first; to see the members' versions: seedbed cluster upgrade"))
-        }
-        _ => Ok(()),
-    }
 }

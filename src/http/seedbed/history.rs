@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::{Path, State};
-use serde_json::{Value, json};
 
 use crate::server::query::RequestQuery;
 use crate::server::response::{ApiResponse, ApiResult};
@@ -24,7 +23,7 @@ pub async fn list(State(server): State<Arc<ServerCore>>, Extension(caller): Exte
     caller.trusted()?;
     let mut records = records(&server.replica)?;
     records.sort_by_key(|record| std::cmp::Reverse(record.uid));
-    let applies: Vec<Value> =
+    let applies: Vec<_> =
         records.iter().map(|record| Ok(to_api(record, &records::typed(record)?))).collect::<Result<_, ApiError>>()?;
     ApiResponse::of(&applies)
 }
@@ -51,7 +50,7 @@ pub async fn show(
     let since_apply = AuditQuery { since_ms: Some(applied.at.0), ..AuditQuery::default() };
     let audit = server.replica.store().audit(&since_apply).map_err(store_failed)?;
     let edits = LaterEdits::of(&audit, revision, &records.iter().map(|record| record.uid).collect());
-    let mut value = to_api(record, &applied);
-    value["changes"] = json!(changes_of_apply(&before, &later, &edits, &state, query.is_set("secrets")));
-    ApiResponse::of(&value)
+    let mut entry = to_api(record, &applied);
+    entry.changes = Some(changes_of_apply(&before, &later, &edits, &state, query.is_set("secrets")));
+    ApiResponse::of(&entry)
 }

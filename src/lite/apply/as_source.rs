@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::invocation::How;
-use crate::session::{Session, failure};
+use crate::session::Session;
 use crate::site::server;
 use seedbed_kinds::secrets::WITHHELD;
 use seedbed_kinds::source::SourceSpec;
@@ -13,6 +13,7 @@ use seedbed_manifest::{self as manifest, IGNORE_FILE, Loaded, Source, Variables}
 use seedbed_model::{Code, Finding, Severity};
 use seedbed_sync::child_protocol::LoadedSet;
 use seedbed_sync::git::leave_out_submodules;
+use seedbed_sync::target::Capability;
 use seedbed_sync::{
     FileStamps, GitLock, IgnoreScope, RawSource, Recipe, Roots, ScanFailure, SetLoader, SetRules, Tree, Unfit, load,
 };
@@ -32,21 +33,23 @@ pub struct NamedSet {
 
 /// The settings of `--source`. On LXD and Incus a source is only the name of an owner.
 pub async fn stored_source(how: &How, session: &Session) -> Result<Option<SourceSpec>, Failure> {
-    match how.source.as_deref().filter(|_| session.lxd().is_none()) {
-        Some(name) => server::stored_source(name, session).await,
-        None => Ok(None),
+    match how.source.as_deref() {
+        Some(name) if session.can(Capability::StoresSources) => server::stored_source(name, session).await,
+        _ => Ok(None),
     }
 }
 
 /// The warning for a command whose files are not those that the controller of its source on an LXD or Incus follows.
 async fn unlike_controller(named: &NamedSet, how: &How, session: &Session) -> Result<Option<Finding>, Failure> {
-    let Some((lxd, name)) = session.lxd().zip(how.source.as_deref()) else { return Ok(None) };
-    let records = lxd.controllers().await.map_err(failure)?;
-    let Some(controller) = records.find(name).await.map_err(failure)? else { return Ok(None) };
-    if controller.spec.follows_site() {
+    if session.can(Capability::StoresSources) {
+        return Ok(None);
+    }
+    let Some(name) = how.source.as_deref() else { return Ok(None) };
+    let Some(followed) = server::stored_source(name, session).await? else { return Ok(None) };
+    if followed.follows_site() {
         return Ok(Some(unlike_site(name)));
     }
-    let overlays = controller.spec.layers.get(1..).unwrap_or_default();
+    let overlays = followed.layers.get(1..).unwrap_or_default();
     Ok((overlays.len() > named.layers.overlays.len()).then(|| {
         Code::UnlikeSource
             .warning(format!("the controller of {name} has overlays that this command lacks: {}", overlays.join(", ")))
@@ -221,8 +224,10 @@ pub async fn gather(paths: &[String], layers: &LayerArgs, how: &How, session: &S
         loaded(&loader, tree, session).await?
     };
     // Otherwise the plan reports it.
-    if let Some(name) =
-        how.source.as_ref().filter(|_| named.source.is_none() && session.lxd().is_none() && !input.loaded.is_usable())
+    if let Some(name) = &how.source
+        && named.source.is_none()
+        && session.can(Capability::StoresSources)
+        && !input.loaded.is_usable()
     {
         let text = format!("there is no source `{name}`, so none of its variables and layers are used");
         warnings.push(Code::UnlikeSource.warning(text).helping("list the sources: seedbed source list"));

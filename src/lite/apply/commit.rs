@@ -17,6 +17,7 @@ use seedbed_api::{ApplyReply, ApplyRequest};
 use seedbed_kinds::instance::service::AFTER;
 use seedbed_model::{Key, Revision, Timestamp, millis};
 use seedbed_plan::Plan;
+use seedbed_sync::target::Capability;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
@@ -51,13 +52,16 @@ pub async fn execute(invocation: &Invocation, limit: Duration, session: &Session
 pub async fn commit(plan: Plan, invocation: &Invocation, limit: Duration, session: &Session) -> Result<Done, Failure> {
     let begun = Instant::now();
     let sent = if plan.is_empty() { None } else { Some(send(&plan, invocation, session).await?) };
-    if let Some(lxd) = session.lxd().filter(|_| sent.is_none()) {
-        lxd.tidy(&invocation.request()).await.map_err(crate::session::failure)?;
+    if sent.is_none() {
+        session.target().tidy(&invocation.request()).await.map_err(crate::session::failure)?;
     }
+    let works_in_background = session.can(Capability::WorksInBackground);
     let revision = sent.as_ref().and_then(|reply| reply.revision);
     let confirm_until = sent.and_then(|reply| reply.confirm_until);
-    if let Some(revision) =
-        revision.filter(|_| invocation.rollback.is_some() && !plan.only_retries() && session.lxd().is_none())
+    if let Some(revision) = revision
+        && invocation.rollback.is_some()
+        && works_in_background
+        && !plan.only_retries()
     {
         trial::passed(revision, session).await?;
     }
@@ -75,8 +79,8 @@ pub async fn commit(plan: Plan, invocation: &Invocation, limit: Duration, sessio
     };
     let goal = Goal { keys: &keys, revision: revision.unwrap_or_default(), limit };
     let mut followed = follow(&goal, session).await?;
-    // The work of LXD and Incus, and that of a trial, is done by now.
-    if session.lxd().is_some() || invocation.rollback.is_some() {
+    // The work of this client, and that of a trial, is done by now.
+    if !works_in_background || invocation.rollback.is_some() {
         followed.elapsed = begun.elapsed();
     }
     Ok(Done { plan, revision, confirm_until, followed })
@@ -96,9 +100,9 @@ async fn send(plan: &Plan, invocation: &Invocation, session: &Session) -> Result
         ..ApplyRequest::default()
     };
     let committed = session.target().commit(&request);
-    let reply = match session.lxd() {
-        Some(lxd) => interruptible(committed, lxd, session.screen).await?,
-        None => committed.await,
+    let reply = match session.can(Capability::WorksInBackground) {
+        true => committed.await,
+        false => interruptible(committed, session).await?,
     };
     reply.map_err(|error| refused(error, &invocation.sources))
 }
@@ -148,7 +152,7 @@ pub fn report(done: &Done, session: &Session) -> Result<Exit, Failure> {
 /// An error of the daemon.
 pub async fn wait_for(goal: &Goal<'_>, session: &Session) -> Result<Exit, Failure> {
     // Only a member can lag behind the revision.
-    if session.lxd().is_none() {
+    if session.can(Capability::WorksInBackground) {
         let before = Revision(goal.revision.0.saturating_sub(1));
         session.target().wait(goal.keys, before, goal.limit).await.map_err(crate::session::failure)?;
     }

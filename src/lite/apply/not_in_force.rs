@@ -8,14 +8,15 @@ use seedbed_manifest::{DeclaredCluster, Loaded};
 use seedbed_model::{Code, Desired, Finding, Key, Severity, is_same_address, plural, with_port};
 use seedbed_plan::Plan;
 use seedbed_remote::info::Info;
+use seedbed_sync::target::Capability;
 
 /// The findings for the parts that are not among the objects of a set, and that no plan therefore sees.
 pub async fn findings(loaded: &Loaded, session: &Session) -> Vec<Finding> {
     let mut findings: Vec<Finding> = loaded.findings.iter().filter_map(of_certificates).collect();
     let Some(section) = &loaded.cluster else { return findings };
-    let how = match session.lxd() {
-        Some(_) => "to form or join a cluster, give each of `cluster.members` a `remote`",
-        None => "to form or join a cluster, run there: seedbed init --preseed FILE",
+    let how = match session.can(Capability::FormsFromManifests) {
+        true => "to form or join a cluster, give each of `cluster.members` a `remote`",
+        false => "to form or join a cluster, run there: seedbed init --preseed FILE",
     };
     // The plan reports a server that does not answer.
     let why = members(session).await.and_then(|members| difference(section, &loaded.desired, &members, how));
@@ -75,7 +76,8 @@ fn difference(section: &DeclaredCluster, desired: &Desired, members: &[Value], h
 /// The notes of a plan about such parts. A Seedbed cluster takes up the members that join later by itself.
 pub fn notes<'a>(plan: &'a Plan, session: &Session) -> Vec<&'a Finding> {
     let is_skipped = |it: &Finding| it.code == Code::MemberNotJoined || is_postponed(it);
-    plan.notes.iter().filter(|it| it.code == Code::NotInForce || session.lxd().is_some() && is_skipped(it)).collect()
+    let catches_up = session.can(Capability::WorksInBackground);
+    plan.notes.iter().filter(|note| note.code == Code::NotInForce || !catches_up && is_skipped(note)).collect()
 }
 
 /// What stands in place of "converged", if there are such notes.

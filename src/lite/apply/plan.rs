@@ -34,8 +34,8 @@ pub async fn plan(invocation: &Invocation, session: &Session) -> Result<Plan, Fa
 /// # Errors
 /// An error of the daemon.
 pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, Failure> {
-    let (begun, mut has_reported, screen) = (Instant::now(), false, session.screen);
-    session.lxd().into_iter().for_each(|lxd| lxd.on_wait(move |line| screen.say(line)));
+    let begun = Instant::now();
+    let mut has_reported = false;
     loop {
         match invocation.plan(true, session).await {
             Err(TargetError { message, findings, .. })

@@ -17,7 +17,6 @@ use seedbed_api::PlanRequest;
 use seedbed_kinds::{self as kinds, secrets};
 use seedbed_model::{Desired, Finding, Key, Timestamp, decode};
 use seedbed_plan::Plan;
-use seedbed_remote::LxdTarget;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -36,7 +35,7 @@ pub struct RemotePlan {
     request: PlanRequest,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     not_in_force: Vec<Finding>,
-    /// The ids of the data that it deletes. The files of earlier releases lack them.
+    /// The ids of the data that it deletes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     deleted: Vec<String>,
 }
@@ -72,11 +71,12 @@ fn plain_secret(key: &Key, mut spec: seedbed_model::Spec) -> Option<String> {
 pub fn keep(
     (plan, invocation, unresolved): (&Plan, &Invocation, Desired),
     (path, expires): (&Path, Duration),
-    lxd: &LxdTarget,
+    server: &str,
     session: &Session,
 ) -> Result<(), Failure> {
-    let (server, title, expires_at) =
-        (lxd.info.fingerprint.clone(), invocation.title.clone(), DisplayTime::here().after(expires));
+    let server = server.to_owned();
+    let title = invocation.title.clone();
+    let expires_at = DisplayTime::here().after(expires);
     let request = PlanRequest { desired: unresolved, ..invocation.request() };
     let (mut value, not_in_force) = (json!(plan), invocation.not_in_force.clone());
     let (digest, deleted) = (plan.digest.clone(), deleted_data(plan));
@@ -105,7 +105,7 @@ impl RemotePlan {
     /// # Errors
     /// When it is for another server or has expired, or a secret cannot be resolved.
     pub async fn invocation(&self, session: &Session) -> Result<Invocation, Failure> {
-        if session.lxd().is_none_or(|lxd| lxd.info.fingerprint != self.server) {
+        if session.target().plan_binding() != Some(self.server.as_str()) {
             return Err(stale(Exit::Refused, "the plan was made for another server".to_owned()));
         }
         if DisplayTime::here().is_past(self.expires_at) {
@@ -122,11 +122,9 @@ impl RemotePlan {
     ///
     /// # Errors
     /// When they differ.
-    pub fn check(&self, plan: &Plan, session: &Session) -> Result<(), Failure> {
+    pub fn check(&self, plan: &Plan) -> Result<(), Failure> {
         let why = || stale(Exit::Stale, "the server has changed since the plan was made".to_owned());
-        let has_same_data = self.deleted.is_empty() || self.deleted == deleted_data(plan);
-        let has_same_digest = session.lxd().is_some_and(|lxd| lxd.has_digest(plan, &self.digest));
-        (has_same_digest && has_same_data).then_some(()).ok_or_else(why)
+        (plan.digest == self.digest && self.deleted == deleted_data(plan)).then_some(()).ok_or_else(why)
     }
 }
 

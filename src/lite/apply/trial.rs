@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use seedbed_model::{Finding, Revision};
 use seedbed_plan::{Plan, TrialLosses};
+use seedbed_sync::target::Capability;
 use seedbed_sync::{TargetError, TrialRollback};
 
 use super::invocation::Invocation;
@@ -40,7 +41,7 @@ impl RollbackArgs {
 
 /// The warnings for a plan that may be rolled back.
 pub fn rollback_warnings(plan: &Plan, invocation: &Invocation, session: &Session) -> Vec<Finding> {
-    let losses = if session.lxd().is_some() { TrialLosses::Roots } else { TrialLosses::AsPlanned };
+    let losses = if session.can(Capability::KeepsDeletedData) { TrialLosses::AsPlanned } else { TrialLosses::Roots };
     let mut all =
         invocation.rollback.or(invocation.confirm).map(|_| plan.rollback_warnings(losses)).unwrap_or_default();
     all.extend(invocation.rollback.into_iter().flat_map(|time| plan.too_slow_for(time, &invocation.desired)));

@@ -2,8 +2,7 @@
 
 use clap::Args;
 
-use super::protect::manage;
-use crate::session::Session;
+use crate::session::{Session, failure};
 use seedbed_api::ManageRequest;
 use seedbed_model::Key;
 use seedbed_terminal::exit::Exit;
@@ -30,7 +29,7 @@ pub struct AdoptArgs {
 pub async fn run(args: &AdoptArgs, session: &Session) -> Result<Exit, Failure> {
     let source = args.source.clone().unwrap_or_default();
     let request = ManageRequest { keys: args.keys.clone(), source: Some(source.clone()), ..ManageRequest::default() };
-    manage(&request, session).await?;
+    session.target().manage(&request).await.map_err(failure)?;
     for key in &args.keys {
         match args.release {
             true => session.screen.say(&format!("{key} no longer belongs to a source")),

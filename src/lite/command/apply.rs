@@ -19,6 +19,7 @@ use seedbed_kinds::records::history::checked_reason;
 use seedbed_model::{Code, Revision};
 use seedbed_plan::Summary;
 use seedbed_sync::open_git_operation;
+use seedbed_sync::target::Capability;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -88,15 +89,18 @@ enum Subject {
 /// Findings in the manifest, a stale plan, or an error of the daemon.
 pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     let screen = session.screen;
-    for (option, is_given) in [("--confirm", args.confirm.is_some()), ("--plan", args.plan.is_some())] {
-        is_given
-            .then(|| session.needs_seedbed(option, "apply manifests, or a file of `seedbed plan --out`"))
-            .transpose()?;
+    let alternative = "apply manifests, or a file of `seedbed plan --out`";
+    if args.confirm.is_some() {
+        session.require(Capability::ConfirmsApplies, "--confirm", alternative)?;
+    }
+    if args.plan.is_some() {
+        session.require(Capability::SavesPlans, "--plan", alternative)?;
     }
     if args.from_backups {
-        session.needs_seedbed("--from-backups", "apply the manifests, and import the exports of that server")?;
+        let alternative = "apply the manifests, and import the exports of that server";
+        session.require(Capability::RestoresBackups, "--from-backups", alternative)?;
     }
-    let for_lxd = remote_plan::find(&args.paths);
+    let unsigned = remote_plan::find(&args.paths);
     let subject = match saved::find(&args.paths, args.plan.as_deref(), session).await? {
         Some(_) if args.rollback.time().is_some() => {
             return Err(Failure::usage("--rollback does not work with a saved plan").hint("apply the manifests"));
@@ -105,13 +109,13 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
             return Err(Failure::usage("--from-backups does not work with a saved plan").hint("apply the manifests"));
         }
         Some(file) => Subject::Saved(file),
-        None => Subject::New(Box::new(args.invocation(for_lxd.as_ref(), session).await?)),
+        None => Subject::New(Box::new(args.invocation(unsigned.as_ref(), session).await?)),
     };
     let (mut plan, title) = match &subject {
         Subject::Saved(file) => (file.check(session).await?, file.title()),
         Subject::New(invocation) => (apply::plan(invocation, session).await?, invocation.title.as_str()),
     };
-    for_lxd.iter().try_for_each(|saved| saved.check(&plan, session))?;
+    unsigned.iter().try_for_each(|saved| saved.check(&plan))?;
     // These warn that the objects must be handed over to the source, which this apply does.
     plan.notes.retain(|note| note.code != Code::NotAdopted);
     apply::show(&plan, title, screen)?;
@@ -138,11 +142,11 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
         Subject::New(invocation) => apply::commit(plan, invocation, args.limit(), session).await?,
     };
     // A saved plan allows nothing but what it shows.
-    if let (Subject::New(invocation), None) = (&subject, &for_lxd) {
+    if let (Subject::New(invocation), None) = (&subject, &unsigned) {
         done = with_rest(done, invocation, args, session).await?;
     }
     let exit = apply::report(&done, session)?;
-    if args.how.merge && session.lxd().is_none() {
+    if args.how.merge && !session.can(Capability::ComparesMergedValues) {
         screen.say(
             "note: `drift` and `status` do not compare merged values. To find a changed one: seedbed plan PATH --merge",
         );

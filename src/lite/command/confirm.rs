@@ -13,14 +13,13 @@ use tokio::time::interval;
 use crate::apply::wait_for;
 use crate::duration;
 use crate::follow::Goal;
-use crate::session::{Session, cause_of, failure};
+use crate::session::{Session, failure};
 use crate::status_view::Skew;
 use seedbed_api::{ConfirmState, LeftApply, PendingApply, paths};
 use seedbed_kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN};
-use seedbed_model::{Key, Revision, Timestamp, decode};
-use seedbed_plan::AppliedChange;
+use seedbed_model::{Key, Revision, Timestamp};
 use seedbed_plan::effective::is_instance;
-use seedbed_sync::TargetErrorKind;
+use seedbed_sync::target::{SecretsInPlan, TargetErrorKind};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::remote_hints::with_remote;
@@ -256,14 +255,12 @@ async fn rolled_back(session: &Session, earlier: Option<&LeftApply>) -> Exit {
 /// Waits for the instances that a rollback has changed, which may have to restart.
 async fn wait_for_instances(revision: Option<Revision>, session: &Session) -> Result<Exit, Failure> {
     let Some(revision) = revision else { return Ok(Exit::Done) };
-    let is_refusal = |error: &Failure| cause_of(error).is_some_and(|it| matches!(it.kind, TargetErrorKind::Refused(_)));
-    let (apply, _) = match session.fetch(&format!("{}/{revision}", paths::HISTORY)).await {
+    let apply = match session.target().past_apply(revision, SecretsInPlan::Masked).await {
         // A rollback without changes has no record.
-        Err(error) if is_refusal(&error) => return Ok(Exit::Done),
-        answer => answer?,
+        Err(error) if matches!(error.kind, TargetErrorKind::Refused(_)) => return Ok(Exit::Done),
+        answer => answer.map_err(failure)?,
     };
-    let changes: Vec<AppliedChange> = decode::value(&apply["changes"]).unwrap_or_default();
-    let keys = Vec::from_iter(changes.into_iter().map(|it| it.key).filter(is_instance));
+    let keys = Vec::from_iter(apply.changes.into_iter().flatten().map(|change| change.key).filter(is_instance));
     if keys.is_empty() {
         return Ok(Exit::Done);
     }

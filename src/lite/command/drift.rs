@@ -13,8 +13,7 @@ use crate::status_view::{DisplayTime, add_merged, add_uncompared, merged_objects
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
 use seedbed_model::Key;
-use seedbed_remote::{ServerDrift, UncomparedSecret};
-use seedbed_sync::TargetError;
+use seedbed_sync::target::{Capability, ServerDrift, UncomparedSecret};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::{Input, plural};
@@ -99,7 +98,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     let set = declared(args, session).await?;
     let desired = set.as_ref().map(|set| set.input.loaded.desired.clone());
     let request = DriftRequest { desired, source: args.source.clone() };
-    let ServerDrift { mut report, uncompared_secrets } = compare(&request, session).await.map_err(failure)?;
+    let ServerDrift { mut report, uncompared_secrets } = session.target().drift(&request).await.map_err(failure)?;
     let uncompared = Uncompared { secrets: uncompared_secrets, objects: uncompared_objects(&request, session).await? };
     say_uncompared(&uncompared.secrets, session.screen);
     warn_of_merged(&uncompared.objects, session.screen);
@@ -122,17 +121,9 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     })
 }
 
-/// A Seedbed cluster knows the secrets that were applied, and compares them all.
-async fn compare(request: &DriftRequest, session: &Session) -> Result<ServerDrift, TargetError> {
-    match session.lxd() {
-        Some(lxd) => lxd.compare(request).await,
-        None => Ok(ServerDrift { report: session.target().drift(request).await?, uncompared_secrets: Vec::new() }),
-    }
-}
-
-/// An LXD or Incus has none, because its inventory has the digests of merged values.
+/// The objects whose merged values would change unseen.
 async fn uncompared_objects(request: &DriftRequest, session: &Session) -> Result<Vec<Key>, Failure> {
-    if session.lxd().is_some() {
+    if session.can(Capability::ComparesMergedValues) {
         return Ok(Vec::new());
     }
     let keys: Vec<Key> = request.desired.iter().flat_map(|desired| desired.objects.keys().cloned()).collect();
@@ -165,8 +156,8 @@ async fn declared(args: &DriftArgs, session: &Session) -> Result<Option<Declared
 }
 
 async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Result<Exit, Failure> {
-    session
-        .needs_seedbed("this option", "change the manifest or leave it, and apply it: seedbed apply PATH --only KEY")?;
+    let alternative = "change the manifest or leave it, and apply it: seedbed apply PATH --only KEY";
+    session.require(Capability::ResolvesDrift, "this option", alternative)?;
     let request = DriftResolution { key: key.clone(), generation: None };
     session.client.post::<serde_json::Value>(path, &request).await.map_err(failure)?;
     session.screen.say(&format!("{key} {outcome}"));

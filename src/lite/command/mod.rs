@@ -90,8 +90,8 @@ impl ManifestVerb {
     async fn run_on(&self, session: &Session) -> Result<Exit, Failure> {
         let session = &if matches!(self, Self::Render(_)) { session.clone() } else { session.detected().await? };
         // A controller joins no server: a commit could otherwise erase any remote of its machine.
-        if let (Some(lxd), Self::Validate(_) | Self::Plan(_) | Self::Apply(_)) = (session.lxd(), self) {
-            lxd.allow_forming(crate::remote::of_members());
+        if matches!(self, Self::Validate(_) | Self::Plan(_) | Self::Apply(_)) {
+            session.allow_forming();
         }
         match self {
             Self::Validate(args) => validate::run(args, session).await,

@@ -15,6 +15,7 @@ use crate::{duration, overwrite, site};
 use seedbed_model::{Finding, Severity};
 use seedbed_plan::{Action, Plan};
 use seedbed_sync::site::SiteRoot;
+use seedbed_sync::target::Capability;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -200,10 +201,11 @@ async fn show(
 ) -> Result<Exit, Failure> {
     let input = subject.checked(args, input, session, summary)?;
     if args.keep.save.is_some() {
-        session.needs_seedbed("--save", "save the plan in a file: --out FILE")?;
+        session.require(Capability::SavesPlans, "--save", "save the plan in a file: --out FILE")?;
     }
-    let for_lxd = session.lxd().zip(args.keep.out.as_deref()).map(|to| (to, input.loaded.desired.clone()));
-    for_lxd.iter().try_for_each(|(_, unresolved)| remote_plan::refuse_secrets(unresolved))?;
+    let binding = session.target().plan_binding();
+    let unsigned = binding.zip(args.keep.out.as_deref()).map(|to| (to, input.loaded.desired.clone()));
+    unsigned.iter().try_for_each(|(_, unresolved)| remote_plan::refuse_secrets(unresolved))?;
     let not_in_force = match args.base.base {
         Some(_) => Vec::new(),
         None => apply::not_in_force::findings(&input.loaded, session).await,
@@ -215,14 +217,14 @@ async fn show(
     }
     let invocation = invocation.resolved(session).await?;
     let (plan, file) = match (&args.keep.out, &args.keep.save) {
-        (out, None) if out.is_none() || for_lxd.is_some() => (apply::whole(&invocation, session).await?, None),
+        (out, None) if out.is_none() || unsigned.is_some() => (apply::whole(&invocation, session).await?, None),
         (_, name) => saved::save(&invocation, name.as_deref(), args.keep.expires, session).await?,
     };
     print((&plan, &invocation), args, session, summary)?;
-    match (file, for_lxd.filter(|_| !plan.is_empty())) {
+    match (file, unsigned.filter(|_| !plan.is_empty())) {
         (Some(file), _) => saved::keep(&file, args.keep.out.as_deref(), session)?,
-        (None, Some(((lxd, path), unresolved))) => {
-            remote_plan::keep((&plan, &invocation, unresolved), (path, args.keep.expires), lxd, session)?;
+        (None, Some(((server, path), unresolved))) => {
+            remote_plan::keep((&plan, &invocation, unresolved), (path, args.keep.expires), server, session)?;
         }
         _ if args.keep.is_requested() => session.screen.say("Nothing to do: no plan was saved."),
         _ => {}

@@ -3,8 +3,9 @@
 use clap::Args;
 
 use crate::session::{Session, failure};
-use seedbed_api::{ManageRequest, paths};
+use seedbed_api::ManageRequest;
 use seedbed_model::Key;
+use seedbed_sync::target::Capability;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -25,27 +26,17 @@ pub struct ProtectArgs {
 /// An error of the daemon.
 pub async fn run(args: &ProtectArgs, session: &Session) -> Result<Exit, Failure> {
     let request = ManageRequest { keys: args.keys.clone(), protect: Some(!args.off), ..ManageRequest::default() };
-    manage(&request, session).await?;
+    session.target().manage(&request).await.map_err(failure)?;
     for key in &args.keys {
         session.screen.say(&match args.off {
             true => format!("{key} can be deleted again"),
-            false if session.lxd().is_some() => format!("{key} is protected: Seedbed does not prune it"),
+            false if !session.can(Capability::EnforcesProtection) => {
+                format!("{key} is protected: Seedbed does not prune it")
+            }
             false => format!(
                 "{key} is protected: nobody can delete it. To remove the protection: seedbed protect {key} --off"
             ),
         });
     }
     Ok(Exit::Done)
-}
-
-/// Changes how objects are managed.
-///
-/// # Errors
-/// An error of the daemon.
-pub async fn manage(request: &ManageRequest, session: &Session) -> Result<(), Failure> {
-    if let Some(lxd) = session.lxd() {
-        return lxd.manage(request).await.map_err(failure);
-    }
-    let body = serde_json::json!(request);
-    session.change(hyper::Method::POST, paths::MANAGE, &body, None).await
 }

@@ -100,12 +100,10 @@ fn list(remotes: &[KnownRemote], session: &Session) -> Result<(), Failure> {
 
 async fn release(remote: RemoteArgs, session: &Session) -> Result<(), Failure> {
     let session = Session::open(&session.state_dir, remote, session.screen)?.detected().await?;
-    let lxd =
-        session.lxd().ok_or_else(|| Failure::usage("name the LXD or Incus to release: seedbed remote release NAME"))?;
-    lxd.release().await.map_err(failure)?;
+    session.release().await?;
     session.screen.say(&format!(
         "{} no longer has records of Seedbed, or a history to roll back. Its objects are unchanged.",
-        lxd.info.display_name()
+        session.target().name()
     ));
     Ok(())
 }

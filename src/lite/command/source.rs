@@ -4,7 +4,6 @@ pub(crate) mod access;
 pub(super) mod rollback;
 mod show;
 pub(crate) mod statuses;
-pub(crate) mod stored;
 mod sync;
 
 use std::path::PathBuf;
@@ -16,15 +15,15 @@ use serde_json::{Map, Value, json};
 
 use self::access::RepositoryAccess;
 use self::statuses::CommitStatusArgs;
-use self::stored::{RoundRequest, SOURCES, SourceStore, path};
 use crate::duration;
-use crate::session::Session;
+use crate::session::{Session, failure};
 use crate::site::server::stored_source;
 use seedbed_api::paths;
 use seedbed_kinds::source::access::AGE_KEY;
 use seedbed_kinds::source::signers;
 use seedbed_kinds::source::{READER, ROLLBACK, Reason, SITES_FILE, STRICT_SYNC};
 use seedbed_model::CollectMap as _;
+use seedbed_sync::target::{Capability, RoundRequest, SOURCES_PATH, source_path};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::variable;
@@ -257,18 +256,19 @@ fn variables_field(mut all: Value, given: &[(String, String)]) -> Option<(String
 /// An error of the daemon.
 pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> {
     if matches!(args.verb, SourceVerb::Add(_) | SourceVerb::Set { .. }) {
-        session.needs_seedbed("this command", "there, a controller has the settings: seedbed watch --site NAME")?;
+        let alternative = "there, a controller has the settings: seedbed watch --site NAME";
+        session.require(Capability::StoresSources, "this command", alternative)?;
     }
-    let store = SourceStore::of(session).await?;
+    let target = session.target();
     match &args.verb {
-        SourceVerb::List => show::list(&store, session).await?,
-        SourceVerb::Show { name } => show::one(&store.one(name).await?, session).await?,
+        SourceVerb::List => show::list(session).await?,
+        SourceVerb::Show { name } => show::one(&target.source(name).await.map_err(failure)?, session).await?,
         SourceVerb::Add(args) => add(args, session).await?,
         SourceVerb::Remove { name } => {
-            store.remove(name).await?;
-            let objects = match session.lxd() {
-                Some(_) => "stay, and it still owns them. To take them from it: seedbed apply PATH --take-over",
-                None => "stay, without an owner",
+            target.remove_source(name).await.map_err(failure)?;
+            let objects = match session.can(Capability::StoresSources) {
+                false => "stay, and it still owns them. To take them from it: seedbed apply PATH --take-over",
+                true => "stay, without an owner",
             };
             session.screen.say(&format!("Source {name} removed; its objects {objects}"));
         }
@@ -278,25 +278,25 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
             fields.extend(interval.as_ref().map(|interval| ("interval".to_owned(), json!(interval))));
             if !variables.is_empty() {
                 // A PATCH replaces all variables.
-                let stored = session.fetch(&path(name)).await?.0["variables"].take();
+                let stored = session.fetch(&source_path(name)).await?.0["variables"].take();
                 fields.extend(variables_field(stored, variables));
             }
             if fields.is_empty() {
                 return Err(Failure::usage("nothing to change: see seedbed source set --help"));
             }
-            session.change(Method::PATCH, &path(name), &Value::Object(fields), None).await?;
+            session.change(Method::PATCH, &source_path(name), &Value::Object(fields), None).await?;
             session.screen.say(&format!("Source {name} changed"));
         }
-        SourceVerb::Sync(args) => return sync::run(RoundRequest::Sync, args, &store, session).await,
-        SourceVerb::Retry(args) => return sync::run(RoundRequest::Retry, args, &store, session).await,
+        SourceVerb::Sync(args) => return sync::run(RoundRequest::Sync, args, session).await,
+        SourceVerb::Retry(args) => return sync::run(RoundRequest::Retry, args, session).await,
         SourceVerb::Suspend { name, time } => {
             let until = session.skew().await.display_time().after(*time);
-            store.suspend(name, Some(until)).await?;
-            sync::await_suspension(name, &store, session).await?;
+            target.suspend_source(name, until).await.map_err(failure)?;
+            sync::await_suspension(name, session).await?;
             session.screen.say(&format!("Source {name} is suspended; to end it: seedbed source resume {name}"));
         }
         SourceVerb::Resume { name } => {
-            let is_followed = store.resume(name).await?;
+            let is_followed = target.resume_source(name).await.map_err(failure)?;
             let remark = if is_followed { "" } else { ", but nothing follows it now" };
             session.screen.say(&format!("Source {name} resumed{remark}"));
         }
@@ -341,7 +341,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
     if args.site.is_some() && is_unattended(name, session).await? {
         take_over(name, spec, session).await?;
     } else {
-        session.change(Method::POST, SOURCES, &Value::Object(spec), None).await?;
+        session.change(Method::POST, SOURCES_PATH, &Value::Object(spec), None).await?;
     }
     session.screen.say(&format!("Source {name} added. To see its status: seedbed source show {name}"));
     Ok(())
@@ -353,7 +353,7 @@ async fn is_unattended(name: &str, session: &Session) -> Result<bool, Failure> {
     if !stored_source(name, session).await?.is_some_and(|spec| spec.is_read_by_client()) {
         return Ok(false);
     }
-    Ok(SourceStore::Cluster(session).one(name).await?.status.reason == Reason::ReaderLost)
+    Ok(session.target().source(name).await.map_err(failure)?.status.reason == Reason::ReaderLost)
 }
 
 /// Makes the cluster the reader of a site's source. Its grants stay.
@@ -364,11 +364,11 @@ async fn take_over(name: &str, mut spec: Map<String, Value>, session: &Session) 
     }
     spec.entry("windows").or_insert(json!([]));
     spec.entry("config").or_insert(Value::Null)[READER] = json!("");
-    session.change(Method::PUT, &path(name), &Value::Object(spec), None).await?;
+    session.change(Method::PUT, &source_path(name), &Value::Object(spec), None).await?;
 
     // `source sync` would take the status that a controller has left for the present one.
     let deadline = Instant::now() + TAKEOVER_LIMIT;
-    while SourceStore::Cluster(session).one(name).await?.status.reason == Reason::ReaderLost
+    while session.target().source(name).await.map_err(failure)?.status.reason == Reason::ReaderLost
         && Instant::now() < deadline
     {
         tokio::time::sleep(TAKEOVER_POLL_INTERVAL).await;

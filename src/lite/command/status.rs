@@ -17,10 +17,9 @@ use crate::status_view::{
     merged_objects, say_uncompared, warn_of_merged,
 };
 use seedbed_api::maintenance::UnconfirmedAccess;
-use seedbed_api::{DriftItem, DriftReport, DriftRequest, ObjectsReply, ProblemsReply, paths};
+use seedbed_api::{DriftItem, DriftRequest, ObjectsReply};
 use seedbed_model::Key;
-use seedbed_remote::{LxdTarget, ServerDrift, UncomparedSecret};
-use seedbed_status::problems;
+use seedbed_sync::target::{Capability, ManualChanges, ProblemList, UncomparedSecret};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Format, Screen};
@@ -43,9 +42,6 @@ pub struct StatusArgs {
 const POLL_LIMIT: Duration = Duration::from_secs(20);
 /// The same while a member may be at work: the progress of its steps is no change.
 const PROGRESS_LIMIT: Duration = Duration::from_secs(1);
-
-/// The time that a Seedbed cluster gets to find manual changes. The status is shown without them after that.
-const DRIFT_LIMIT: Duration = Duration::from_secs(5);
 
 /// All that one status shows.
 struct Snapshot {
@@ -94,11 +90,11 @@ pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> 
 /// # Errors
 /// An error of the daemon, or an object that does not exist.
 pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
-    let read = with_records(keys);
-    let reply = with_controllers(session.target().read(&read).await.map_err(failure)?, keys, session).await?;
+    let reply = read_with_sources(keys, session).await?;
     let view = with_steps(&reply, keys, session).await;
-    let unread = session.lxd().and_then(|lxd| lxd.with_last_read(|server| server.unread.clone())).unwrap_or_default();
-    unread.iter().for_each(|list| session.screen.say(&format!("note: {list}: they are unknown")));
+    for list in session.target().unread_lists() {
+        session.screen.say(&format!("note: {list}: they are unknown"));
+    }
     for key in keys {
         if !view.rows.iter().any(|row| row.key == *key) {
             return Err(
@@ -121,28 +117,20 @@ fn with_records(keys: &[Key]) -> Vec<Key> {
     keys.iter().cloned().chain(statuses).chain(holds).collect()
 }
 
-/// The objects of an LXD or Incus with the sources of its controllers, as a Seedbed cluster has them.
-async fn with_controllers(mut reply: ObjectsReply, keys: &[Key], session: &Session) -> Result<ObjectsReply, Failure> {
-    if let Some(lxd) = session.lxd() {
-        lxd.controllers().await.map_err(failure)?.add_to(&mut reply, keys).await.map_err(failure)?;
-    }
-    Ok(reply)
+/// These objects with their records, or all.
+async fn read_with_sources(keys: &[Key], session: &Session) -> Result<ObjectsReply, Failure> {
+    let objects = session.target().read(&with_records(keys)).await.map_err(failure)?;
+    session.target().with_sources(objects, keys).await.map_err(failure)
 }
 
 async fn only_problems(session: &Session) -> Result<Exit, Failure> {
-    // LXD, Incus and the daemons of earlier releases can only list everything.
-    let counted = match session.lxd() {
-        None => session.client.get::<ProblemsReply>(paths::PROBLEMS).await.ok(),
-        Some(_) => None,
-    };
-    let (reply, total) = match counted {
-        Some(ProblemsReply { counts, excerpt }) => (excerpt, problems::total(&counts)),
-        None => (with_controllers(session.target().read(&[]).await.map_err(failure)?, &[], session).await?, 0),
-    };
+    let ProblemList { reply, total } = session.target().problems().await.map_err(failure)?;
     let mut view = with_steps(&reply, &[], session).await;
-    let total = total.max(view.rows.len());
-    // Finding the drift of a Seedbed cluster takes a comparison of all its objects.
-    let drift = if session.lxd().is_some() { drift(&reply, &view, &[], session).await? } else { FoundDrift::default() };
+    let total = total.unwrap_or_default().max(view.rows.len());
+    let drift = match session.can(Capability::ListsDriftWithStatus) {
+        true => drift(&reply, &view, &[], session).await?,
+        false => FoundDrift::default(),
+    };
     let states = states(&reply, &drift);
     view.rows.retain(|row| {
         let state = states.state(row);
@@ -195,15 +183,16 @@ async fn drift(
     keys: &[Key],
     session: &Session,
 ) -> Result<FoundDrift, Failure> {
-    let mut found = match session.lxd() {
-        Some(lxd) => drift_of_lxd(lxd, session.screen).await?,
-        None if view.outdated.is_some() => FoundDrift::default(),
-        None => FoundDrift {
-            items: manual_changes(session).await,
-            uncompared_secrets: Vec::new(),
-            merged: merged(reply, keys, session).await?,
-        },
-    };
+    if view.outdated.is_some() {
+        return Ok(FoundDrift::default());
+    }
+    let ManualChanges { items, notes, uncompared_secrets } =
+        session.target().manual_changes().await.map_err(failure)?;
+    notes.iter().for_each(|note| session.screen.say(&format!("note: {note}")));
+    let mut found = FoundDrift { items, uncompared_secrets, merged: Vec::new() };
+    if !session.can(Capability::ComparesMergedValues) {
+        found.merged = merged(reply, keys, session).await?;
+    }
     let is_selected = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
     found.items.retain(|item| is_selected(&item.key));
     found.uncompared_secrets.retain(|secret| is_selected(&secret.key));
@@ -225,26 +214,9 @@ async fn merged(reply: &ObjectsReply, keys: &[Key], session: &Session) -> Result
     Ok(merged_objects(&DriftRequest::default(), &reply))
 }
 
-async fn drift_of_lxd(lxd: &LxdTarget, screen: Screen) -> Result<FoundDrift, Failure> {
-    let ServerDrift { report, uncompared_secrets } = lxd.compare(&DriftRequest::default()).await.map_err(failure)?;
-    for unknown in report.unknown.iter().filter(|unknown| unknown.is_of_object()) {
-        screen.say(&format!("note: {}", unknown.why));
-    }
-    Ok(FoundDrift { items: report.drift, uncompared_secrets, merged: Vec::new() })
-}
-
-/// The changes to the stored objects of a Seedbed cluster. Its members report the drift of their hosts by themselves.
-/// A certificate for plans may not ask for this, and gets the rest of the status.
-async fn manual_changes(session: &Session) -> Vec<DriftItem> {
-    let request = DriftRequest::default();
-    let path = paths::drift_without_hosts();
-    let report = tokio::time::timeout(DRIFT_LIMIT, session.client.post::<DriftReport>(&path, &request)).await;
-    report.ok().and_then(Result::ok).map(|report| report.drift).unwrap_or_default()
-}
-
 fn as_value(view: &StatusView, drift: &FoundDrift, display_time: &DisplayTime, session: &Session) -> Value {
     let mut value = view.json(display_time);
-    if session.lxd().is_some() || !drift.items.is_empty() {
+    if session.can(Capability::ListsDriftWithStatus) || !drift.items.is_empty() {
         value["drift"] = json!(drift.items);
     }
     add_uncompared(&drift.uncompared_secrets, &mut value);
@@ -267,7 +239,7 @@ fn show_lines(lines: &[String], screen: Screen) -> Result<(), Failure> {
 
 /// When this cannot be read, the rest of the status is still true.
 async fn unconfirmed_access(view: &StatusView, session: &Session) -> Vec<UnconfirmedAccess> {
-    if session.lxd().is_some() || view.outdated.is_some() {
+    if !session.can(Capability::ExaminesMembers) || view.outdated.is_some() {
         return Vec::new();
     }
     session.client.unconfirmed_access().await.unwrap_or_default()
@@ -283,7 +255,7 @@ fn conclude(snapshot: &Snapshot, session: &Session) -> Exit {
     if !session.screen.format.is_for_programs() {
         session.screen.say(&view.summary_of(snapshot.total, &snapshot.states));
     }
-    let unknown = view.offline.iter().filter(|_| session.lxd().is_some());
+    let unknown = view.offline.iter().filter(|_| !session.can(Capability::KnowsSilentMembers));
     unknown.clone().for_each(|member| {
         session.screen.say(&format!("{member} does not answer: its keys and instances are unknown"))
     });
@@ -320,15 +292,14 @@ pub fn show(
 /// The status with the long steps of all members. When these cannot be read, the rest is still true.
 async fn with_steps(reply: &ObjectsReply, keys: &[Key], session: &Session) -> StatusView {
     let mut view = StatusView::of(reply, keys);
-    if session.lxd().is_some() {
-        // The advice on silent members is for Seedbed's own.
+    if !session.can(Capability::KnowsSilentMembers) {
+        // The advice on silent members assumes that their objects are known.
         view.silent.clear();
-        return view;
     }
     if !view.is_in_progress() {
         return view;
     }
-    let steps = session.client.steps().await.unwrap_or_default();
+    let steps = session.target().running_steps().await.unwrap_or_default();
     view.with_steps(steps)
 }
 
@@ -338,7 +309,7 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     let is_terminal = std::io::stdout().is_terminal() && !is_for_programs;
     let skew = session.skew().await;
     let read = with_records(keys);
-    let mut reply = with_controllers(session.target().read(&read).await.map_err(failure)?, keys, session).await?;
+    let mut reply = read_with_sources(keys, session).await?;
     let mut view = with_steps(&reply, keys, session).await;
     loop {
         let screen = session.screen;
@@ -362,10 +333,9 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
         loop {
             let limit = if view.is_in_progress() { PROGRESS_LIMIT } else { POLL_LIMIT };
             let update = session.target().wait(&read, reply.revision, limit).await.map_err(failure)?;
-            let update = with_controllers(update, keys, session).await?;
-            // On LXD and Incus only applies count as revisions.
-            let has_changed =
-                update.revision > reply.revision || (session.lxd().is_some() && update.objects != reply.objects);
+            let update = session.target().with_sources(update, keys).await.map_err(failure)?;
+            let has_changed = update.revision > reply.revision
+                || (!session.can(Capability::CountsEveryChange) && update.objects != reply.objects);
             reply.update(update);
             let steps = view.steps;
             view = with_steps(&reply, keys, session).await;

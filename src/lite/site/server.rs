@@ -5,12 +5,10 @@ use std::path::Path;
 use hyper::Method;
 use serde_json::json;
 
-use crate::command::source::stored::{SOURCES, path};
 use crate::session::{Session, failure};
-use seedbed_kinds::Resource as _;
-use seedbed_kinds::source::{CLIENT_READER, READER, SourceKind, SourceSpec};
-use seedbed_kinds::tables::dialect::Product;
-use seedbed_manifest::sites::{SITES_FILE, Site, SiteProduct};
+use seedbed_kinds::source::{CLIENT_READER, READER, SourceSpec};
+use seedbed_manifest::sites::{SITES_FILE, Site};
+use seedbed_sync::target::{Capability, SOURCES_PATH, source_path};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -30,13 +28,8 @@ pub fn session_for(site: &Site, session: &Session) -> Result<Session, Failure> {
 /// Why a site must not be applied to this server, if that is another product than the site declares.
 pub fn other_product(site: &Site, session: &Session) -> Option<String> {
     let declared = site.product?;
-    let (found, server) = match session.lxd() {
-        None => (SiteProduct::Seedbed, "a Seedbed cluster".to_owned()),
-        Some(lxd) if lxd.product == Product::Incus => (SiteProduct::Incus, lxd.info.display_name()),
-        Some(lxd) => (SiteProduct::Lxd, lxd.info.display_name()),
-    };
-    (found != declared)
-        .then(|| format!("the site {} has `product: {}`, and its server is {server}", site.name, declared.word()))
+    let server = session.name_unless(declared)?;
+    Some(format!("the site {} has `product: {}`, and its server is {server}", site.name, declared.word()))
 }
 
 /// The same as the failure of a command.
@@ -47,17 +40,14 @@ pub fn check_product(site: &Site, session: &Session) -> Result<(), Failure> {
         .hint(format!("name its server with `remote` in {SITES_FILE}, or with --remote")))
 }
 
-/// The source of a name on a Seedbed cluster.
+/// The settings of the source of a name.
 pub async fn stored_source(name: &str, session: &Session) -> Result<Option<SourceSpec>, Failure> {
-    let key = SourceKind::key(name);
-    let objects = session.client.objects(std::slice::from_ref(&key)).await.map_err(failure)?.objects;
-    let spec = objects.iter().find(|object| object.key == key).map(|object| object.spec.read()).transpose();
-    spec.map_err(|cause| Failure::because(format!("read {key}"), &cause))
+    session.target().source_settings(name).await.map_err(failure)
 }
 
 /// Whether a plan can name the site's source. An LXD or Incus needs no record of an owner.
 pub async fn has_owner(name: &str, session: &Session) -> Result<bool, Failure> {
-    Ok(session.lxd().is_some() || stored_source(name, session).await?.is_some())
+    Ok(!session.can(Capability::StoresSources) || stored_source(name, session).await?.is_some())
 }
 
 /// Adds the source for a site that is declared in `dir`, unless the server has it or needs none.
@@ -79,7 +69,7 @@ pub async fn add_owner(name: &str, origin: &SourceSpec, session: &Session) -> Re
     source["name"] = json!(name);
     source["layers"] = json!([SITES_FILE]);
     source["config"] = json!({ READER: CLIENT_READER });
-    session.change(Method::POST, SOURCES, &source, None).await?;
+    session.change(Method::POST, SOURCES_PATH, &source, None).await?;
     session.screen.say(&format!("Source {name} added: it owns the objects of the site, and no member reads it"));
     Ok(())
 }
@@ -95,7 +85,7 @@ pub async fn update_owner(
     if fields == shown_fields(stored) {
         return Ok(());
     }
-    session.change(Method::PATCH, &path(name), &fields, None).await
+    session.change(Method::PATCH, &source_path(name), &fields, None).await
 }
 
 fn shown_fields(spec: &SourceSpec) -> serde_json::Value {

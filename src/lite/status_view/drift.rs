@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use seedbed_api::DriftItem;
 use seedbed_model::{Key, plural, printable};
-use seedbed_remote::{UncomparedReason, UncomparedSecret};
+use seedbed_sync::target::{UncomparedReason, UncomparedSecret};
 use seedbed_terminal::screen::Screen;
 
 /// How many objects are named, and how many fields of each.

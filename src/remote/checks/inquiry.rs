@@ -23,7 +23,7 @@ use seedbed_kinds::instance::image_of;
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_model::{Change, ClusterState, Code, Finding, Key, ProjectName};
 use seedbed_plan::{Action, Plan, PlannedChange, effective};
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// How long a plan waits for the operations that an earlier apply has begun.
 const OPERATIONS_MAX: Duration = Duration::from_secs(60);

@@ -1,6 +1,5 @@
 //! Compares the secrets of one object with their keyed digests, or else with the text that its manifest has for them.
 
-use serde::Serialize;
 use serde_json::Value;
 
 use crate::mapping;
@@ -14,37 +13,8 @@ use crate::state::service::is_written_once;
 use seedbed_kinds::instance::service::FILES;
 use seedbed_kinds::instance::service::files::CONTENT;
 use seedbed_kinds::{directives, secrets};
-use seedbed_model::{Declared, Key, Object, Spec};
-
-/// A secret that is set, and may have changed unseen.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct UncomparedSecret {
-    /// Its object.
-    pub key: Key,
-    /// Its path in the object.
-    pub field: String,
-    /// Why it was not compared.
-    pub reason: UncomparedReason,
-}
-
-/// Why a secret was not compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum UncomparedReason {
-    /// No apply has recorded its digest.
-    NoDigest,
-    /// Its digest was made with a key that this client lacks.
-    OtherKey,
-    /// The server shows only that it is set.
-    HiddenByServer,
-}
-
-impl UncomparedReason {
-    /// Whether an apply, or a copy of the key, makes the comparison possible.
-    pub fn can_be_corrected(self) -> bool {
-        self != Self::HiddenByServer
-    }
-}
+use seedbed_model::{Declared, Object, Spec};
+use seedbed_sync::target::{UncomparedReason, UncomparedSecret};
 
 /// Whether a secret has the value of its last apply, or why that is unknown.
 type Comparison = Result<bool, UncomparedReason>;

@@ -15,7 +15,7 @@ use seedbed_model::{
     Code, CollectMap as _, Config, Declared, Desired, Finding, Key, OrderBy as _, address_covers, is_same_address,
     is_wildcard, split_address, with_port,
 };
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// The steps in their order, and the warnings about them.
 pub fn decide(

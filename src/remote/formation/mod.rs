@@ -21,7 +21,7 @@ use crate::write::{bookkeeping, commit};
 use seedbed_api::{ApplyRequest, PlanRequest};
 use seedbed_model::{ClusterState, Code, Key};
 use seedbed_plan::{Action, Plan, PlannedChange};
-use seedbed_sync::{Outage, TargetError, TargetErrorKind};
+use seedbed_sync::target::{Outage, TargetError, TargetErrorKind};
 
 pub use reading::MemberRemotes;
 use step::FormationStep;

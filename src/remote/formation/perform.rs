@@ -23,7 +23,7 @@ use seedbed_client::{Client, ClientError, der_of};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_model::{MemberName, with_port};
-use seedbed_sync::{Outage, TargetError, TargetErrorKind};
+use seedbed_sync::target::{Outage, TargetError, TargetErrorKind};
 
 /// How long a new member may take to answer through the cluster.
 const MEMBER_WAIT_MAX: Duration = Duration::from_secs(300);

@@ -15,7 +15,7 @@ use crate::snapshot::{ReadExtent, ServerSnapshot};
 use seedbed_client::{Client, ClientError};
 use seedbed_manifest::MEMBER_REMOTE;
 use seedbed_model::{Code, Declared, Desired, Finding, Key, MemberName, OrderBy as _, Place, with_port};
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// How the remotes of members are reached.
 pub struct MemberRemotes {

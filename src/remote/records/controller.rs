@@ -20,10 +20,10 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::trial::TrialVerdict;
 use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Key, ProjectName, Spec, Timestamp, decode};
-use seedbed_sync::controller::{
+use seedbed_sync::target::controller::{
     ControllerOrders, ControllerReport, resume_hint, taken_over, without_controller, without_undone_set,
 };
-use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
+use seedbed_sync::target::{RefusalKind, TargetError, TargetErrorKind};
 
 /// What a controller stores.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -98,15 +98,15 @@ impl ControllerRecords {
         Ok(all)
     }
 
-    /// The sources that are suspended at this time, except those whose status the caller has read.
+    /// The sources that are suspended, except those whose status the caller has read.
     ///
     /// A second look for the status would lose a source whose controller has started in between.
     pub async fn suspended_without_status(
         &self,
         reported: &[StoredController],
-        now: Timestamp,
     ) -> Result<Vec<StoredController>, TargetError> {
         let list = RecordList::read(&self.client, &self.home).await?;
+        let now = list.time();
         let prefix = requests_prefix();
         let mut all = Vec::new();
         for name in list.keys.iter().filter_map(|key| key.name.strip_prefix(&prefix)) {

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 use super::undo::UNDO_BYTES_MAX;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX};
 use seedbed_model::{Key, Revision, Timestamp};
 use seedbed_plan::{AppliedChange, FieldChange, PlannedChange};
+use seedbed_sync::target::{HistoryEntry, RepairFacts, names_rollback};
 
 /// The applies that are kept. Every command reads them all, as part of the inventory.
 const APPLIES_MAX: usize = 20;
@@ -139,8 +139,8 @@ impl PastApply {
         user == earlier_user && *earlier == Self { revision, at, by, times, ..self.clone() }
     }
 
-    /// The apply as the API of a Seedbed cluster shows one.
-    pub fn view(&self) -> Value {
+    /// The apply as commands show it. A rollback is described by its reason.
+    pub fn view(&self) -> HistoryEntry {
         let change = |past: &PastChange| {
             let field = |path: &String| {
                 let after = past.earlier_key.clone().filter(|_| path == RENAMED_FROM);
@@ -150,7 +150,7 @@ impl PastApply {
             Some(AppliedChange { key: past.key.parse().ok()?, action, fields, members: Vec::new() })
         };
         let changes: Vec<AppliedChange> = self.changes.iter().filter_map(change).collect();
-        let objects: Vec<&Key> = changes.iter().take(NAMED_MAX).map(|change| &change.key).collect();
+        let objects: Vec<Key> = changes.iter().take(NAMED_MAX).map(|change| change.key.clone()).collect();
         let summary = ApplyRecord { counts: self.counts.clone(), ..ApplyRecord::default() }.summary();
         let at = jiff::Timestamp::from_millisecond(self.at.0).unwrap_or_default().to_string();
         let why = match (self.is_unfinished, self.has_failed) {
@@ -158,11 +158,19 @@ impl PastApply {
             (false, true) => "failed",
             (false, false) => "",
         };
-        json!({
-            "revision": self.revision, "at": at, "by": self.by, "why": why, "times": self.times.unwrap_or(1),
-            "is_repair": self.is_repair,
-            "reason": self.reason, "summary": summary, "counts": self.counts, "objects": objects, "changes": changes,
-        })
+        HistoryEntry {
+            revision: self.revision,
+            at,
+            by: self.by.clone(),
+            why: why.to_owned(),
+            reason: self.reason.clone(),
+            summary,
+            counts: self.counts.clone(),
+            objects,
+            repair: Some(RepairFacts { is_repair: self.is_repair, times: self.times.unwrap_or(1) }),
+            changes: Some(changes),
+            is_rollback: names_rollback(&self.reason),
+        }
     }
 }
 

@@ -27,7 +27,7 @@ use seedbed_model::{
     Placement, ReasonCode, Revision, Spec, decode,
 };
 use seedbed_plan::effective;
-use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
+use seedbed_sync::target::{RefusalKind, TargetError, TargetErrorKind};
 
 /// The format that is written. A later one is refused, because writing it back would lose what it has added.
 const FORMAT: u32 = 1;

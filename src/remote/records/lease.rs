@@ -23,8 +23,8 @@ use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
 use seedbed_model::{Key, ProjectName, Timestamp, decode};
-use seedbed_sync::controller::LEASE;
-use seedbed_sync::{Outage, RefusalKind, TargetError, TargetErrorKind};
+use seedbed_sync::target::controller::LEASE;
+use seedbed_sync::target::{Outage, RefusalKind, TargetError, TargetErrorKind};
 
 /// The `Date` header has whole seconds, and the clocks of members differ.
 const MARGIN: Duration = Duration::from_secs(3);

@@ -10,7 +10,7 @@ use crate::paths;
 use crate::write::requests::write;
 use seedbed_client::{Client, ClientError};
 use seedbed_model::{Key, ProjectName};
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// Writes the text of an inventory. The caller has the lock.
 pub async fn store((client, home): (&Client, &ProjectName), text: &str) -> Result<(), TargetError> {

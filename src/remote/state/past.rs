@@ -14,7 +14,7 @@ use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_model::{ClusterState, Code, Finding, Generation, Key, Object, Revision, printable};
 use seedbed_plan::{PriorState, RENAMED, RecordedApply, Undo, UndoTerms};
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// What a rollback returns to.
 #[derive(Clone)]

@@ -15,7 +15,7 @@ use crate::records::merged_values::EarlierMerges;
 use crate::records::values_in_place::{RecordedValues, ValuesInPlace};
 use crate::snapshot::ServerSnapshot;
 use seedbed_api::PlanRequest;
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// How long an apply without changes waits for the lock. That of a killed apply has ended by then.
 const TIDYING_WAIT_MAX: Duration = Duration::from_secs(25);

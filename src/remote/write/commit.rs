@@ -27,7 +27,7 @@ use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::source::SourceKind;
 use seedbed_model::{ClusterState, Code, Finding, Key, Revision};
 use seedbed_plan::{Action, Plan, PlannedChange, TrialReach, effective};
-use seedbed_sync::{TargetError, TargetErrorKind, TrialRollback};
+use seedbed_sync::target::{TargetError, TargetErrorKind, TrialRollback};
 
 /// How many failed objects of one apply the inventory keeps.
 const FAILURES_MAX: usize = 50;

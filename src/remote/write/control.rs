@@ -6,7 +6,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{RwLock, RwLockReadGuard};
 
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// A shorter wait is not worth a line.
 const SILENCE_MAX: Duration = Duration::from_secs(3);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::extensions::listed;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_model::{Code, Key};
-use seedbed_sync::{Outage, TargetError, TargetErrorKind};
+use seedbed_sync::target::{Outage, TargetError, TargetErrorKind};
 
 /// How many objects an error names in each of its lists.
 const NAMED_MAX: usize = 20;

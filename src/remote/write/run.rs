@@ -31,7 +31,7 @@ use seedbed_kinds::instance::service::{FILES, HEALTH, order};
 use seedbed_kinds::{self as kinds, Prune};
 use seedbed_model::{Change, Desired, Key};
 use seedbed_plan::Action;
-use seedbed_sync::{Outage, TargetError, TargetErrorKind};
+use seedbed_sync::target::{Outage, TargetError, TargetErrorKind};
 
 /// How many steps one write of the journal announces.
 const ANNOUNCED_MAX: usize = 100;

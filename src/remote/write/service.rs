@@ -27,7 +27,7 @@ use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::instance::service::{FILES, files, output};
 use seedbed_model::{Key, Spec, decode};
 use seedbed_plan::FieldChange;
-use seedbed_sync::{Outage, TargetError, TargetErrorKind};
+use seedbed_sync::target::{Outage, TargetError, TargetErrorKind};
 
 /// The process with which a server reads the files of an instance ends up to 20 s after its last use.
 const FILE_SERVER_IDLE: Duration = Duration::from_secs(22);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::{join_all, try_join_all};
 use seedbed_kinds::instance::PowerState;
 use seedbed_plan::{Plan, TrialReach, effective};
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 use tokio::time::Instant;
 
 use super::control::ApplyControl;

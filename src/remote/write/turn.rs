@@ -9,7 +9,7 @@ use super::control::ApplyControl;
 use crate::paths;
 use seedbed_client::Client;
 use seedbed_model::Key;
-use seedbed_sync::TargetError;
+use seedbed_sync::target::TargetError;
 
 /// How long an instance may take to get an address again.
 const READY_MAX: Duration = Duration::from_secs(120);

@@ -1,7 +1,6 @@
 //! The history of applies, and plans that revert them.
 
 use serde::Deserialize;
-use serde_json::{Value, json};
 
 use super::apply::{ApplyOptions, ApplyOutcome, commit_plan};
 use super::make::rng_of;
@@ -15,6 +14,7 @@ use seedbed_api::ApiError;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObject, PriorObjects};
 use seedbed_model::{ClusterState, Code, Key, Object, Revision};
 use seedbed_plan::{Context, Mode, Plan, PriorState, RecordedApply, Undo, UndoTerms, applies_since, revert};
+use seedbed_sync::target::HistoryEntry;
 
 /// The plan that reverts to a revision, and the state that it was made on. Random choices are those of the plan with
 /// the digest `seen`.
@@ -111,15 +111,16 @@ pub fn not_remembered(revision: Revision) -> ApiError {
     ApiError::not_found(format!("revision {revision} is not in the history: seedbed history"))
 }
 
-pub fn to_api(record: &Object, applied: &ApplyRecord) -> Value {
-    json!({
-        "revision": record.uid,
-        "at": rfc3339(applied.at),
-        "by": applied.by,
-        "why": applied.why,
-        "reason": applied.reason,
-        "summary": applied.summary(),
-        "counts": applied.counts,
-        "objects": applied.named,
-    })
+pub fn to_api(record: &Object, applied: &ApplyRecord) -> HistoryEntry {
+    HistoryEntry {
+        revision: record.uid,
+        at: rfc3339(applied.at),
+        by: applied.by.clone(),
+        why: applied.why.clone(),
+        reason: applied.reason.clone(),
+        summary: applied.summary(),
+        counts: applied.counts.clone(),
+        objects: applied.named.clone(),
+        ..HistoryEntry::default()
+    }
 }

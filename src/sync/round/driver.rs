@@ -7,15 +7,15 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
 use super::feed::{FeedEvent, FeedWake, KnownSet, MissingSet, OfferedSet, SetFeed};
 use super::forge_link::ForgeLink;
-use super::host::{HostSignal, LoopEvent, LoopHost, LoopPosition, LoopSettings, StoredRounds};
+use super::host::{HostSignal, LoopEvent, LoopHost, LoopSettings, StoredRounds};
 use super::outcome::{is_about_set, limited, may_have_written, with_findings, with_forge_remark, with_unhealed};
 use super::source_set::SourceSet;
 use super::state::{RoundState, is_open};
 use super::take::{Round, RoundCause, RoundResult};
-use super::tried::TriedSet;
-use crate::controller::suspended;
 use crate::loader::SetRules;
-use crate::tracker::{TrackerCounters, Verdict};
+use crate::target::controller::suspended;
+use crate::target::{TriedSet, Verdict};
+use crate::tracker::TrackerCounters;
 use crate::tree::Digest;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
@@ -101,7 +101,7 @@ impl<H: LoopHost> SyncLoop<H> {
         if self.is_suspended_until_resumed() || stored.status.digest != self.status.digest {
             self.forget_set();
         }
-        self.awaits_first_read = self.is_client();
+        self.awaits_first_read = self.plans_for_drift();
         self.status = with_forge_remark(stored.status.clone(), "");
         self.forge_remark.clear();
         self.admitted.clone_from(&stored.admitted);
@@ -238,7 +238,7 @@ impl<H: LoopHost> SyncLoop<H> {
     /// A set that an earlier reader has applied needs no second round; an unfinished one does. A client lacks the set then, so
     /// it always begins with an apply.
     fn take_over(&mut self, stored: &StoredRounds) -> Option<KnownSet> {
-        if self.is_client() {
+        if self.plans_for_drift() {
             self.due = Some(RoundCause::Requested);
             return None;
         }
@@ -257,8 +257,9 @@ impl<H: LoopHost> SyncLoop<H> {
         Some(KnownSet { digest: Digest::read(&self.status.digest), commit: self.status.commit.clone() })
     }
 
-    fn is_client(&self) -> bool {
-        self.settings.position == LoopPosition::Client
+    /// Whether drift is found by planning the set that the loop has kept.
+    fn plans_for_drift(&self) -> bool {
+        !self.settings.abilities.tracks_drift
     }
 
     fn heals(&self) -> bool {
@@ -267,7 +268,7 @@ impl<H: LoopHost> SyncLoop<H> {
 
     /// Whether the last round of a member has left work that another one may finish. The repairs of a client do that.
     fn has_open_work(&self) -> bool {
-        !self.is_client() && is_open(&self.status.findings)
+        !self.plans_for_drift() && is_open(&self.status.findings)
     }
 
     async fn follow(&mut self, wake: FeedWake) {
@@ -319,7 +320,7 @@ impl<H: LoopHost> SyncLoop<H> {
             self.host.observe(LoopEvent::DriftRemains);
         }
         // The repairs of a client finish the set, with a backoff for each object.
-        let is_left_to_repairs = self.is_client() && self.heals() && self.rounds.is_unfinished();
+        let is_left_to_repairs = self.plans_for_drift() && self.heals() && self.rounds.is_unfinished();
         let has_set = self.rounds.in_force().is_some();
         self.host.observe(LoopEvent::RoundEnded { verdict, before: &self.status, status: &status, has_set });
         if (verdict != Verdict::Later || is_left_to_repairs) && status.reason != Reason::Unsettled {
@@ -346,7 +347,7 @@ impl<H: LoopHost> SyncLoop<H> {
         if status.message != self.status.message || reason == Reason::FetchFailed {
             self.host.observe(LoopEvent::DriftRemains);
         }
-        if self.is_client() && state == SourceState::Stalled {
+        if self.plans_for_drift() && state == SourceState::Stalled {
             self.rounds.superseded();
         }
         self.host.observe(LoopEvent::NoSet { status: &status, file: file.as_ref() });
@@ -355,7 +356,7 @@ impl<H: LoopHost> SyncLoop<H> {
 
     /// Restores the status of the set that was evaluated last, because that set is back.
     async fn restore(&mut self, digest: Option<&Digest>) {
-        if self.is_client() && self.is_evaluated_in_force {
+        if self.plans_for_drift() && self.is_evaluated_in_force {
             // A later set may have replaced it in part, and has no verdict.
             if self.rounds.in_force().is_none() {
                 self.due = Some(RoundCause::Requested);
@@ -400,12 +401,12 @@ impl<H: LoopHost> SyncLoop<H> {
         self.check_inputs();
         // A round that is due may never get its files.
         let is_unread = matches!(self.status.reason, Reason::FetchFailed | Reason::Unsettled | Reason::Unread);
-        if self.is_client() || is_unread || is_fetch_slow || self.status.state == SourceState::Stalled {
+        if self.plans_for_drift() || is_unread || is_fetch_slow || self.status.state == SourceState::Stalled {
             self.repair().await;
         }
-        if self.due.is_some() || self.is_on_trial() || self.is_client() || is_fetch_slow {
+        if self.due.is_some() || self.is_on_trial() || self.plans_for_drift() || is_fetch_slow {
             // The feed retries by itself while it has no set.
-            return self.due.is_some() && !(self.is_client() && is_unread);
+            return self.due.is_some() && !(self.plans_for_drift() && is_unread);
         }
         if self.has_open_work() {
             // A repository is evaluated again with its next fetch.
@@ -431,8 +432,8 @@ impl<H: LoopHost> SyncLoop<H> {
         if self.stamps.refresh() {
             self.due = Some(RoundCause::Requested);
         }
-        // The round of a client has seen the verdict.
-        if self.is_client() {
+        // The round has seen the verdict.
+        if self.settings.abilities.awaits_verdicts {
             return;
         }
         let Some(trial) = self.host.trial().filter(|trial| self.trial.as_ref() != Some(trial)) else { return };
@@ -455,7 +456,7 @@ impl<H: LoopHost> SyncLoop<H> {
             self.host.observe(LoopEvent::LacksSet);
         }
         // A client is signalled when its pause ends.
-        let is_paused = self.rounds.is_paused(Instant::now()) && !self.is_client();
+        let is_paused = self.rounds.is_paused(Instant::now()) && !self.plans_for_drift();
         if self.is_on_trial() || is_paused || !self.host.has_drift() {
             return;
         }

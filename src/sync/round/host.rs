@@ -12,7 +12,6 @@ use tokio::time::Instant;
 use super::repair::RepairReport;
 use super::source_set::SourceSet;
 use super::state::RoundState;
-use super::tried::TriedSet;
 use crate::child_protocol::LoadedSet;
 use crate::forge::{ChosenCommit, CommitGate, ForgeRoute};
 use crate::git::GitError;
@@ -21,8 +20,7 @@ use crate::secret::Resolver;
 use crate::set::Recipe;
 use crate::site::{SetDefinition, SetFiles, SitesParser};
 use crate::sops::SopsKeys;
-use crate::target_error::TargetError;
-use crate::tracker::Verdict;
+use crate::target::{TargetError, TriedSet, Verdict};
 use crate::tree::{Digest, RawSource, Tree};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::records::trial::Trial;
@@ -45,18 +43,20 @@ pub struct LoopSettings {
     pub spec: SourceSpec,
     /// How often it polls.
     pub interval: Duration,
-    /// Where it runs.
-    pub position: LoopPosition,
+    /// What its host can do.
+    pub abilities: HostAbilities,
 }
 
-/// Where a loop runs, as seen from its target.
+/// How a host learns of drift, of verdicts and of unknown keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LoopPosition {
-    /// In a member, which knows at no cost whether objects have drifted. Only then is the set read again for a repair. The
-    /// verdict of a trial comes later, from the leader.
-    Member,
-    /// In a client, which finds drift only by a plan. So it keeps the set for its repairs. Its applies wait for their verdict.
-    Client,
+pub struct HostAbilities {
+    /// Whether it knows at no cost that objects have drifted, so that the set is read again only then. Otherwise it finds drift
+    /// by planning the set that it has kept, and those repairs also finish what an apply has left open.
+    pub tracks_drift: bool,
+    /// Whether its applies return with the verdict of their trial. Otherwise that comes later, from the leader.
+    pub awaits_verdicts: bool,
+    /// See [`Capability::DecidesKeys`](crate::target::Capability::DecidesKeys).
+    pub target_decides_keys: bool,
 }
 
 /// What earlier loops of the source have stored.

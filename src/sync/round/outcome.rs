@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::state::{Withheld, is_open};
-use crate::target_error::TargetError;
-use crate::tracker::Verdict;
+use crate::target::{TargetError, Verdict};
 use crate::unfinished::UNSETTLED_MAX;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};

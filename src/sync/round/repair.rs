@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::Instant;
 
 use super::state::{RoundState, Withheld, is_of_whole_set};
-use crate::target::{SecretsInPlan, Target};
-use crate::target_error::TargetError;
+use crate::target::{SecretsInPlan, TargetCore, TargetError};
 use seedbed_api::{ApplyRequest, PlanRequest};
 use seedbed_model::{CollectMap as _, Desired, Finding, Key, Place, Revision};
 use seedbed_plan::{Action, Plan};
@@ -44,7 +43,7 @@ pub struct RepairReport {
 }
 
 /// Repairs what may be repaired now, and records the result in `state`.
-pub async fn repair<S>(state: &mut RoundState<S>, target: &dyn Target, request: RepairRequest<'_>) -> RepairReport {
+pub async fn repair<S>(state: &mut RoundState<S>, target: &dyn TargetCore, request: RepairRequest<'_>) -> RepairReport {
     let errors: Vec<Finding> = request.unresolved.iter().filter(|it| it.is_error()).cloned().collect();
     let (withheld, notes) = (BTreeMap::new(), Vec::new());
     let mut report = RepairReport { plan: None, is_repeated: false, outcome: Ok(None), withheld, errors, notes };
@@ -58,7 +57,7 @@ pub async fn repair<S>(state: &mut RoundState<S>, target: &dyn Target, request: 
 
 async fn attempt<S>(
     state: &mut RoundState<S>,
-    target: &dyn Target,
+    target: &dyn TargetCore,
     RepairRequest { mut set, reason, secrets, is_pinned, skips_retries, .. }: RepairRequest<'_>,
     (report, begun): (&mut RepairReport, Instant),
 ) -> Result<Option<Revision>, TargetError> {

@@ -12,8 +12,7 @@ use tokio::time::Instant;
 
 use super::backoff::{DELAY_MAX, ObjectBackoff};
 use crate::retry::retry_delay;
-use crate::target_error::{TargetError, TargetErrorKind};
-use crate::tracker::Verdict;
+use crate::target::{TargetError, TargetErrorKind, Verdict};
 use seedbed_kinds::directives;
 use seedbed_model::{Code, CollectMap as _, Finding, Key, Severity};
 use seedbed_model::{Declared, Desired};

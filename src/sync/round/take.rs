@@ -5,20 +5,16 @@ use std::path::Path;
 
 use tokio::time::Instant;
 
-use super::host::{
-    HostObjection, LoopEvent, LoopHost, LoopPosition, LoopSettings, ParsedSet, RepairOrder, SetApplyOutcome,
-};
+use super::host::{HostObjection, LoopEvent, LoopHost, LoopSettings, ParsedSet, RepairOrder, SetApplyOutcome};
 use super::outcome::{self, AcceptedSet, refused, with_findings};
 use super::ready_set::{ReadySet, prepare};
 use super::repair::RepairReport;
 use super::source_set::{Declarations, SourceSet, set_name};
 use super::state::{RoundState, Withheld};
-use super::tried::TriedSet;
 use crate::loader::{SetRules, Unfit};
 use crate::secret::resolve_with;
 use crate::site::SetFiles;
-use crate::target_error::TargetError;
-use crate::tracker::Verdict;
+use crate::target::{TargetError, TriedSet, Verdict};
 use crate::tree::Digest;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
@@ -113,10 +109,6 @@ impl<H: LoopHost> Round<'_, H> {
         SourceStatus { observed: self.settings.generation, ..self.before.clone() }
     }
 
-    fn is_client(&self) -> bool {
-        self.settings.position == LoopPosition::Client
-    }
-
     /// Loads a set and applies it. A member only repairs the set in force, unless the round was requested.
     pub async fn take(
         mut self,
@@ -125,7 +117,7 @@ impl<H: LoopHost> Round<'_, H> {
         ambiguity: Option<&Finding>,
         cause: RoundCause,
     ) -> RoundResult {
-        let is_routine = cause == RoundCause::Routine && !self.is_client();
+        let is_routine = cause == RoundCause::Routine && self.settings.abilities.tracks_drift;
         let manifests = files.tree.digest.clone();
         let settled = self.rounds.settled().filter(|_| is_routine);
         // A failure to load the same files again says nothing against the set in force.
@@ -243,7 +235,7 @@ impl<H: LoopHost> Round<'_, H> {
     fn reject_if_rolled_back(&mut self, prepared: &PreparedSet<H::Details>) -> Option<RoundResult> {
         self.settings.spec.rollback()?;
         let trial = self.host.trial().filter(|trial| prepared.set.has_name(&trial.reason))?;
-        let tried = TriedSet::new(&trial, &prepared.secret_digest);
+        let tried = tried_set(&trial, &prepared.secret_digest);
         if tried.differs_from(self.tried.as_ref()) {
             return None;
         }
@@ -273,7 +265,7 @@ impl<H: LoopHost> Round<'_, H> {
         let trial = self.host.trial().map(|trial| outcome::without_late_rollback(trial, trial_before.as_ref()));
         let own_trial = trial.as_ref().filter(|trial| trial.reason == name);
         if let Some(own) = own_trial.filter(|_| accepted.revision.is_some() && !is_repair) {
-            *self.tried = Some(TriedSet::new(own, &secret_digest));
+            *self.tried = Some(tried_set(own, &secret_digest));
         }
         findings.splice(0..0, accepted.notes.iter().cloned());
         findings.splice(0..0, own_trial.into_iter().flat_map(Trial::warnings));
@@ -291,12 +283,12 @@ impl<H: LoopHost> Round<'_, H> {
         if let Some(trial) = self.host.trial().filter(|_| error.rollback.is_some())
             && let Some((status, left)) = outcome::rolled_back(&trial, name, self.status(), now)
         {
-            *self.tried = Some(TriedSet::new(&trial, secret_digest));
+            *self.tried = Some(tried_set(&trial, secret_digest));
             return RoundResult::unhealed(Verdict::Bad, with_findings(status, left));
         }
-        // An LXD or Incus decides which keys exist, so there only the plan finds what validation finds elsewhere.
+        // On such a target only the plan finds what validation finds elsewhere.
         let has_unknown_key = error.findings.iter().any(|finding| finding.code == Code::UnknownKey);
-        if self.is_client() && has_unknown_key && error.verdict() == Verdict::Bad {
+        if self.settings.abilities.target_decides_keys && has_unknown_key && error.verdict() == Verdict::Bad {
             let errors = error.findings.iter().filter(|finding| finding.is_error()).count();
             let message = format!("{name} has {}", plural(errors, "error"));
             let status = self.status().state(SourceState::Stalled, Reason::Invalid, &message, now);
@@ -307,7 +299,7 @@ impl<H: LoopHost> Round<'_, H> {
     }
 
     async fn apply(&mut self, desired: Desired, mut set: SourceSet<H::Details>) -> Result<AcceptedSet, TargetError> {
-        if self.is_client() {
+        if self.settings.abilities.awaits_verdicts {
             // Its apply may be cancelled, and may take as long as a trial.
             self.rounds.superseded();
             if self.settings.spec.rollback().is_some() {
@@ -362,7 +354,8 @@ impl<H: LoopHost> Round<'_, H> {
     /// Repairs from the set that the loop has kept. Returns the new status, if the present one is about that set.
     pub async fn repair_in_force(mut self) -> Option<SourceStatus> {
         let was_newest = self.rounds.is_newest();
-        let is_reported = self.is_client() && was_newest && outcome::is_about_set(self.before.reason);
+        let is_reported =
+            !self.settings.abilities.tracks_drift && was_newest && outcome::is_about_set(self.before.reason);
         if !is_reported {
             self.rounds.superseded();
         }
@@ -425,6 +418,11 @@ impl<H: LoopHost> Round<'_, H> {
         let order = self.order(set, reason, desired, &unresolved);
         Some(self.host.repair(order, self.rounds).await.and_then(accepted))
     }
+}
+
+/// The set with this digest as that of a trial.
+fn tried_set(trial: &Trial, secret_digest: &Digest) -> TriedSet {
+    TriedSet::new(trial, secret_digest.with(trial.applies.last()).to_string())
 }
 
 /// An error of the plan fails a repair, so that the status shows it.

@@ -13,6 +13,7 @@ use self::diagnosis::{CheckSeverity, Diagnosis};
 use super::check::{self, Prerequisite};
 use crate::session::{Session, failure};
 use seedbed_model::OrderBy as _;
+use seedbed_sync::target::Capability;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
@@ -33,10 +34,8 @@ pub async fn run(session: &Session) -> Result<Exit, Failure> {
     session.hush();
     let detected = if session.remote.remote_url.is_some() { Some(session.detected().await) } else { None };
     let mut all = match detected {
-        Some(Ok(detected)) => match detected.lxd() {
-            Some(lxd) => other_product::examine(lxd, session).await,
-            None => of_seedbed(session).await,
-        },
+        Some(Ok(detected)) if detected.can(Capability::ExaminesMembers) => of_seedbed(session).await,
+        Some(Ok(detected)) => other_product::examine(&detected).await,
         Some(Err(Failure { message, hints, .. })) => {
             vec![CheckSeverity::Error.of("daemon", &message, hints.first().map_or("", String::as_str))]
         }

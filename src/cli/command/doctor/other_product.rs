@@ -3,19 +3,19 @@
 use super::diagnosis::{CheckSeverity, Diagnosis};
 use crate::session::Session;
 use seedbed_kinds::source::{Reason, SourceState};
-use seedbed_remote::{LxdTarget, StoredController};
 use seedbed_status::StatusView;
 use seedbed_sync::TargetError;
-use seedbed_sync::target::Target as _;
+use seedbed_sync::target::{StoredSource, Target};
 use seedbed_terminal::input::plural;
 
 /// Examines the server of a session, which has answered and trusts this client.
-pub async fn examine(lxd: &LxdTarget, session: &Session) -> Vec<Diagnosis> {
-    let server = lxd.info.display_name();
+pub async fn examine(session: &Session) -> Vec<Diagnosis> {
+    let target = session.target();
+    let server = target.name();
     let mut all = vec![CheckSeverity::Ok.of("server", &format!("{server} answers, and trusts this client"), "")];
     let checks = async {
-        all.extend(of_objects(lxd).await?);
-        all.extend(lxd.controllers().await?.all().await?.iter().map(of_controller));
+        all.extend(of_objects(target).await?);
+        all.extend(target.sources().await?.iter().map(of_controller));
         Ok::<_, TargetError>(())
     };
     if let Err(error) = checks.await {
@@ -25,15 +25,15 @@ pub async fn examine(lxd: &LxdTarget, session: &Session) -> Vec<Diagnosis> {
     all
 }
 
-async fn of_objects(lxd: &LxdTarget) -> Result<Vec<Diagnosis>, TargetError> {
-    let view = StatusView::of(&lxd.read(&[]).await?, &[]);
-    let client = lxd.info.client_program();
+async fn of_objects(target: &dyn Target) -> Result<Vec<Diagnosis>, TargetError> {
+    let view = StatusView::of(&target.read(&[]).await?, &[]);
+    let client = target.client_program();
     let mut all = Vec::new();
     for member in &view.offline {
         let message = "it does not answer: its keys and instances are unknown";
         all.push(CheckSeverity::Error.of(&format!("member {member}"), message, &format!("{client} cluster list")));
     }
-    for list in lxd.with_last_read(|server| server.unread.clone()).unwrap_or_default() {
+    for list in target.unread_lists() {
         all.push(CheckSeverity::Note.of("objects", &format!("{list}: they are unknown"), ""));
     }
     all.push(match view.rows.len() - view.converged() {
@@ -44,7 +44,7 @@ async fn of_objects(lxd: &LxdTarget) -> Result<Vec<Diagnosis>, TargetError> {
             "seedbed status --problems",
         ),
     });
-    let drifted = lxd.drift(&Default::default()).await?.objects().len();
+    let drifted = target.drift(&Default::default()).await?.report.objects().len();
     if drifted > 0 {
         all.push(CheckSeverity::Warning.of(
             "drift",
@@ -55,8 +55,8 @@ async fn of_objects(lxd: &LxdTarget) -> Result<Vec<Diagnosis>, TargetError> {
     Ok(all)
 }
 
-fn of_controller(controller: &StoredController) -> Diagnosis {
-    let status = &controller.report.status;
+fn of_controller(controller: &StoredSource) -> Diagnosis {
+    let status = &controller.status;
     let severity = match status.state {
         SourceState::Ready => CheckSeverity::Ok,
         SourceState::Stalled => CheckSeverity::Error,

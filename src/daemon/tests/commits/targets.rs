@@ -10,7 +10,7 @@ use seedbed_plan::Mode;
 use seedbed_service::plans::apply::{ApplyOptions, commit_plan};
 use seedbed_service::plans::make::{PlanOptions, planned};
 use seedbed_service::target::StoreTarget;
-use seedbed_sync::target::{SecretsInPlan, Target};
+use seedbed_sync::target::{SecretsInPlan, TargetCore, TargetInspection as _};
 use seedbed_sync::{Outage, TargetError, TargetErrorKind, Verdict};
 
 fn profile(name: &str, cpus: u8) -> Desired {
@@ -18,7 +18,7 @@ fn profile(name: &str, cpus: u8) -> Desired {
     load(&[Source::new("target.yaml", text)], &Options::default()).desired
 }
 
-async fn obeys_the_laws(target: &dyn Target, name: &str) {
+async fn obeys_the_laws(target: &dyn TargetCore, name: &str) {
     let keys: [Key; 1] = [format!("profile/{name}").parse().expect("a key")];
     let plan = async |cpus| {
         let request = PlanRequest { desired: profile(name, cpus), ..PlanRequest::default() };
@@ -40,8 +40,6 @@ async fn obeys_the_laws(target: &dyn Target, name: &str) {
     assert!(plan(1).await.is_empty(), "a commit does all that its plan has");
     assert_eq!(commit(1, None).await.expect("nothing to do").revision, None);
     assert_eq!(commit(2, Some(rival.digest)).await.expect_err("a stale plan").kind, TargetErrorKind::Stale);
-    let request = DriftRequest { desired: Some(profile(name, 1)), source: None };
-    assert!(target.drift(&request).await.expect("a report").drift.is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -49,6 +47,10 @@ async fn the_store_and_the_client_are_targets() {
     let machine = Machine::start().await;
     obeys_the_laws(&StoreTarget { server: machine.daemon.server(), by: "test" }, "inside").await;
     obeys_the_laws(&machine.client, "outside").await;
+    for name in ["inside", "outside"] {
+        let request = DriftRequest { desired: Some(profile(name, 1)), source: None };
+        assert!(machine.client.drift(&request).await.expect("a report").report.drift.is_empty());
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

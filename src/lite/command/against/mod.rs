@@ -17,8 +17,8 @@ use seedbed_manifest::locate;
 use seedbed_model::{Code, Finding, Key, Object, OrderBy as _, Severity, SyncPolicy};
 use seedbed_remote::extensions::{extensions_of_members, lacking};
 use seedbed_remote::info::Info;
-use seedbed_remote::{LxdTarget, product};
-use seedbed_sync::target::{SecretsInPlan, Target as _};
+use seedbed_remote::product;
+use seedbed_sync::target::{Capability, SecretsInPlan, Target};
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -49,8 +49,8 @@ impl Against {
     /// When the cluster cannot be queried: with an exit code of its own, because the manifest may be right or wrong.
     pub async fn check(&self, input: &mut Input, is_managed: bool, session: &Session) -> Result<(), Failure> {
         let Some(place) = self.place(session) else { return Ok(()) };
-        if let Some(lxd) = session.lxd().filter(|_| self.against.is_none()) {
-            return check_with_target(lxd, place, input, session).await;
+        if self.against.is_none() && session.can(Capability::DecidesKeys) {
+            return check_with_target(place, input, session).await;
         }
         let client = if self.against.is_some() { connect(place, &session.remote)? } else { session.client.clone() };
         let client = client.with_timeout(TIMEOUT);
@@ -62,9 +62,10 @@ impl Against {
         let compared = if is_ours {
             query_seedbed(&client, &info, input).await
         } else if let Some(product) = product::of(&info).filter(|_| is_managed) {
-            if info.is_trusted {
-                let lxd = LxdTarget::new(&client, info, product, session::holder());
-                return check_with_target(&lxd, place, input, session).await;
+            if info.is_trusted
+                && let Some(there) = session.for_plans_on(&client, &info)
+            {
+                return check_with_target(place, input, &there).await;
             }
             lxd::query_untrusted(&client, &info, product, input).await
         } else {
@@ -84,26 +85,26 @@ impl Comparison {
     }
 }
 
-async fn check_with_target(lxd: &LxdTarget, place: &str, input: &mut Input, session: &Session) -> Result<(), Failure> {
-    product::apply_api_rules(input, &lxd.info, lxd.product);
-    let comparison = query_target(lxd, input).await.map_err(|error| not_compared(place, error))?;
+async fn check_with_target(place: &str, input: &mut Input, session: &Session) -> Result<(), Failure> {
+    session.adapt(input);
+    let comparison = query_target(session.target(), input).await.map_err(|error| not_compared(place, error))?;
     comparison.report(place, input, session);
     Ok(())
 }
 
 /// Plans the manifests on an LXD or Incus, as `apply --remote` would.
-async fn query_target(lxd: &LxdTarget, input: &mut Input) -> Result<Comparison, TargetError> {
+async fn query_target(target: &dyn Target, input: &mut Input) -> Result<Comparison, TargetError> {
     let is_whole = input.loaded.is_usable();
     if is_whole {
         // Whose the objects are is no fault of the files.
         let sync_policy = SyncPolicy { take_over: true, ..SyncPolicy::default() };
         let desired = std::mem::take(&mut input.loaded.desired);
         let request = PlanRequest { desired, sync_policy, whole: true, ..PlanRequest::default() };
-        let plan = lxd.plan(request, SecretsInPlan::Masked).await?;
+        let plan = target.plan(request, SecretsInPlan::Masked).await?;
         merge_findings(input, [plan.barred, plan.notes].concat());
     }
     input.loaded.counts.valid = product::valid(input.loaded.counts.objects, &input.loaded.findings);
-    Ok(Comparison { server: lxd.info.display_name(), is_whole, findings: Vec::new() })
+    Ok(Comparison { server: target.name(), is_whole, findings: Vec::new() })
 }
 
 fn connect(place: &str, remote: &RemoteArgs) -> Result<Client, Failure> {

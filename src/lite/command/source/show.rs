@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::stored::{SourceStore, StoredSource};
 use crate::session::{Session, failure};
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_kinds::source::{SITES_FILE, SourceSpec, SourceState, SourceStatus, forge};
 use seedbed_model::Finding;
 use seedbed_status::DEGRADED;
 use seedbed_status::source_health::{SourceHealth, SourceObjects};
+use seedbed_sync::target::StoredSource;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
 use seedbed_terminal::screen::{Format, Table};
@@ -19,9 +19,9 @@ use seedbed_terminal::screen::{Format, Table};
 ///
 /// # Errors
 /// An error of the daemon.
-pub async fn list(store: &SourceStore<'_>, session: &Session) -> Result<(), Failure> {
+pub async fn list(session: &Session) -> Result<(), Failure> {
     let screen = session.screen;
-    let sources = store.all().await?;
+    let sources = session.target().sources().await.map_err(failure)?;
     let mut table = Table::new(["NAME", "FROM", "READER", "STATE", "IN FORCE", "SINCE", "MESSAGE"]);
     let (mut values, all) = (Vec::new(), source_objects(session).await?);
     for StoredSource { name, object, spec, status } in &sources {

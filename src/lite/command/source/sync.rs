@@ -1,7 +1,6 @@
 //! `source sync` and `source retry`: request a round, and wait for its result.
 
 use super::show;
-use super::stored::{RoundRequest, SourceStore, StoredSource};
 use crate::follow::Goal;
 use crate::session::{Session, failure};
 use crate::{apply, duration};
@@ -11,14 +10,12 @@ use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
 use seedbed_sync::convergence::awaited_objects;
 use seedbed_sync::round::waits_for_first_commit;
+use seedbed_sync::target::{Capability, RoundRequest, StoredSource};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use std::time::{Duration, Instant};
 
 const USUAL_LIMIT: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// There, a status takes several requests.
-const LXD_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The arguments of both.
 #[derive(Args, Debug)]
@@ -45,7 +42,7 @@ async fn is_on_trial(source: &StoredSource, session: &Session) -> Result<bool, F
     if has_controller(source, session) {
         return Ok(source.status.reason == Reason::Progressing);
     }
-    let records = session.client.objects(&[Trial::key(&source.name)]).await.map_err(failure)?.objects;
+    let records = session.target().read(&[Trial::key(&source.name)]).await.map_err(failure)?.objects;
     let time = session.skew().await.display_time();
     Ok(records
         .iter()
@@ -65,7 +62,7 @@ fn check_reader(source: &StoredSource, session: &Session) -> Result<(), Failure>
 }
 
 fn has_controller(source: &StoredSource, session: &Session) -> bool {
-    session.lxd().is_some() || source.spec.is_read_by_client()
+    !session.can(Capability::StoresSources) || source.spec.is_read_by_client()
 }
 
 async fn is_suspended(source: &StoredSource, session: &Session) -> bool {
@@ -75,10 +72,10 @@ async fn is_suspended(source: &StoredSource, session: &Session) -> bool {
 
 /// Waits until the controller of a source has seen its suspension. The server cannot refuse its writes, as a cluster does for
 /// its own readers.
-pub async fn await_suspension(name: &str, store: &SourceStore<'_>, session: &Session) -> Result<(), Failure> {
+pub async fn await_suspension(name: &str, session: &Session) -> Result<(), Failure> {
     let start = Instant::now();
     loop {
-        let source = store.one(name).await?;
+        let source = session.target().source(name).await.map_err(failure)?;
         let has_stopped = matches!(source.status.reason, Reason::Suspended | Reason::ReaderLost);
         if has_stopped || !has_controller(&source, session) {
             return Ok(());
@@ -90,26 +87,21 @@ pub async fn await_suspension(name: &str, store: &SourceStore<'_>, session: &Ses
                 .detail("the suspension is stored, and begins after that round")
                 .hint(format!("to see when it has begun: seedbed source show {name}")));
         }
-        tokio::time::sleep(poll_interval(session)).await;
+        tokio::time::sleep(session.target().source_poll_interval()).await;
     }
-}
-
-fn poll_interval(session: &Session) -> Duration {
-    if session.lxd().is_some() { LXD_POLL_INTERVAL } else { POLL_INTERVAL }
 }
 
 /// Sends the request, and waits.
 pub async fn run(
     request: RoundRequest,
     SyncArgs { name, timeout }: &SyncArgs,
-    store: &SourceStore<'_>,
     session: &Session,
 ) -> Result<Exit, Failure> {
     let (mut start, limit) = (Instant::now(), timeout.unwrap_or(USUAL_LIMIT));
-    check_reader(&store.one(name).await?, session)?;
-    let round = store.request(name, request).await?;
+    check_reader(&session.target().source(name).await.map_err(failure)?, session)?;
+    let round = session.target().request_round(name, request).await.map_err(failure)?;
     loop {
-        let source = store.one(name).await?;
+        let source = session.target().source(name).await.map_err(failure)?;
         let status = &source.status;
         // A revision on trial has no result yet.
         if status.handled >= round && (status.reason != Reason::Progressing || waits_for_first_commit(status)) {
@@ -136,6 +128,6 @@ pub async fn run(
                 .detail(format!("its state is {:?}: {}", status.state, status.message))
                 .hint(format!("it continues; to see its status: seedbed source show {name}")));
         }
-        tokio::time::sleep(poll_interval(session)).await;
+        tokio::time::sleep(session.target().source_poll_interval()).await;
     }
 }

@@ -13,6 +13,7 @@ use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_model::Desired;
 use seedbed_plan::Plan;
 use seedbed_sync::round::{CommittedSet, LoopHost as _, SetApplyOutcome, SourceSet};
+use seedbed_sync::target::Capability;
 use seedbed_sync::{TargetError, TrialRollback, Verdict};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -31,7 +32,7 @@ impl WatchHost<'_> {
         };
         if invocation.rollback.is_some()
             && !self.args.dry_run
-            && session.lxd().is_none()
+            && session.can(Capability::WorksInBackground)
             && let Err(failure) = apply::resume_trial(&invocation.reason, session).await
         {
             return SetApplyOutcome {

@@ -98,7 +98,7 @@ impl SourceBoard {
     }
 
     pub fn set_server(&self, session: &Session) {
-        self.facts.lock().product = session.lxd().map_or("Seedbed".to_owned(), |lxd| lxd.info.display_name());
+        self.facts.lock().product = session.target().name();
     }
 
     pub fn set_active(&self, is_active: bool) {

@@ -11,7 +11,7 @@ use super::WatchArgs;
 use super::board::SourceBoard;
 use super::drift_hints::DriftHints;
 use super::host::{WatchEnd, WatchHost};
-use super::seat::{ControllerSeat, SeatClaim};
+use super::seat::{ClaimOutcome, ControllerSeat};
 use super::subject::WatchSubject;
 use crate::session::{Session, failure};
 use crate::site::server;
@@ -19,7 +19,8 @@ use crate::status_view::DisplayTime;
 use seedbed_kinds::source::forge;
 use seedbed_sync::TargetError;
 use seedbed_sync::controller::ControllerOrders;
-use seedbed_sync::round::{LoopPosition, LoopSettings, SyncLoop};
+use seedbed_sync::round::{HostAbilities, LoopSettings, SyncLoop};
+use seedbed_sync::target::Capability;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
@@ -38,7 +39,8 @@ pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) 
         () = stop_signal(), if !args.once => return Ok(Exit::Done),
     };
     board.set_server(session);
-    let is_controller = !args.once && !args.dry_run && (subject.site.is_some() || session.lxd().is_some());
+    let is_controller =
+        !args.once && !args.dry_run && (subject.site.is_some() || !session.can(Capability::StoresSources));
     // Only a controller knows the commit that was applied last, and is the only one that reports on it.
     if !is_controller && forge::is_configured(&subject.spec) {
         return Err(Failure::usage("commit statuses need a controller")
@@ -51,7 +53,11 @@ pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) 
         generation: Default::default(),
         spec,
         interval: args.interval(),
-        position: LoopPosition::Client,
+        abilities: HostAbilities {
+            tracks_drift: false,
+            awaits_verdicts: true,
+            target_decides_keys: session.can(Capability::DecidesKeys),
+        },
     };
     let mut rounds = SyncLoop::new(WatchHost::new(args, subject, session, board)?, settings);
     let mut seat = ControllerSeat::new(subject, session);
@@ -67,7 +73,8 @@ pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) 
         ended = work => ended,
         () = stop(session), if !args.once => Ok(WatchEnd::Interrupted),
     };
-    seat.leave(&rounds.host.reports.borrow().clone()).await;
+    let last_report = rounds.host.reports.borrow().clone();
+    seat.leave(last_report).await;
     if let WatchEnd::Finished(exit) = ended? {
         return Ok(exit);
     }
@@ -96,10 +103,8 @@ async fn prepare(host: &mut WatchHost<'_>) -> Result<(), Failure> {
 
 /// `--once` is a manual apply, which no suspension stops. A job that runs it would undo a rollback unnoticed.
 async fn warn_of_suspension(host: &WatchHost<'_>) -> Result<(), Failure> {
-    let Some(lxd) = host.session.lxd() else { return Ok(()) };
     let name = &host.subject.name;
-    let records = lxd.controllers().await.map_err(failure)?;
-    let until = records.requests(name).await.map_err(failure)?.suspended_until;
+    let until = host.session.target().suspended_until(name).await.map_err(failure)?;
     if until.is_some_and(|until| !DisplayTime::here().is_past(until)) {
         host.log.line(&format!(
             "warning: source {name} is suspended, which does not stop --once; to resume it: seedbed source resume {name}"
@@ -148,18 +153,18 @@ async fn lead(host: &mut WatchHost<'_>, seat: &mut ControllerSeat<'_>) -> Result
         let claim = seat.claim().await;
         host.board.set_answered(claim.is_ok());
         match claim {
-            Ok(SeatClaim::Won(orders)) => {
-                let server = host.session.lxd().map_or("the cluster".to_owned(), |lxd| lxd.info.display_name());
+            Ok(ClaimOutcome::Won(orders)) => {
+                let server = host.session.target().name();
                 host.log.line(&format!("now the controller of the source {source} on {server}"));
                 return Ok(*orders);
             }
-            Ok(SeatClaim::HeldBy(holder)) if named.as_ref() != Some(&holder) => {
+            Ok(ClaimOutcome::HeldBy(holder)) if named.as_ref() != Some(&holder) => {
                 host.log.line(&format!(
                     "standing by: {holder} is the controller of the source {source}; this one takes over when that ends"
                 ));
                 named = Some(holder);
             }
-            Ok(SeatClaim::HeldBy(_)) => {}
+            Ok(ClaimOutcome::HeldBy(_)) => {}
             Err(error) => report_claim(host, error).await?,
         }
         tokio::select! {
@@ -176,7 +181,7 @@ async fn lead(host: &mut WatchHost<'_>, seat: &mut ControllerSeat<'_>) -> Result
 
 /// Fails if a Seedbed cluster has removed the source, or reads it by itself: a controller must not work against that.
 async fn report_claim(host: &mut WatchHost<'_>, error: TargetError) -> Result<(), Failure> {
-    if host.session.lxd().is_none()
+    if host.session.can(Capability::StoresSources)
         && let Ok(stored) = server::stored_source(&host.subject.name, host.session).await
         && !stored.as_ref().is_some_and(|spec| spec.is_read_by_client())
     {
@@ -187,14 +192,12 @@ async fn report_claim(host: &mut WatchHost<'_>, error: TargetError) -> Result<()
     Ok(())
 }
 
-/// Waits for a signal, and then for the step that an apply to an LXD or Incus has begun. A second signal ends that wait.
+/// Waits for a signal, and then for the step that an apply has begun. A second signal ends that wait.
 async fn stop(session: &Session) {
     stop_signal().await;
-    if let Some(lxd) = session.lxd() {
-        tokio::select! {
-            () = lxd.interrupt() => {}
-            () = stop_signal() => {}
-        }
+    tokio::select! {
+        () = session.target().interrupt() => {}
+        () = stop_signal() => {}
     }
 }
 

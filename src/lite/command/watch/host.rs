@@ -21,20 +21,19 @@ use crate::session::{Session, holder};
 use crate::site::{self, server};
 use crate::status_view::DisplayTime;
 use seedbed_api::ObjectsReply;
-use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
 use seedbed_manifest::{Source, Variables};
 use seedbed_model::{Code, Config, Desired, Finding, Key, Revision, Timestamp};
-use seedbed_remote::ServerChange;
 use seedbed_sync::controller::{ControllerOrders, ControllerReport, taken_over};
 use seedbed_sync::forge::{CommitGate, ForgeRoute};
 use seedbed_sync::git::GitError;
 use seedbed_sync::round::{
     FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, ParsedSet, RepairOrder, RepairReport, RoundState,
-    SetApplyOutcome, SourceSet, StoredRounds, TriedSet,
+    SetApplyOutcome, SourceSet, StoredRounds,
 };
 use seedbed_sync::site::{LocalSitesParser, SetDefinition, SetFiles, SiteRoot, SitesParser};
+use seedbed_sync::target::{Capability, ServerChange, TriedSet};
 use seedbed_sync::{
     Digest, FileStamps, ParserFailure, Recipe, Resolver, SetRules, SopsKeys, TargetError, Tree, Verdict,
 };
@@ -157,7 +156,7 @@ impl<'a> WatchHost<'a> {
     }
 
     async fn provide_owner(&self) -> Result<bool, Failure> {
-        if self.session.lxd().is_some() {
+        if !self.session.can(Capability::StoresSources) {
             return Ok(true);
         }
         let WatchSubject { name, spec, .. } = self.subject;
@@ -200,7 +199,9 @@ impl<'a> WatchHost<'a> {
 
     /// The options of the command line, with the rules of a set.
     pub fn how(&self, rules: SetRules) -> How {
-        let is_owned = self.subject.site.is_some() || self.args.how.source.is_some() || self.session.lxd().is_some();
+        let is_owned = self.subject.site.is_some()
+            || self.args.how.source.is_some()
+            || !self.session.can(Capability::StoresSources);
         How {
             source: (is_owned && self.has_owner).then(|| self.subject.name.clone()),
             merge: rules.merge,
@@ -212,8 +213,8 @@ impl<'a> WatchHost<'a> {
 
     /// Its target. On an LXD or Incus, whoever suspends a controller waits until it has stopped.
     pub fn target(&self) -> SuspendableTarget<'a> {
-        let is_controller_of_cluster = self.orders.is_some() && self.session.lxd().is_none();
-        let source = is_controller_of_cluster.then(|| SourceKind::key(&self.subject.name));
+        let is_suspended_by_commits = self.orders.is_some() && self.session.can(Capability::StoresSources);
+        let source = is_suspended_by_commits.then_some(self.subject.name.as_str());
         SuspendableTarget { target: self.session.target(), source }
     }
 
@@ -281,7 +282,7 @@ impl LoopHost for WatchHost<'_> {
 
     async fn signal(&mut self, retry: Option<Instant>) -> HostSignal {
         let retry = retry.filter(|due| Some(*due) != self.last_retry);
-        let has_stored_settings = self.args.how.source.is_some() && self.session.lxd().is_none();
+        let has_stored_settings = self.args.how.source.is_some() && self.session.can(Capability::StoresSources);
         while self.ended.is_none() {
             tokio::select! {
                 biased;

@@ -14,7 +14,7 @@ use seedbed_model::{Key, Revision, millis};
 use seedbed_plan::Plan;
 use seedbed_sync::TargetError;
 use seedbed_sync::round::{RepairOrder, RepairReport, RepairRequest, RoundState, SourceSet, Withheld, repair};
-use seedbed_sync::target::SecretsInPlan;
+use seedbed_sync::target::{Capability, SecretsInPlan};
 use seedbed_terminal::input::plural;
 
 /// How many objects the line on a repeated failure names.
@@ -41,7 +41,7 @@ impl WatchHost<'_> {
             reason,
             secrets: if how.show_secrets { SecretsInPlan::Shown } else { SecretsInPlan::Masked },
             is_pinned: true,
-            skips_retries: self.session.lxd().is_none(),
+            skips_retries: self.session.can(Capability::WorksInBackground),
         };
         let was_unfinished = rounds.is_unfinished();
         let mut report = repair(rounds, &self.target(), request).await;
@@ -100,7 +100,11 @@ impl WatchHost<'_> {
             return self.write_value(json!({ "outcome": "repaired", "plan": plan, "revision": revision }));
         }
         for key in plan.changes.iter().map(|change| change.key.unlocated().to_string()) {
-            let by = self.changes.iter().rev().find_map(|change| change.by.as_ref().filter(|_| change.object == key));
+            let by = self
+                .changes
+                .iter()
+                .rev()
+                .find_map(|change| change.by.as_ref().filter(|_| change.object.as_ref() == Some(&key)));
             self.log.line(&format!(
                 "repaired {key}{}",
                 by.map(|by| format!(", which {by} had changed")).unwrap_or_default()

@@ -3,10 +3,11 @@
 use super::{FeedEvent, FeedWake, MissingSet, OfferedSet};
 use crate::follower::{Follower, FollowerEvent};
 use crate::loader::SetLoader;
-use crate::round::host::{LoopPosition, LoopSettings};
+use crate::round::host::LoopSettings;
 use crate::scan::ScanFailure;
 use crate::site::{DefinitionFailure, SetDefinition, SetFiles, SiteRoot, SitesFile, SitesParser};
-use crate::tracker::{TrackerCounters, Verdict, WatchTiming};
+use crate::target::Verdict;
+use crate::tracker::{TrackerCounters, WatchTiming};
 use crate::tree::{Digest, GitLock, Tree};
 use seedbed_kinds::source::{Reason, SourceState};
 use seedbed_manifest::sites::Site;
@@ -39,7 +40,7 @@ impl DirectoryFeed {
         match definition {
             SetDefinition::Given(loader) => {
                 let known = of_manifests_alone(&loader, known).await;
-                let reads_only_edits = settings.position == LoopPosition::Member && !loader.rules.prunes();
+                let reads_only_edits = settings.abilities.tracks_drift && !loader.rules.prunes();
                 let manifests = loader.follower(timing, known).reading_only_edits(reads_only_edits);
                 Self { timing, manifests: Some(manifests), content: FollowedContent::Given(loader) }
             }

@@ -11,7 +11,7 @@ use crate::git::{Checkout, GitError};
 use crate::retry::retry_delay;
 use crate::round::host::{FetchedCommit, LoopHost, LoopSettings};
 use crate::round::outcome::NO_COMMIT_PASSED;
-use crate::tracker::Verdict;
+use crate::target::Verdict;
 use crate::tree::{Digest, GitLock};
 use seedbed_kinds::source::{Reason, SourceState};
 use seedbed_model::Finding;

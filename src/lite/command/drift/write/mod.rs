@@ -16,7 +16,7 @@ use seedbed_api::{DriftItem, DriftReport};
 use seedbed_manifest::edit::wanted::WritableSet;
 use seedbed_manifest::edit::write_back::write_back;
 use seedbed_manifest::{Options, Source};
-use seedbed_model::{ClusterState, Desired};
+use seedbed_model::ClusterState;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -48,13 +48,8 @@ pub async fn run(
     let mut state = ClusterState { revision: reply.revision, objects };
     let mut export = export::exported(reply);
     let desired = &set.input.loaded.desired;
-    let mut respelled = with_default_items(desired);
-    if let Some(lxd) = session.lxd() {
-        respelled = seedbed_remote::respelled(desired.clone());
-        lxd.finish_export(&mut export.desired).map_err(failure)?;
-        let mut applied = lxd.last_declarations(&respelled).map_err(failure)?;
-        state.objects.values_mut().for_each(|object| object.applied = applied.remove(&object.key));
-    }
+    let respelled = session.target().as_stored(desired);
+    session.target().complete_read(&respelled, &mut state, &mut export.desired).map_err(failure)?;
     let items: Vec<&DriftItem> = drift.unexpected().collect();
     let sides = BothSides { desired, respelled: &respelled, state: &state, export: &export };
     let wanted = sides.changes(&items, args.undeclared);
@@ -92,19 +87,4 @@ pub async fn run(
     } else {
         Exit::NotConverged
     })
-}
-
-/// The declarations with their lists as a Seedbed cluster stores them.
-fn with_default_items(desired: &Desired) -> Desired {
-    let mut completed = desired.clone();
-    for (key, declared) in &mut completed.objects {
-        let Some(Ok(stored)) = seedbed_kinds::of(key).map(|kind| kind.normalise(&declared.spec, None)) else {
-            continue;
-        };
-        let lists =
-            stored.0.into_iter().filter(|(field, value)| value.is_array() && declared.spec.0.contains_key(field));
-        let lists: Vec<_> = lists.collect();
-        declared.spec.0.extend(lists);
-    }
-    completed
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::round::TriedSet;
+use super::tried::TriedSet;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
 use seedbed_model::{Generation, Revision, Timestamp};

@@ -1,6 +1,5 @@
-//! An LXD or Incus as a [`Target`].
+//! The objects, plans and commits of an LXD or Incus, and what an export needs of its last read.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -12,25 +11,21 @@ use crate::events::ServerEvents;
 use crate::formation::{self, MemberRemotes, WholePlan};
 use crate::info::Info;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
-use crate::records::controller::ControllerRecords;
 use crate::records::inventory::Inventory;
-use crate::records::lease::{LockName, ServerLock, remove_records};
+use crate::records::lease::remove_records;
 use crate::records::values_in_place::ValuesInPlace;
-use crate::snapshot::guest_files::GuestFiles;
 use crate::snapshot::stale_profiles::StaleProfiles;
 use crate::snapshot::{ServerSnapshot, unmanaged};
 use crate::write::bookkeeping::{tidy, tidy_inventory};
 use crate::write::commit::commit;
 use crate::write::control::ApplyControl;
-use crate::{drift, omissions, planning, refusals, view};
-use seedbed_api::{ApplyReply, ApplyRequest, DriftReport, DriftRequest, ObjectsReply, PlanRequest};
+use crate::{omissions, planning, refusals, view};
+use seedbed_api::{ApplyReply, ApplyRequest, ObjectsReply, PlanRequest};
 use seedbed_client::Client;
 use seedbed_kinds::tables::dialect::Product;
-use seedbed_manifest::Dialect;
-use seedbed_model::{Desired, Key, Revision, Spec};
+use seedbed_model::{Desired, Key, Revision};
 use seedbed_plan::Plan;
-use seedbed_sync::TargetError;
-use seedbed_sync::target::{SecretsInPlan, Target, TargetCapabilities, TargetFuture};
+use seedbed_sync::target::{ChangeStream as _, SecretsInPlan, TargetCore, TargetError, TargetFuture};
 
 /// An LXD or Incus that trusts its client.
 pub struct LxdTarget {
@@ -76,18 +71,9 @@ impl LxdTarget {
         self.control.listen(Box::new(listener));
     }
 
-    /// Ends the running apply after its current step, and refuses later ones. Returns when that apply has ended, so its future has
-    /// to be polled meanwhile.
-    pub async fn interrupt(&self) {
-        self.control.interrupt().await;
-    }
-
     /// Stands in for the commit of the last plan, if that is empty: closes the journal of a killed apply, forgets the failures
     /// that the request has overcome, and records the missing digests. Usually there are none, and nothing is sent.
-    ///
-    /// # Errors
-    /// When the server cannot be read, or refuses the inventory.
-    pub async fn tidy(&self, request: &PlanRequest) -> Result<(), TargetError> {
+    pub(super) async fn tidy_records(&self, request: &PlanRequest) -> Result<(), TargetError> {
         let is_due = |last: &mut LastRead| {
             let tidied = tidy_inventory(&self.link, request, &last.in_place, &last.snapshot);
             tidied.is_ok_and(|inventory| inventory.is_some())
@@ -104,32 +90,8 @@ impl LxdTarget {
         remove_records((&self.link.client, &self.link.home().await?), &self.link.holder).await
     }
 
-    /// Makes this process the controller of a source, or names the process that is.
-    ///
-    /// # Errors
-    /// When the server does not answer.
-    pub async fn lead(&self, source: &str) -> Result<Result<ServerLock, String>, TargetError> {
-        ServerLock::try_acquire(
-            &self.link.client.with_timeout(READ_LIMIT),
-            LockName::of_controller(source, self.link.home().await?),
-            &self.link.holder,
-        )
-        .await
-    }
-
-    /// The statuses of the server's controllers, and the requests to them.
-    ///
-    /// # Errors
-    /// When the server does not answer.
-    pub async fn controllers(&self) -> Result<ControllerRecords, TargetError> {
-        ControllerRecords::of(&self.link).await
-    }
-
     /// Listens to the changes on the server. While that stream is open, a plan may read only the profiles that its events name.
-    ///
-    /// # Errors
-    /// When the server does not answer.
-    pub async fn follow(&self) -> Result<ServerEvents, TargetError> {
+    pub(super) async fn follow(&self) -> Result<ServerEvents, TargetError> {
         // A restricted client lacks the events of most projects.
         let is_useful = self.info.lists_profiles_slowly() && !self.link.access().await?.is_restricted();
         let events = self.events().await?;
@@ -150,15 +112,6 @@ impl LxdTarget {
         last.as_ref().map_or(Ok(Vec::new()), |last| view::finish_export(desired, &last.snapshot))
     }
 
-    /// The last applied declarations at the last read. A value is known if the server or `desired` still has it.
-    ///
-    /// # Errors
-    /// When the inventory cannot be read.
-    pub fn last_declarations(&self, desired: &Desired) -> Result<BTreeMap<Key, Spec>, TargetError> {
-        self.with_last_read(|snapshot| view::last_declarations(desired, snapshot))
-            .unwrap_or_else(|| Ok(BTreeMap::new()))
-    }
-
     /// A sentence for each kind of the last read that an export leaves out, and for each that only a further request shows.
     ///
     /// # Errors
@@ -174,18 +127,12 @@ impl LxdTarget {
         self.with_last_read(|snapshot| omissions::of_members(snapshot, is_selected)).unwrap_or_default()
     }
 
-    /// Whether the last plan is the one that was saved with this digest, by this release or an earlier one.
-    pub fn has_digest(&self, plan: &Plan, digest: &str) -> bool {
-        let is_released = |snapshot: &ServerSnapshot| planning::released_digest(plan, snapshot) == digest;
-        plan.digest == digest || self.with_last_read(is_released).unwrap_or(false)
-    }
-
     /// Reads from the answers that the last call has got.
     pub fn with_last_read<T>(&self, read: impl FnOnce(&ServerSnapshot) -> T) -> Option<T> {
         self.last.lock().as_ref().map(|last| read(&last.snapshot))
     }
 
-    /// All objects as [`Target::read`] gives them, but without failures, and the answers of the server that they are made of.
+    /// All objects as [`TargetCore::read`] gives them, but without failures, and the answers of the server that they are made of.
     ///
     /// # Errors
     /// When the server cannot be read.
@@ -200,20 +147,6 @@ impl LxdTarget {
         let reply = view::reply(&snapshot, &Inventory::of(&snapshot)?, &[]);
         *self.last.lock() = Some(LastRead::of(snapshot.clone()));
         Ok((reply, snapshot))
-    }
-
-    /// The drift of the server, and the secrets of which that is unknown.
-    ///
-    /// # Errors
-    /// When the server or its inventory cannot be read.
-    pub async fn compare(&self, request: &DriftRequest) -> Result<drift::ServerDrift, TargetError> {
-        let snapshot = self.link.snapshot().await?;
-        let inventory = Inventory::of(&snapshot)?;
-        let applied: Vec<(Key, Spec)> =
-            inventory.entries().filter_map(|(key, entry)| Some((key, entry.last_applied()?))).collect();
-        let applied = applied.iter().map(|(key, digests)| (key.clone(), digests)).collect();
-        let files = GuestFiles::read(&self.link.client, &snapshot, applied).await;
-        Ok(drift::report(request, &snapshot, (&inventory, &files)))
     }
 
     async fn snapshot_for_plan(&self) -> Result<ServerSnapshot, TargetError> {
@@ -241,11 +174,7 @@ impl LxdTarget {
     }
 }
 
-impl Target for LxdTarget {
-    fn capabilities(&self) -> TargetCapabilities {
-        TargetCapabilities { dialect: Dialect::Of(self.product) }
-    }
-
+impl TargetCore for LxdTarget {
     fn read<'a>(&'a self, keys: &'a [Key]) -> TargetFuture<'a, ObjectsReply> {
         Box::pin(self.objects(keys))
     }
@@ -272,10 +201,6 @@ impl Target for LxdTarget {
             self.keep(LastRead { planned, in_place: in_place.unwrap_or_default(), ..LastRead::of(snapshot) });
             Ok(plan)
         })
-    }
-
-    fn drift<'a>(&'a self, request: &'a DriftRequest) -> TargetFuture<'a, DriftReport> {
-        Box::pin(async move { Ok(self.compare(request).await?.report) })
     }
 
     fn commit<'a>(&'a self, request: &'a ApplyRequest) -> TargetFuture<'a, ApplyReply> {

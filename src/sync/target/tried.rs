@@ -5,7 +5,6 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::tree::Digest;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::TRIED_SET;
 use seedbed_model::{Spec, Timestamp};
@@ -20,9 +19,9 @@ pub struct TriedSet {
 }
 
 impl TriedSet {
-    /// The set with this digest as that of a trial.
-    pub fn new(trial: &Trial, secret_digest: &Digest) -> Self {
-        Self { until: trial.until, digest: secret_digest.with(trial.applies.last()).to_string() }
+    /// The set with this salted digest as that of a trial.
+    pub fn new(trial: &Trial, digest: String) -> Self {
+        Self { until: trial.until, digest }
     }
 
     /// Whether the trial is known to have judged another set. Nothing is `known` of a trial that an earlier release has opened.

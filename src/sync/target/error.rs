@@ -1,12 +1,26 @@
-//! Why a call of a [`Target`](crate::target::Target) has failed, and whether anything was changed.
+//! Why a call of a [`Target`](super::Target) has failed, and whether anything was changed.
 
+use futures_util::future::BoxFuture;
 use seedbed_api::ApiError;
 use seedbed_client::ClientError;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_model::{Code, Finding};
 
 use super::refusal;
-use super::tracker::Verdict;
+
+/// The future of a call. It is boxed, so that a command can choose its target at run time.
+pub type TargetFuture<'a, T> = BoxFuture<'a, Result<T, TargetError>>;
+
+/// What has become of a set.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// The set is applied.
+    Good,
+    /// The set is invalid: only a change of its files helps.
+    Bad,
+    /// A temporary failure, such as a missing leader: the load is tried again.
+    Later,
+}
 
 /// The error of a target.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
