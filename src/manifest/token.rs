@@ -4,8 +4,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 
-use super::lint::placeholder::is_placeholder;
 use super::set::cluster::ClusterNode;
+use seedbed_kinds::secrets::placeholder::is_placeholder;
 use seedbed_kinds::token::admits;
 use seedbed_model::{Code, Finding, Secret, Timestamp};
 

@@ -95,6 +95,10 @@ pub async fn resolve_with(desired: &mut Desired, resolver: &Resolver<'_>, keys: 
         let Some(text) = config.value(server::TRUST_PASSWORD).filter(|_| *key == Key::server()) else { continue };
         let Some(reference) = SecretReference::parse(text) else { continue };
         match fetch(reference, resolver).await {
+            Ok(secret) if secrets::placeholder::is_placeholder(&secret) => {
+                let text = format!("the secret of `{}` is a placeholder", server::TRUST_PASSWORD);
+                findings.push(Code::PlaceholderSecret.error(text).at(at).helping("store the password itself there"));
+            }
             Ok(secret) => {
                 findings.extend(trailing_space(&secret, server::TRUST_PASSWORD, key).map(|it| it.at(at)));
                 config.insert(server::TRUST_PASSWORD.to_owned(), secret);
@@ -376,6 +380,8 @@ mod tests {
             ("exec:false hidden", Exec::Allowed),
             ("exec:echo env:TRUST", Exec::Allowed),
             ("exec:true", Exec::Allowed),
+            ("exec:echo true", Exec::Allowed),
+            ("exec:echo changeme", Exec::Allowed),
         ] {
             let why = resolved(reference, exec).await.expect_err(reference);
             assert!(why.contains("core.trust_password") && !why.contains("hidden"), "{why}");

@@ -275,6 +275,39 @@ async fn connections_that_say_nothing_are_few_and_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_placeholder_never_replaces_the_trust_password() {
+    let machine = Machine::start().await;
+    machine.bootstrap("node1").await;
+    let stored = || machine.daemon.server().replica.store().get(&Key::server()).expect("read").expect("stored").spec;
+    let before = stored();
+    let with = |password: &str| json!({"config": {"core.trust_password": password}});
+    machine.client.patch::<Value>("/1.0", &with("true")).await.expect("taken as no change");
+    let refused = machine.client.patch::<Value>("/1.0", &with("<ChangeMe>")).await.expect_err("refused");
+    assert_eq!(refused.status(), Some(400));
+    assert_eq!(stored(), before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stored_password_true_admits_no_client_and_no_member() {
+    let machine = Machine::start().await;
+    machine.bootstrap("node1").await;
+    let server = machine.daemon.server();
+    let object = server.replica.store().get(&Key::server()).expect("read").expect("stored");
+    let mut spec = object.spec.clone();
+    spec.0["config"]["core.trust_password"] = server.passwords.hash(&Secret::new("true")).await.expect("a hash").into();
+    let changes = (vec![records::unchanged(&object)], vec![records::revised(&object, spec, object.member_configs())]);
+    commit_once(server, "test", changes).await.expect("stored");
+
+    let client = showing(Some(&certificate::of_machine("guesser").expect("a certificate")), &machine);
+    let asked = json!({"type": "client", "password": "true"});
+    assert_eq!(client.post::<Value>("/1.0/certificates", &asked).await.expect_err("refused").status(), Some(403));
+    let joiner = Machine::start().await;
+    let refused = joiner.init(joiner.join_desired(), joiner.join_section("node2", &machine, "true")).await;
+    let message = refused.expect_err("refused").to_string();
+    assert!(message.contains("the placeholder of a dump"), "{message}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn clients_are_refused_for_a_time_after_several_wrong_passwords_or_tokens() {
     let machine = Machine::start().await;
     machine.bootstrap("node1").await;

@@ -1,6 +1,7 @@
 //! The values of instances and profiles that a declaration marks as secret, in its directive `secrets`.
 
 mod marked_values;
+pub mod placeholder;
 mod secret_values;
 
 use std::collections::BTreeSet;

@@ -95,7 +95,7 @@ impl<'d> Linter<'d> {
     fn lint_set(&mut self, mut set: ObjectSet<'_>, context: &LintContext<'_, '_>) {
         let cluster = self.formation.as_ref().map(Formation::cluster);
         set.check(context.suppressions, context.options.dialect, &context.index.projects_with_networks);
-        placeholder::check(&mut set);
+        placeholder::check(&mut set, context.suppressions);
         // A broken document may declare the objects that seem to be missing.
         if !context.is_partial {
             references::check(&mut set, context.index, cluster);

@@ -3,7 +3,7 @@
 use super::cluster::{ClusterNode, DeclaredCluster};
 use super::object_set::{ObjectSet, SetObject};
 use crate::SecretReference;
-use crate::lint::placeholder::{self, is_placeholder};
+use crate::lint::placeholder;
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::tables::{key_table, value};
 use seedbed_kinds::{self as kinds, Spot};
@@ -296,11 +296,18 @@ impl ClusterRules<'_, '_> {
     }
 
     fn secrets(&self) -> Vec<Finding> {
-        let fields =
-            [("cluster_password", &self.cluster.cluster_password), ("cluster_token", &self.cluster.cluster_token)];
-        let left = fields
-            .into_iter()
-            .filter(|(_, secret)| secret.as_ref().is_some_and(|secret| is_placeholder(secret.reveal())));
-        left.map(|(field, _)| placeholder::finding(field).at(self.section.key_place(&[field]))).collect()
+        // In a file of all members, the password becomes that of the cluster. Any other credential is only presented.
+        let of_password = if self.cluster.members.is_empty() { Severity::Warning } else { Severity::Error };
+        let fields = [
+            ("cluster_password", &self.cluster.cluster_password, of_password),
+            ("cluster_token", &self.cluster.cluster_token, Severity::Warning),
+        ];
+        let mut findings = Vec::new();
+        for (field, secret, severity) in fields {
+            if secret.as_ref().is_some_and(|secret| placeholder::is_unfilled(secret.reveal())) {
+                findings.push(placeholder::finding(field, severity).at(self.section.key_place(&[field])));
+            }
+        }
+        findings
     }
 }

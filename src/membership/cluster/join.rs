@@ -11,8 +11,12 @@ use seedbed_api::{ApiError, JoinEnd, JoinOffer, JoinProof, JoinRequest, PeerInfo
 use seedbed_client::fingerprint;
 use seedbed_kinds as kinds;
 use seedbed_kinds::member::{Member, id_of};
-use seedbed_model::{Change, Key, Level, MemberId, MemberName, Object, Phase, PlacementPolicy, Put, Stage, Write};
+use seedbed_kinds::secrets::placeholder::DUMPED;
+use seedbed_model::{
+    Change, Key, Level, MemberId, MemberName, Object, Phase, PlacementPolicy, Put, Secret, Stage, Write,
+};
 use seedbed_service::access::caller::Caller;
+use seedbed_service::access::key_derivation::Requester;
 use seedbed_service::access::password;
 use seedbed_service::access::tokens;
 use seedbed_service::cluster::configuration::configuration;
@@ -72,7 +76,12 @@ pub fn stored_password(replica: &Replica) -> Result<Option<String>, ApiError> {
     Ok(config.value(kinds::server::TRUST_PASSWORD).map(str::to_owned))
 }
 
-pub fn check_proof(server: &ServerCore, name: &MemberName, proof: &JoinProof, joiner: &str) -> Result<(), ApiError> {
+pub async fn check_proof(
+    server: &ServerCore,
+    name: &MemberName,
+    proof: &JoinProof,
+    joiner: &str,
+) -> Result<(), ApiError> {
     match proof {
         JoinProof::Token(secret) => tokens::find(&server.replica, name, secret.reveal()).map(|_| ()),
         JoinProof::Password(given) => {
@@ -80,11 +89,14 @@ pub fn check_proof(server: &ServerCore, name: &MemberName, proof: &JoinProof, jo
                 let text = "the cluster has no trust password: set core.trust_password there, or use a token";
                 return Err(ApiError::forbidden_because(text));
             };
-            if password::is_proven(&stored, &server.credentials.fingerprint()?, joiner, given)? {
-                Ok(())
-            } else {
-                Err(ApiError::forbidden_because("the password is not the cluster's trust password"))
+            if !password::is_proven(&stored, &server.credentials.fingerprint()?, joiner, given)? {
+                return Err(ApiError::forbidden_because("the password is not the cluster's trust password"));
             }
+            if server.passwords.fits(&Secret::new(DUMPED), &stored, Requester::Stranger).await? {
+                let text = "the cluster's trust password is the placeholder of a dump: set core.trust_password there";
+                return Err(ApiError::forbidden_because(text));
+            }
+            Ok(())
         }
     }
 }
@@ -101,7 +113,7 @@ pub struct Authorized {
 ///
 /// # Errors
 /// 403 with the reason.
-pub fn authorize(server: &ServerCore, request: &JoinRequest, joiner: &str) -> Result<Authorized, ApiError> {
+pub async fn authorize(server: &ServerCore, request: &JoinRequest, joiner: &str) -> Result<Authorized, ApiError> {
     if !server.replica.is_clustered()? {
         return Err(ApiError::bad_request("Clustering isn't enabled"));
     }
@@ -111,7 +123,7 @@ pub fn authorize(server: &ServerCore, request: &JoinRequest, joiner: &str) -> Re
     let token = match &request.proof {
         _ if earlier.as_ref().is_some_and(|record| record.phase == Phase::Created) => None,
         JoinProof::Token(secret) => Some(tokens::find(&server.replica, name, secret.reveal())?),
-        JoinProof::Password(_) => check_proof(server, name, &request.proof, joiner).map(|()| None)?,
+        JoinProof::Password(_) => check_proof(server, name, &request.proof, joiner).await.map(|()| None)?,
     };
     Ok(Authorized { earlier, token: token.map(|token| token.spec.text("operation").to_owned()) })
 }

@@ -57,7 +57,7 @@ pub async fn hello(
     };
     if matches!(caller, Caller::Stranger { .. }) {
         server.strangers.count_attempt()?;
-        check_proof(&server, &server_name, &proof, &joiner).inspect_err(|_| server.strangers.attempt_failed())?;
+        check_proof(&server, &server_name, &proof, &joiner).await.inspect_err(|_| server.strangers.attempt_failed())?;
         server.strangers.attempt_succeeded();
         server.strangers.mark_proven(&joiner);
     }
@@ -90,7 +90,7 @@ async fn admit(
     if let Some(answer) = forward::to_leader(server, Method::POST, path, &joiner, body).await? {
         return Ok(ControlFlow::Break(relayed(answer)));
     }
-    let authorized = authorize(server, &request, &joiner)?;
+    let authorized = authorize(server, &request, &joiner).await?;
     admission::check(server, &request)?;
     Ok(ControlFlow::Continue(Admitted { request, joiner, authorized }))
 }

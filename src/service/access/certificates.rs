@@ -12,6 +12,7 @@ use crate::server::ServerCore;
 use seedbed_api::{ApiError, Certificate, CertificateAdd};
 use seedbed_kinds::certificate::{CertificateSpec, CertificateUsage, PLAN_TYPE};
 use seedbed_kinds::project::Project;
+use seedbed_kinds::secrets::placeholder::DUMPED;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{Expect, Object};
 use seedbed_store::Store;
@@ -27,7 +28,9 @@ pub const PREFIX_MIN: usize = 12;
 pub async fn check_password(server: &ServerCore, request: &CertificateAdd) -> Result<(), ApiError> {
     let config = configuration(&server.replica, &server.replica.node().name)?;
     let stored = config.value(kinds::server::TRUST_PASSWORD);
-    let Some(stored) = stored.filter(|_| !request.password.is_empty()) else { return Err(ApiError::forbidden()) };
+    // A stored password may be the `true` of a dump, which admits nobody.
+    let is_offered = !request.password.is_empty() && request.password.reveal() != DUMPED;
+    let Some(stored) = stored.filter(|_| is_offered) else { return Err(ApiError::forbidden()) };
     server.strangers.count_attempt()?;
     let fits = server.passwords.fits(&request.password, stored, Requester::Stranger).await;
     match fits {

@@ -9,6 +9,8 @@ use crate::objects::records;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds as kinds;
+use seedbed_kinds::secrets::placeholder::{DUMPED, is_placeholder};
+use seedbed_kinds::tables::key_table;
 use seedbed_manifest::SecretReference;
 use seedbed_model::{CollectMap as _, Config, Finding, Key, MemberName, Object, Secret, ciphertext};
 
@@ -120,8 +122,33 @@ fn refuse_daemon_volumes(old: &Config, new: &Config) -> Result<(), ApiError> {
     Err(ApiError::bad_request(format!("`{key}` is not supported: {remedy}")))
 }
 
-/// Replaces a password by its hash; the same password keeps the hash that is stored.
+/// Replaces the `true` that clients see for a secret by the stored value, and refuses every other new placeholder.
+fn replace_placeholders(shared: &mut Config, stored: &Config) -> Result<(), ApiError> {
+    let mut dumped = Vec::new();
+    for (key, value) in shared.iter() {
+        if !key_table::is_secret_key(key) || key.starts_with("user.") || stored.get(key) == Some(value) {
+            continue;
+        }
+        if value == DUMPED {
+            dumped.push(key.clone());
+        } else if is_placeholder(value) {
+            let text = format!("the value of {key} is a placeholder, which everybody knows: give the secret itself");
+            return Err(ApiError::bad_request(text));
+        }
+    }
+    for key in dumped {
+        match stored.get(&key) {
+            Some(kept) => shared.insert(key, kept.clone()),
+            None => shared.remove(&key),
+        };
+    }
+    Ok(())
+}
+
+/// Gives the secrets of the shared keys their stored form. A password becomes its hash, and the same password keeps the
+/// hash that is stored.
 pub async fn hide_password(server: &ServerCore, shared: &mut Config, stored: &Object) -> Result<(), ApiError> {
+    replace_placeholders(shared, &stored.spec.config())?;
     let key = kinds::server::TRUST_PASSWORD;
     let Some(given) = shared.value(key).map(Secret::new) else { return Ok(()) };
     if SecretReference::parse(given.reveal()).is_some() {

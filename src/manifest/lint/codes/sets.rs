@@ -109,7 +109,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::PlaceholderSecret,
         "a placeholder as a secret",
-        "lxd init --dump prints true in place of passwords, and LXD takes that literally when it reads the output. Unfilled templates contain marks such as <ChangeMe>.",
+        "lxd init --dump prints true in place of the secrets of a server. Such a key is left out, so the server keeps its value. A mark of an unfilled template, such as <ChangeMe>, is an error, because everybody would know the secret. It is a warning in a key that you have named yourself, and in the credentials of a join.",
     ),
     rule(
         Code::NameAsAddress,
