@@ -128,7 +128,8 @@ impl PruningSource<'_> {
             let Some(checkout) = fetched.ok().and_then(|chosen| chosen.checkout) else {
                 return Ok(ClaimsAnswer::Unread);
             };
-            checkout.dir
+            let answer = query.read(self.server, self.loader, (other, &checkout.dir)).await?;
+            return Ok(if checkout.is_intact().await { answer } else { ClaimsAnswer::Unread });
         } else if ["", self.server.replica.node().name.as_str()].contains(&other.member.as_str()) {
             PathBuf::from(&other.path)
         } else {

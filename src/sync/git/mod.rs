@@ -13,6 +13,7 @@ mod history;
 mod links;
 mod listing;
 mod repository;
+mod seal;
 
 use std::fs;
 use std::io;
@@ -69,6 +70,14 @@ pub struct Checkout {
     pub dir: PathBuf,
 }
 
+impl Checkout {
+    /// Whether the directory still has the files of the commit and no others. What was read from it counts only if this
+    /// holds afterwards. The next fetch replaces a checkout for which it does not.
+    pub async fn is_intact(&self) -> bool {
+        disk(&self.dir, |dir| Ok(seal::is_intact(dir))).await.unwrap_or(false)
+    }
+}
+
 /// Why a commit could not be fetched or checked out.
 #[derive(Debug, thiserror::Error)]
 pub enum GitError {
@@ -121,7 +130,7 @@ impl GitError {
 
 /// Fetches the newest commit of a remote into `home`, a directory of this source alone that other users cannot read.
 ///
-/// The layout: `repository` (bare), `signers`, `boot-id`, and `commits/NAME` for the last commit. A commit's directory
+/// The layout: `repository` (bare), `signers`, `boot-id`, and `commits/NAME` with `commits.seal` for the last commit. A commit's directory
 /// appears atomically, by a rename; older ones are removed.
 ///
 /// # Errors
@@ -205,10 +214,15 @@ async fn lay_out(
     let bytes = entries.iter().map(|entry| entry.bytes).sum();
     let fresh = home.join("commits.new");
     disk(&fresh, move |fresh| remove(fresh).and_then(|()| make_for(user, fresh))).await?;
-    repository.lay_out(commit, &fresh).await?;
+    if let Err(error) = repository.lay_out(commit, &fresh).await {
+        // No fetch brings back the objects of an earlier one that were removed since.
+        disk(&home.join("repository"), remove).await?;
+        return Err(error);
+    }
     let to = dir.to_owned();
     disk(&fresh, move |fresh| links::complete(fresh, &entries).map_err(GitError::disk("write to", fresh))).await?;
     disk(&fresh, move |fresh| put(fresh, &to)).await?;
+    disk(dir, |dir| seal::record(dir).map_err(GitError::disk("record", dir))).await?;
     Ok(bytes)
 }
 
@@ -240,20 +254,28 @@ fn prepare(home: &Path, user: Option<RunAs>) -> Result<(), GitError> {
         }
     }
     discard_earlier_boot(home)?;
+    discard_damaged(home)?;
     make_for(user, &repository)
 }
 
 /// Nothing here is synced, so a power cut can leave files empty. What an empty manifest had declared would be pruned.
-///
-/// The checkouts of earlier releases are discarded too, because their links are plain files.
 fn discard_earlier_boot(home: &Path) -> Result<(), GitError> {
     let (file, boot) = (home.join("boot-id"), fs::read("/proc/sys/kernel/random/boot_id").unwrap_or_default());
-    let boot = [boot.as_slice(), b"with links\n"].concat();
     if fs::read(&file).is_ok_and(|then| then == boot) {
         return Ok(());
     }
-    ["commits", "repository"].iter().try_for_each(|cache| remove(&home.join(cache)))?;
+    discard_fetched(home)?;
     fs::write(&file, boot).map_err(GitError::disk("write", &file))
+}
+
+/// Whatever has changed the checkout may have changed the repository too, so both are made again.
+fn discard_damaged(home: &Path) -> Result<(), GitError> {
+    let mut checkouts = fs::read_dir(home.join("commits")).into_iter().flatten().flatten();
+    if checkouts.all(|checkout| seal::is_intact(&checkout.path())) { Ok(()) } else { discard_fetched(home) }
+}
+
+fn discard_fetched(home: &Path) -> Result<(), GitError> {
+    ["commits", "repository"].iter().try_for_each(|cache| remove(&home.join(cache)))
 }
 
 /// Makes a directory that only one user can read, because the repository may be private.

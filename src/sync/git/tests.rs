@@ -302,6 +302,35 @@ async fn a_checkout_that_a_power_cut_has_emptied_is_made_again() {
 }
 
 #[tokio::test]
+async fn a_checkout_with_a_missing_changed_or_added_file_is_noticed_and_made_again() {
+    let fixture = Fixture::new();
+    fs::create_dir(fixture.repo().join("base")).expect("a directory");
+    fs::write(fixture.repo().join("base/b.yaml"), "two").expect("a file");
+    fixture.commit("one", &[]);
+    let damages: [fn(&Path) -> std::io::Result<()>; 5] = [
+        |dir| fs::remove_file(dir.join("base/b.yaml")),
+        |dir| fs::remove_dir_all(dir.join("base")),
+        |dir| fs::write(dir.join("base/b.yaml"), "TWO"),
+        |dir| fs::write(dir.join("base/c.yaml"), "three"),
+        |dir| {
+            fs::remove_file(dir.join("a.yaml")).and_then(|()| fs::remove_dir_all(dir.join("../../repository/objects")))
+        },
+    ];
+    for (number, damage) in damages.iter().enumerate() {
+        let checkout = fixture.fetch(&fixture.remote()).await.expect("fetched");
+        assert!(checkout.is_intact().await, "before damage {number}");
+        // The times of files advance in ticks of up to 10 ms.
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+        damage(&checkout.dir).expect("damaged");
+        assert!(!checkout.is_intact().await, "after damage {number}");
+        let again = fixture.fetch(&fixture.remote()).await.expect("fetched");
+        assert_eq!(text(&again), "one");
+        assert_eq!(fs::read_to_string(again.dir.join("base/b.yaml")).expect("a file"), "two");
+        assert!(!again.dir.join("base/c.yaml").exists());
+    }
+}
+
+#[tokio::test]
 async fn a_branch_wins_over_a_tag_of_its_name_and_a_tag_alone_is_found() {
     let fixture = Fixture::new();
     fixture.commit("tagged", &[]);

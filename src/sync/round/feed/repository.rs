@@ -150,8 +150,13 @@ impl RepositoryFeed {
             let was_missing = std::mem::take(&mut self.has_failed);
             return FeedEvent::Unchanged(self.digest.clone().filter(|_| was_missing));
         }
+        let read = host.definition(Some(&checkout.dir)).read(GitLock::Ignored, host.sites_parser()).await;
+        if !checkout.is_intact().await {
+            let message = format!("something else has changed {}, which is checked out again", checkout.dir.display());
+            return self.fail(MissingSet::new(SourceState::Reconciling, Reason::FetchFailed, message), true);
+        }
         let Checkout { commit, dir } = checkout;
-        match host.definition(Some(&dir)).read(GitLock::Ignored, host.sites_parser()).await {
+        match read {
             Ok(files) => {
                 self.commit.clone_from(&commit);
                 self.is_in_round = true;
