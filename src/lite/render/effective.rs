@@ -131,12 +131,12 @@ impl<'s> EffectiveSet<'s> {
             }
         }
 
-        let entities = kinds::of(key).map(|kind| kind.entities(&declared.spec)).unwrap_or_default();
+        let entities = self.set.entities.get(key).map(Vec::as_slice).unwrap_or_default();
         if let Some(config) = fields.get_mut(CONFIG) {
-            self.type_values(key, CONFIG, &entities, config);
+            self.type_values(key, CONFIG, entities, config);
         }
         for (member, config) in fields.get_mut(MEMBERS).and_then(Value::as_object_mut).into_iter().flatten() {
-            self.type_values(key, &format!("{MEMBERS}.{member}"), &entities, config);
+            self.type_values(key, &format!("{MEMBERS}.{member}"), entities, config);
         }
         for (name, config) in fields.get_mut(DEVICES).and_then(Value::as_object_mut).into_iter().flatten() {
             let texts = config.as_object().into_iter().flatten();

@@ -15,6 +15,8 @@ pub struct RenderedSet {
     /// The values of each object that are not printed as the server will get them.
     pub concealed: BTreeMap<Key, ConcealedValues>,
     pub secrets: SecretDisplay,
+    /// The parts of the key table that apply to each object. Its kind cannot read a declaration once that is concealed.
+    pub entities: BTreeMap<Key, Vec<&'static str>>,
     /// The codes of the findings that comments allow.
     pub allowed_codes: BTreeSet<String>,
     /// Empty unless they are printed.
@@ -26,7 +28,9 @@ impl RenderedSet {
         let Input { sources, loaded, reading } = input;
         let mut desired = loaded.desired;
         let mut concealed = BTreeMap::new();
+        let mut entities = BTreeMap::new();
         for (key, declared) in &mut desired.objects {
+            entities.extend(seedbed_kinds::of(key).map(|kind| (key.clone(), kind.entities(&declared.spec))));
             let values = masking::conceal(key, declared, secrets);
             if !values.is_empty() {
                 concealed.insert(key.clone(), values);
@@ -35,7 +39,7 @@ impl RenderedSet {
         let origins =
             if has_origins { SetOrigins::of(&sources, reading.variables.as_ref()) } else { SetOrigins::default() };
         let allowed_codes = loaded.allowed.into_iter().map(|allowed| allowed.finding.code).collect();
-        Self { desired, cluster: loaded.cluster, concealed, secrets, allowed_codes, origins }
+        Self { desired, cluster: loaded.cluster, concealed, entities, secrets, allowed_codes, origins }
     }
 
     /// The number of masked values.
