@@ -15,20 +15,20 @@ pub const ONLY_ON_LXD: Handling = Handling { routes: Routes::Own, ..Handling::US
 /// The error for an object of such a kind.
 pub fn only_on_lxd(key: &Key) -> Vec<Problem> {
     let row = capability::of("kind", key.kind.as_str(), &key.name);
-    row.map(|row| Problem::at_value(row.code, &["name"], row.message(row.key, &key.name))).into_iter().collect()
+    row.map(|row| Problem::in_value(row.code, &["name"], row.message(row.key, &key.name))).into_iter().collect()
 }
 
 /// The error for a field with a value that is refused.
 pub fn refused_field(map: &str, field: &str, value: &str) -> Option<Problem> {
     let row = capability::of(map, field, value).filter(|row| row.support == Support::Refused)?;
-    Some(Problem::at_value(row.code, &[field], row.message(field, value)))
+    Some(Problem::in_value(row.code, &[field], row.message(field, value)))
 }
 
 /// An error for each key of a configuration map at `at` that is refused.
 pub fn refused(map: ConfigMap<'_>, config: &Config, at: &[&str]) -> Vec<Problem> {
     let found = capability::with_support(Support::Refused, map, config);
     found
-        .map(|(key, value, row)| Problem::at_value(row.code, &[at, &[key]].concat(), row.message(key, value)))
+        .map(|(key, value, row)| Problem::in_value(row.code, &[at, &[key]].concat(), row.message(key, value)))
         .collect()
 }
 
@@ -37,7 +37,7 @@ pub fn without_effect(map: ConfigMap<'_>, config: &Config, at: &[&str]) -> Vec<P
     let warning = |(key, value, row): (&str, &str, &capability::Capability)| {
         let path = [at, &[key]].concat();
         let shown = if at.first() == Some(&"devices") { path[1..].join(".") } else { key.to_owned() };
-        Problem::at_key(row.code, &path, row.message(&shown, value)).as_warning()
+        Problem::in_key(row.code, &path, row.message(&shown, value)).as_warning()
     };
     capability::with_support(Support::NoEffect, map, config).map(warning).collect()
 }

@@ -60,7 +60,8 @@ fn object_and_wording(finding: &Finding) -> Option<(&str, Vec<String>)> {
     if !is_key {
         return None;
     }
-    let texts = [&finding.code, &finding.message].into_iter().chain(&finding.note).chain(&finding.help);
+    let code = finding.code.to_string();
+    let texts = [&code, &finding.message].into_iter().chain(&finding.note).chain(&finding.help);
     Some((object, texts.map(|text| text.replace(object, "")).collect()))
 }
 

@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     fn input(text_bytes: usize, findings: usize) -> Input {
-        let findings = vec![Finding::warning("SB113", "odd"); findings];
+        let findings = vec![Finding::warning(Code::UndeclaredReference, "odd"); findings];
         let loaded = Loaded { findings, ..Loaded::default() };
         Input { sources: vec![Source::new("a.yaml", "x".repeat(text_bytes))], loaded, reading: Default::default() }
     }
@@ -152,7 +152,7 @@ mod tests {
         total.absorb(input(1, KEPT_MAX - 1));
         total.absorb(input(1, 3));
         total.absorb(Input {
-            loaded: Loaded { findings: vec![Finding::error("SB014", "bad")], ..Loaded::default() },
+            loaded: Loaded { findings: vec![Finding::error(Code::UnknownKey, "bad")], ..Loaded::default() },
             ..input(1, 0)
         });
         let left_out = total.close();

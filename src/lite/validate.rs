@@ -419,14 +419,18 @@ mod tests {
     #[test]
     fn the_last_line_names_only_what_there_is() {
         assert_eq!(check(&[], 1, 1, 1), ("1 object in 1 file: 1 valid, in 4 ms".to_owned(), false, false));
-        let findings = [Finding::error("SB001", "bad"), Finding::warning("SB002", "odd")];
+        let findings = [
+            Finding::error(seedbed_model::Code::InvalidObject, "bad"),
+            Finding::warning(seedbed_model::Code::UnreadableFile, "odd"),
+        ];
         let line = "14 objects in 2 files: 13 valid, 1 error, 1 warning, in 4 ms".to_owned();
         assert_eq!(check(&findings, 2, 14, 13), (line, true, true));
     }
 
     #[test]
     fn warnings_fail_only_when_asked_to() {
-        let (_, by_default, when_strict) = check(&[Finding::warning("SB002", "odd")], 1, 1, 1);
+        let (_, by_default, when_strict) =
+            check(&[Finding::warning(seedbed_model::Code::UnreadableFile, "odd")], 1, 1, 1);
         assert!(!by_default && when_strict);
     }
 
@@ -434,9 +438,21 @@ mod tests {
     fn every_fail_on_fails_from_its_severity_on() {
         let found: [(&str, Vec<Finding>); 4] = [
             ("nothing", Vec::new()),
-            ("a note", vec![Finding { severity: Severity::Note, ..Finding::error("SB011", "odd") }]),
-            ("a warning", vec![Finding::warning("SB002", "odd")]),
-            ("an error", vec![Finding::warning("SB002", "odd"), Finding::error("SB001", "bad")]),
+            (
+                "a note",
+                vec![Finding {
+                    severity: Severity::Note,
+                    ..Finding::error(seedbed_model::Code::UnusualEncoding, "odd")
+                }],
+            ),
+            ("a warning", vec![Finding::warning(seedbed_model::Code::UnreadableFile, "odd")]),
+            (
+                "an error",
+                vec![
+                    Finding::warning(seedbed_model::Code::UnreadableFile, "odd"),
+                    Finding::error(seedbed_model::Code::InvalidObject, "bad"),
+                ],
+            ),
         ];
         let table = [
             ("", [false, false, false, true]),

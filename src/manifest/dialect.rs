@@ -18,12 +18,12 @@ pub enum Dialect {
 
 impl Dialect {
     /// Whether a rule says nothing to those for whom the set is written.
-    pub fn leaves_out(self, code: &str) -> bool {
+    pub fn leaves_out(self, code: Code) -> bool {
         matches!(self, Self::Of(_)) && Self::is_about_seedbed(code)
     }
 
     /// Whether a rule is about what Seedbed cannot host.
-    pub fn is_about_seedbed(code: &str) -> bool {
-        Code::is_any(code, &[Code::UnsupportedSection, Code::RemoteOfMember]) || capability::is_about_seedbed(code)
+    pub fn is_about_seedbed(code: Code) -> bool {
+        code.is_any(&[Code::UnsupportedSection, Code::RemoteOfMember]) || capability::is_about_seedbed(code)
     }
 }

@@ -352,7 +352,7 @@ fn in_order(mut findings: Vec<Finding>, sources: &[Source]) -> Vec<Finding> {
         sources.iter().enumerate().map(|(index, source)| (source.path.as_str(), index)).collect();
     let rank = |finding: &Finding| {
         let place = finding.place.as_ref()?;
-        Some((*places.get(place.file.as_str())?, place.start, finding.code.clone()))
+        Some((*places.get(place.file.as_str())?, place.start, finding.code))
     };
     findings.sort_by_cached_key(rank);
     findings

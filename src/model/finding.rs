@@ -5,12 +5,15 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::codes::Code;
+
 /// One error, warning or note about a manifest or a request. All findings of an input are collected, not only the
 /// first.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Finding {
     /// The code of the rule, such as `SB014`. It is stable, because users suppress and look up findings by it.
-    pub code: String,
+    #[schemars(with = "String")]
+    pub code: Code,
     /// Whether the input can be used in spite of the finding.
     pub severity: Severity,
     /// One sentence, lower case, without a full stop. Never contains a secret.
@@ -27,6 +30,40 @@ pub struct Finding {
     /// What to do next, one line each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub help: Vec<String>,
+    /// What could stand in the marked place. It serves edits of local files, so it is neither sent nor stored.
+    #[serde(skip)]
+    pub suggestion: Option<Box<Suggestion>>,
+}
+
+/// A word that could take the place of the one that a finding marks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Suggestion {
+    /// The most similar known word. It may mean something else.
+    Similar(String),
+    /// The name that a product has for the same key, with the same values.
+    Renamed(String),
+}
+
+impl Suggestion {
+    /// The text under the marked place.
+    pub fn note(&self) -> String {
+        let (Self::Similar(word) | Self::Renamed(word)) = self;
+        format!("did you mean `{word}`?")
+    }
+}
+
+/// A finding equals its stored copy, which has no suggestion.
+impl PartialEq for Finding {
+    fn eq(&self, other: &Self) -> bool {
+        let Self { code, severity, message, place, note, also, help, suggestion: _ } = self;
+        *code == other.code
+            && *severity == other.severity
+            && *message == other.message
+            && *place == other.place
+            && *note == other.note
+            && *also == other.also
+            && *help == other.help
+    }
 }
 
 /// A related place with its role in a finding.
@@ -101,20 +138,21 @@ impl Place {
 
 impl Finding {
     /// An error without a place.
-    pub fn error(code: &str, message: impl Into<String>) -> Self {
+    pub fn error(code: Code, message: impl Into<String>) -> Self {
         Self {
-            code: code.to_owned(),
+            code,
             severity: Severity::Error,
             message: message.into(),
             place: None,
             note: None,
             also: Vec::new(),
             help: Vec::new(),
+            suggestion: None,
         }
     }
 
     /// A warning without a place.
-    pub fn warning(code: &str, message: impl Into<String>) -> Self {
+    pub fn warning(code: Code, message: impl Into<String>) -> Self {
         Self { severity: Severity::Warning, ..Self::error(code, message) }
     }
 
@@ -129,6 +167,15 @@ impl Finding {
     #[must_use]
     pub fn noting(mut self, note: impl Into<String>) -> Self {
         self.note = Some(note.into());
+        self
+    }
+
+    /// Suggests a similar word for the marked one.
+    #[must_use]
+    pub fn suggesting(mut self, word: impl Into<String>) -> Self {
+        let suggestion = Suggestion::Similar(word.into());
+        self.note = Some(suggestion.note());
+        self.suggestion = Some(Box::new(suggestion));
         self
     }
 

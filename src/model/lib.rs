@@ -34,7 +34,7 @@ pub use compile_once::{CollectMap, OrderBy, decode};
 pub use condition::{Condition, ConditionState};
 pub use config::Config;
 pub use desired::{Declared, Desired, Selection, own_of};
-pub use finding::{Finding, Label, Place, Severity, pointer, steps_of};
+pub use finding::{Finding, Label, Place, Severity, Suggestion, pointer, steps_of};
 pub use freshness::{Outdated, SILENT_MS_MAX, StaleReason};
 pub use health::{DiskSpace, HealthSample, MemberCondition, MemberConditionReason, MemberConditions};
 pub use key::Key;

@@ -258,7 +258,7 @@ impl<'a> DeclaredSet<'a> {
         let keys = self.desired.objects.keys().chain(self.implied.keys());
         let names: Vec<String> = keys.map(|key| self.effective(key).to_string()).collect();
         Some(match key_table::nearest(pattern, names.iter().map(String::as_str)) {
-            Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
+            Some(meant) => finding.suggesting(meant),
             None => finding.helping("write KIND/NAME as plans show it, or a pattern such as 'network/*'"),
         })
     }

@@ -115,8 +115,8 @@ fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, of_oldest: &[Fin
     let parts: Vec<Finding> = of_oldest.iter().filter(is_new).filter_map(|finding| part(finding, info)).collect();
     refusals.extend(parts);
     let findings = &mut input.loaded.findings;
-    let is_own = |code: &str| Code::is_any(code, &SEEDBED_RULES) || Dialect::is_about_seedbed(code);
-    findings.retain(|finding| !is_own(&finding.code) && !is_of_certificate(finding) && !refusals.contains(finding));
+    let is_own = |code: Code| code.is_any(&SEEDBED_RULES) || Dialect::is_about_seedbed(code);
+    findings.retain(|finding| !is_own(finding.code) && !is_of_certificate(finding) && !refusals.contains(finding));
     for finding in findings.iter_mut().filter(|finding| is_size_of_dir(finding)) {
         finding.severity = Severity::Error;
         finding.help.push(format!("{} refuses it: leave it out", info.display_name()));

@@ -162,7 +162,7 @@ impl Input {
     /// The same in place.
     pub fn allow_any_product(&mut self) {
         self.loaded.findings.retain(|finding| finding.code != Code::RemoteOfMember);
-        let is_ours = |finding: &&mut Finding| finding.is_error() && Dialect::is_about_seedbed(&finding.code);
+        let is_ours = |finding: &&mut Finding| finding.is_error() && Dialect::is_about_seedbed(finding.code);
         for finding in self.loaded.findings.iter_mut().filter(is_ours) {
             finding.severity = Severity::Warning;
             finding

@@ -89,7 +89,7 @@ fn check_one(name: &str, config: &Config) -> Vec<Problem> {
         let text = format!("device `{name}` has the unknown type `{kind}`");
         let problem = Problem::in_value(Code::InvalidDevice, &["devices", name, "type"], text);
         return vec![match key_table::nearest(kind, TYPES.into_iter()) {
-            Some(meant) => problem.noting(format!("did you mean `{meant}`?")),
+            Some(meant) => problem.suggesting(meant),
             None => problem.helping(format!("types are: {}", TYPES.join(", "))),
         }];
     }
@@ -193,7 +193,7 @@ fn key_problem(
             format!("unknown key `{key}` for {} device", seedbed_model::with_article(&spoken)),
         );
         return Some(match key_table::suggest(entities, key) {
-            Some(meant) => problem.noting(format!("did you mean `{meant}`?")),
+            Some(meant) => problem.suggesting(meant),
             None => problem,
         });
     };
@@ -291,7 +291,7 @@ fn unknown_variant(name: &str, key: &str, variant: &str, known: &[&'static str])
     let text = format!("device `{name}` has the unknown {key} `{variant}`");
     let problem = Problem::in_value(Code::InvalidDevice, &["devices", name, key], text);
     match key_table::nearest(variant, known.iter().copied()) {
-        Some(meant) => problem.noting(format!("did you mean `{meant}`?")),
+        Some(meant) => problem.suggesting(meant),
         None => problem.helping(format!("valid: {}", known.join(", "))),
     }
 }

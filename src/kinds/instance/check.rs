@@ -103,7 +103,7 @@ fn of_interfaces(key: &Key, devices: &BTreeMap<String, Config>, state: &ClusterS
         let kind = stored.filter(|_| config.value("network").is_some()).map_or("", |stored| stored.spec.text("type"));
         if let Some(Problem { code, message, .. }) = refused_field("nic-network", "type", kind) {
             let text = format!("device `{device}`: {message}");
-            problems.push(Problem::at_value(code, &["devices", device, "network"], text));
+            problems.push(Problem::in_value(code, &["devices", device, "network"], text));
             continue;
         }
         let missing =

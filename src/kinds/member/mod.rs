@@ -184,7 +184,7 @@ fn is_zero_id(id: &MemberId) -> bool {
 mod tests {
     use super::*;
 
-    fn codes(name: &str, spec: &Member) -> Vec<&'static str> {
+    fn codes(name: &str, spec: &Member) -> Vec<Code> {
         Resource::check(&Members, &Key::new("member", name), spec, &BTreeMap::new()).iter().map(|p| p.code).collect()
     }
 

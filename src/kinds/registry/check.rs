@@ -202,9 +202,7 @@ fn unknown(kind: &dyn Kind, entities: &[&str], name: &str, path: &[&str]) -> Pro
     match key_table::suggest(entities, name) {
         Some(meant) => {
             let place = entities.first().copied().unwrap_or_default();
-            problem
-                .noting(format!("did you mean `{meant}`?"))
-                .helping(format!("{} explain {place}.{meant}", program::name()))
+            problem.suggesting(meant).helping(format!("{} explain {place}.{meant}", program::name()))
         }
         None => problem,
     }
@@ -237,7 +235,7 @@ pub fn wrong_value(info: &KeyInfo, name: &str, value: &str, path: &[&str]) -> Op
     }
     let problem = Problem::in_value(Code::WrongValueType, path, message);
     Some(match key_table::nearest(value, info.words()) {
-        Some(meant) => problem.noting(format!("did you mean `{meant}`?")),
+        Some(meant) => problem.suggesting(meant),
         None => problem,
     })
 }

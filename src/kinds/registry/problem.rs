@@ -1,13 +1,13 @@
 //! Problems: errors and warnings about one object, independent of files and requests. `manifest` adds the place and
 //! `http` the status.
 
-use seedbed_model::{Code, Severity, with_article};
+use seedbed_model::{Code, Severity, Suggestion, with_article};
 
 /// One error or warning about an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// The code of the rule, such as `SB014`.
-    pub code: &'static str,
+    pub code: Code,
     /// Whether the object can be used in spite of the problem.
     pub severity: Severity,
     /// The path within the object, in steps: `["config", "ipv4.address"]`, `["members", "node2", "source"]`.
@@ -20,6 +20,8 @@ pub struct Problem {
     pub note: Option<String>,
     /// What to do next, one line each.
     pub help: Vec<String>,
+    /// What could stand in the marked place.
+    pub suggestion: Option<Box<Suggestion>>,
 }
 
 /// The part of an entry that a problem is about.
@@ -39,16 +41,6 @@ impl Problem {
 
     /// An error about the value at `path`.
     pub fn in_value(code: Code, path: &[&str], message: impl Into<String>) -> Self {
-        Self::at_value(code.as_str(), path, message)
-    }
-
-    /// An error about the key at `path`.
-    pub fn in_key(code: Code, path: &[&str], message: impl Into<String>) -> Self {
-        Self::at_key(code.as_str(), path, message)
-    }
-
-    /// An error about the value at `path`, with any code.
-    pub fn at_value(code: &'static str, path: &[&str], message: impl Into<String>) -> Self {
         Self {
             code,
             severity: Severity::Error,
@@ -57,12 +49,13 @@ impl Problem {
             message: message.into(),
             note: None,
             help: Vec::new(),
+            suggestion: None,
         }
     }
 
-    /// An error about the key at `path`, with any code.
-    pub fn at_key(code: &'static str, path: &[&str], message: impl Into<String>) -> Self {
-        Self { spot: Spot::Key, ..Self::at_value(code, path, message) }
+    /// An error about the key at `path`.
+    pub fn in_key(code: Code, path: &[&str], message: impl Into<String>) -> Self {
+        Self { spot: Spot::Key, ..Self::in_value(code, path, message) }
     }
 
     /// Turns the problem into a warning.
@@ -76,6 +69,15 @@ impl Problem {
     #[must_use]
     pub fn noting(mut self, note: impl Into<String>) -> Self {
         self.note = Some(note.into());
+        self
+    }
+
+    /// Suggests a similar word for the marked one.
+    #[must_use]
+    pub fn suggesting(mut self, word: impl Into<String>) -> Self {
+        let suggestion = Suggestion::Similar(word.into());
+        self.note = Some(suggestion.note());
+        self.suggestion = Some(Box::new(suggestion));
         self
     }
 

@@ -85,7 +85,7 @@ fn driver(driver: &str) -> Option<Problem> {
     }
     let problem = Problem::in_value(Code::UnknownDriver, &["driver"], format!("unknown driver `{driver}`"));
     Some(match key_table::nearest(driver, names()) {
-        Some(meant) => problem.noting(format!("did you mean `{meant}`?")),
+        Some(meant) => problem.suggesting(meant),
         None => problem.helping("one of dir, btrfs, zfs and lvm"),
     })
 }
@@ -207,7 +207,7 @@ mod tests {
         StoragePoolSpec { driver: driver.to_owned(), config, ..StoragePoolSpec::default() }
     }
 
-    fn codes(name: &str, driver: &str, local: Config) -> Vec<&'static str> {
+    fn codes(name: &str, driver: &str, local: Config) -> Vec<Code> {
         let members = BTreeMap::from([(MemberName::from("node1"), local)]);
         let found = check(&Key::new("storage-pool", name), &pool(driver, Config::default()), &members);
         found.iter().map(|problem| problem.code).collect()

@@ -33,8 +33,8 @@ pub struct Capability {
     pub when: &'static str,
     /// The result.
     pub support: Support,
-    /// The code of the finding.
-    pub code: &'static str,
+    /// The code of the finding; `-` in a row that gives none.
+    pub code: Code,
     message: &'static str,
 }
 
@@ -57,7 +57,7 @@ impl Capability {
             "refused" => Support::Refused,
             _ => return None,
         };
-        Some(Self { of, key, when, support, code, message })
+        Some(Self { of, key, when, support, code: Code::read(code), message })
     }
 
     fn names(&self, key: &str) -> bool {
@@ -118,8 +118,8 @@ pub fn has_kind(kind: &str) -> bool {
 }
 
 /// Whether findings with this code are about what Seedbed cannot host. They say nothing about LXD or Incus.
-pub fn is_about_seedbed(code: &str) -> bool {
-    Code::is_any(code, &[Code::DefaultSourceOfLxd, Code::RefusedDnsmasq])
+pub fn is_about_seedbed(code: Code) -> bool {
+    code.is_any(&[Code::DefaultSourceOfLxd, Code::RefusedDnsmasq])
         || TABLE.iter().any(|row| row.support != Support::Works && row.code == code)
 }
 

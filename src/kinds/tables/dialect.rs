@@ -70,6 +70,11 @@ impl Gap {
         self.lacks == [true; 3]
     }
 
+    /// The name under which the products that lack this key have it, with the same values.
+    pub fn new_name(&self, key: &str) -> Option<&'static str> {
+        RENAMED_KEYS.contains(&[key, self.instead]).then_some(self.instead)
+    }
+
     fn is_anywhere(&self) -> bool {
         Product::ALL.into_iter().any(|product| self.is_in(product))
     }
@@ -108,6 +113,19 @@ static GAPS: LazyLock<Gaps> = LazyLock::new(|| {
     }
     gaps
 });
+
+/// The keys whose replacement differs only in its name. Any other one takes other values, or gives them another meaning:
+/// `powerflex.snapshot_copy` is the opposite of `powerflex.clone_copy`.
+const RENAMED_KEYS: [[&str; 2]; 8] = [
+    ["security.devlxd", "security.guestapi"],
+    ["security.devlxd.images", "security.guestapi.images"],
+    ["security.syscalls.blacklist", "security.syscalls.deny"],
+    ["security.syscalls.blacklist_compat", "security.syscalls.deny_compat"],
+    ["security.syscalls.blacklist_default", "security.syscalls.deny_default"],
+    ["security.syscalls.whitelist", "security.syscalls.allow"],
+    ["source", "ceph.osd.pool_name"],
+    ["source", "cephfs.path"],
+];
 
 /// The products that lack a section, such as `certificates`.
 pub fn gap_of_section(section: &str) -> Option<Gap> {

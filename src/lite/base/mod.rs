@@ -91,7 +91,7 @@ impl BaseArgs {
                 None => drop(input.read_as(dialect)),
             }
             without_remotes(input);
-            input.loaded.findings.retain(|finding| !dialect.leaves_out(&finding.code));
+            input.loaded.findings.retain(|finding| !dialect.leaves_out(finding.code));
         }
     }
 

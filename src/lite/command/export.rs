@@ -243,8 +243,8 @@ fn warn_if_invalid(text: &str, session: &Session) {
     let sources = [Source::new("export", text)];
     let (loaded, dialect) = (manifest::load(&sources, &Options::default()), session.target().capabilities().dialect);
     // An LXD or Incus takes the keys that it has stored.
-    let is_taken = |code: &str| dialect.leaves_out(code) || session.lxd().is_some() && code == Code::UnknownKey;
-    let errors = loaded.findings.iter().filter(|finding| finding.is_error() && !is_taken(&finding.code)).count();
+    let is_taken = |code: Code| dialect.leaves_out(code) || session.lxd().is_some() && code == Code::UnknownKey;
+    let errors = loaded.findings.iter().filter(|finding| finding.is_error() && !is_taken(finding.code)).count();
     if errors > 0 {
         session
             .screen

@@ -53,7 +53,7 @@ pub fn agreed_fixes<'i>(chosen: &[&'i Input], all: &[&Input]) -> Vec<(&'i Source
         for reader in all.iter().filter(|input| input.sources.iter().any(|read| read.path == source.path)) {
             let identity = |finding: &Finding| {
                 let place = finding.place.as_ref().filter(|place| place.file == source.path)?;
-                Some((finding.code.clone(), place.start))
+                Some((finding.code, place.start))
             };
             let of_reader: BTreeSet<_> = reader.loaded.findings.iter().filter_map(identity).collect();
             findings.retain(|finding| identity(finding).is_some_and(|it| of_reader.contains(&it)));

@@ -74,7 +74,7 @@ fn replacement(source: &Source, fix: &Fix) -> Option<ReportedFix> {
         return None;
     }
     Some(ReportedFix {
-        code: fix.code.clone(),
+        code: fix.code,
         place: fix.place.clone(),
         title: if fix.certainty == FixCertainty::Guess {
             format!("{} (a guess)", fix.title)

@@ -52,7 +52,7 @@ pub fn run(args: &ExplainArgs, screen: Screen) -> Result<Exit, Failure> {
 fn all(screen: Screen) -> Result<(), Failure> {
     let mut table = Table::new(["CODE", "WHAT IT FINDS"]);
     for rule in RULES {
-        table.push([rule.code, rule.title]);
+        table.push([rule.code.as_str(), rule.title]);
     }
     screen.write_table(&table, &json!(RULES.iter().map(rule_json).collect::<Vec<_>>()))
 }
@@ -61,7 +61,7 @@ fn explain_rule(rule: &Rule, screen: Screen) -> Result<(), Failure> {
     if screen.format.is_for_programs() {
         return screen.write_value(&rule_json(rule));
     }
-    let head = format!("{}: {}", screen.data.strong(rule.code), rule.title);
+    let head = format!("{}: {}", screen.data.strong(rule.code.as_str()), rule.title);
     let allow = match rule.is_mandatory {
         true => "No comment can allow this.".to_owned(),
         false => format!("To allow it: # seedbed: allow {} REASON", rule.code),
@@ -84,7 +84,7 @@ fn unknown(word: &str, all_fields: &[fields::SchemaField]) -> Failure {
             None => failure.hint(list),
         };
     }
-    let codes = RULES.iter().map(|rule| rule.code);
+    let codes = RULES.iter().map(|rule| rule.code.as_str());
     let is_code = word.len() == 5 && word.to_uppercase().starts_with("SB");
     let near = match is_code {
         true => key_table::nearest(&word.to_uppercase(), codes),

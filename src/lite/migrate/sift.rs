@@ -24,7 +24,7 @@ pub async fn sift(draft: &mut MigrationDraft, origin: &SourceServer, session: &S
         let (errors, others): (Vec<_>, Vec<_>) = findings.into_iter().partition(Finding::is_error);
         if errors.is_empty() {
             let note = |it: &Finding| Some(format!("{}: {}", subject(it, &checked)?.0, it.message));
-            draft.remarks.notes.extend(others.iter().filter(|it| Dialect::is_about_seedbed(&it.code)).filter_map(note));
+            draft.remarks.notes.extend(others.iter().filter(|it| Dialect::is_about_seedbed(it.code)).filter_map(note));
             return Ok(());
         }
         errors.iter().for_each(|error| take_out(draft, error, &checked));

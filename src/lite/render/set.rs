@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::masking::{self, Concealed, ConcealedValues, SecretDisplay};
 use seedbed_manifest::DeclaredCluster;
 use seedbed_manifest::origins::{SetOrigins, ValueOrigin};
-use seedbed_model::{Desired, Key};
+use seedbed_model::{Code, Desired, Key};
 use seedbed_terminal::input::Input;
 
 pub struct RenderedSet {
@@ -18,7 +18,7 @@ pub struct RenderedSet {
     /// The parts of the key table that apply to each object. Its kind cannot read a declaration once that is concealed.
     pub entities: BTreeMap<Key, Vec<&'static str>>,
     /// The codes of the findings that comments allow.
-    pub allowed_codes: BTreeSet<String>,
+    pub allowed_codes: BTreeSet<Code>,
     /// Empty unless they are printed.
     origins: SetOrigins,
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_manifest::{Loaded, Source};
-use seedbed_model::{Finding, Place, Severity};
+use seedbed_model::{Code, Finding, Place, Severity};
 use seedbed_terminal::input::Input;
 
 /// How many sites a finding names.
@@ -13,7 +13,7 @@ const NAMED_MAX: usize = 10;
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct FindingIdentity {
     place: Option<(String, u32, u32)>,
-    code: String,
+    code: Code,
     severity: Severity,
     message: String,
 }
@@ -21,7 +21,7 @@ struct FindingIdentity {
 impl FindingIdentity {
     fn of(finding: &Finding) -> Self {
         let place = finding.place.as_ref().map(|Place { file, line, column, .. }| (file.clone(), *line, *column));
-        Self { place, code: finding.code.clone(), severity: finding.severity, message: finding.message.clone() }
+        Self { place, code: finding.code, severity: finding.severity, message: finding.message.clone() }
     }
 }
 

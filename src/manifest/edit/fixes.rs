@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use super::guesses::may_be_misspelling;
+use super::guesses::is_misspelling;
 use crate::lint::misplaced;
 use crate::loaded::InputLimits;
 use crate::source::Source;
@@ -11,7 +11,7 @@ use crate::yaml::edit::{YamlChange, YamlEdit};
 use crate::yaml::parse::parse;
 use crate::yaml::pem::{self, Pasted};
 use seedbed_kinds::tables::key_table;
-use seedbed_model::{Code, Finding, Place, steps_of};
+use seedbed_model::{Code, Finding, Place, Suggestion, steps_of};
 
 /// The findings that may have a fix.
 const FIXABLE: [Code; 9] = [
@@ -39,7 +39,7 @@ pub enum FixCertainty {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fix {
     /// The code of the finding.
-    pub code: String,
+    pub code: Code,
     /// The place of the finding.
     pub place: Place,
     /// How sure it is.
@@ -75,7 +75,7 @@ pub fn fixes_in(source: &Source, findings: &[&Finding]) -> Vec<Fix> {
             continue;
         };
         let edit = YamlEdit { document: position, path, change };
-        fixes.push(Fix { code: finding.code.clone(), place: place.clone(), certainty, title, edit });
+        fixes.push(Fix { code: finding.code, place: place.clone(), certainty, title, edit });
     }
     fixes.sort_by_key(|fix| (!matches!(fix.edit.change, YamlChange::RemoveComment { .. }), Reverse(fix.place.start)));
     fixes.dedup_by(|second, first| second.place.start == first.place.start && second.code == first.code);
@@ -109,9 +109,6 @@ fn correction(finding: &Finding, place: &Place, document: Option<&Document<'_>>)
     let guess =
         |title: String, change| Correction { certainty: FixCertainty::Guess, title, path: path.clone(), change };
     if let Some(to) = misplaced::explain(finding, document).and_then(|found| found.destination) {
-        if !may_be_misspelling(key, to.last()?) {
-            return None;
-        }
         let title = if to.starts_with(above) && to.len() == path.len() {
             format!("rename `{key}` to `{}`", to.last()?)
         } else {
@@ -122,25 +119,18 @@ fn correction(finding: &Finding, place: &Place, document: Option<&Document<'_>>)
     // An entry of `member_config` has the key as a value.
     let is_in_value = above.get(1).is_some_and(|field| field == "member_config") && finding.code == Code::UnknownKey;
     let written = if is_in_value { value? } else { key };
-    let misspelt = misspelt(finding).filter(|meant| may_be_misspelling(written, meant));
-    let meant = misspelt.or_else(|| renamed(finding, value?)).filter(|meant| !key_table::is_pattern(meant))?;
+    let is_of_key = finding.code.is_any(&[Code::UnknownField, Code::UnknownKey]);
+    let meant = match finding.suggestion.as_deref()? {
+        Suggestion::Similar(meant) if is_of_key && is_misspelling(written, meant) => meant.as_str(),
+        Suggestion::Similar(_) => return None,
+        Suggestion::Renamed(meant) => meant.as_str(),
+    };
+    if key_table::is_pattern(meant) {
+        return None;
+    }
     if is_in_value {
         return Some(guess(format!("name the key `{meant}`"), YamlChange::Set(meant.into())));
     }
     let to = [above, &[meant.to_owned()]].concat();
     Some(guess(format!("rename `{key}` to `{meant}`"), YamlChange::Move { to }))
-}
-
-/// The key that a finding suggests. Findings are released types, and have it only in their note.
-fn misspelt(finding: &Finding) -> Option<&str> {
-    let is_of_key = Code::is_any(&finding.code, &[Code::UnknownField, Code::UnknownKey]);
-    finding.note.as_deref().filter(|_| is_of_key)?.strip_prefix("did you mean `")?.strip_suffix("`?")
-}
-
-/// The key that has replaced another one, if it takes the same value.
-fn renamed<'f>(finding: &'f Finding, value: &str) -> Option<&'f str> {
-    let successor = finding.help.iter().find_map(|help| help.strip_prefix("replacement: "))?;
-    let mut rows = key_table::entities().filter_map(|entity| key_table::lookup(entity, successor));
-    let is_text_of_other_format = successor.ends_with("-data");
-    (!is_text_of_other_format && rows.any(|row| row.takes(value))).then_some(successor)
 }

@@ -47,7 +47,7 @@ pub enum NotWritten {
     /// The editor refuses it.
     Editor(EditRefusal),
     /// The edited set has this new error.
-    Invalid(String),
+    Invalid(seedbed_model::Code),
     /// The edited set would declare something else.
     Inexact,
 }

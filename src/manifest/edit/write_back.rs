@@ -13,7 +13,7 @@ use super::wanted::{NotWritten, WantedValue, WritableSet, is_same_value, tree_of
 use crate::loaded::Loaded;
 use crate::source::Source;
 use crate::yaml::edit::{edit, provided, remove_at};
-use seedbed_model::{Declared, Key};
+use seedbed_model::{Code, Declared, Key};
 
 /// The result of [`write_back`].
 pub struct WrittenBack {
@@ -110,10 +110,10 @@ impl SetWriter<'_> {
     fn prove(&self, files: &[FileEdit], positions: &[usize]) -> Result<(), NotWritten> {
         let after = (self.set.load)(with_files(self.set.layers, files));
         let count =
-            |loaded: &Loaded, code: &str| loaded.findings.iter().filter(|it| it.is_error() && it.code == code).count();
+            |loaded: &Loaded, code: Code| loaded.findings.iter().filter(|it| it.is_error() && it.code == code).count();
         let mut errors = after.findings.iter().filter(|finding| finding.is_error());
-        if let Some(error) = errors.find(|error| count(&after, &error.code) > count(&self.before, &error.code)) {
-            return Err(NotWritten::Invalid(error.code.clone()));
+        if let Some(error) = errors.find(|error| count(&after, error.code) > count(&self.before, error.code)) {
+            return Err(NotWritten::Invalid(error.code));
         }
         let mut expected: BTreeMap<&Key, Json> = BTreeMap::new();
         expected.extend(self.before.desired.objects.iter().map(|(key, declared)| (key, tree_of(declared))));

@@ -14,7 +14,7 @@ use seedbed_model::Code;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rule {
     /// The code, such as `SB014`. It never changes and is never reused.
-    pub code: &'static str,
+    pub code: Code,
     /// A short name of the finding.
     pub title: &'static str,
     /// Why it matters and what to do.
@@ -39,7 +39,7 @@ const fn joined<const N: usize>(one: &[Rule], other: &[Rule]) -> [Rule; N] {
 }
 
 const fn rule(code: Code, title: &'static str, explanation: &'static str) -> Rule {
-    Rule { code: code.as_str(), title, explanation, is_mandatory: false }
+    Rule { code, title, explanation, is_mandatory: false }
 }
 
 impl Rule {
@@ -66,7 +66,6 @@ mod tests {
 
     #[test]
     fn every_code_is_explained() {
-        let codes: Vec<&str> = seedbed_model::Code::ALL.iter().map(|code| code.as_str()).collect();
-        assert_eq!(RULES.iter().map(|rule| rule.code).collect::<Vec<_>>(), codes);
+        assert_eq!(RULES.iter().map(|rule| rule.code).collect::<Vec<_>>(), seedbed_model::Code::ALL);
     }
 }

@@ -10,7 +10,7 @@ use seedbed_kinds::network::Network;
 use seedbed_kinds::tables::dialect::{Gap, Product, gap_of_field, gap_of_key, gap_of_section, gap_of_value};
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{Kind, Resource as _, device};
-use seedbed_model::{Code, Config, Finding, Place, Severity, pointer, steps_of};
+use seedbed_model::{Code, Config, Finding, Place, Severity, Suggestion, pointer, steps_of};
 
 /// The maximum number of recorded uses. The first ones are enough to report a problem.
 pub const USES_MAX: usize = 10_000;
@@ -198,7 +198,7 @@ pub fn check(uses: &[DialectUse], dialect: Dialect) -> Vec<Finding> {
 /// whether Seedbed supports a section, a driver or a type.
 pub fn adapt(mut findings: Vec<Finding>, dialect: Dialect) -> Vec<Finding> {
     if matches!(dialect, Dialect::Of(_)) {
-        findings.retain(|finding| !dialect.leaves_out(&finding.code));
+        findings.retain(|finding| !dialect.leaves_out(finding.code));
         for finding in findings.iter_mut().filter(|finding| finding.code == Code::OutputField) {
             finding.severity = Severity::Error;
         }
@@ -243,7 +243,8 @@ impl DialectUse {
             Class::Key => (Code::ProductLacksKey, format!("{spoken} does not know the key `{name}`")),
             Class::Value => (Code::ProductRefusesValue, format!("{spoken} does not take this value of `{name}`")),
         };
-        let finding = code.error(message).at(self.place.clone());
+        let suggestion = self.gap.new_name(name).map(|key| Box::new(Suggestion::Renamed(key.to_owned())));
+        let finding = Finding { suggestion, ..code.error(message).at(self.place.clone()) };
         match self.gap.instead {
             "" => finding,
             instead => finding.helping(format!("replacement: {instead}")),

@@ -35,7 +35,7 @@ pub fn noted(finding: Finding, document: &Document<'_>) -> Finding {
     if destination.is_none() && finding.note.is_some() {
         return finding;
     }
-    Finding { note: None, help: vec![note], ..finding }
+    Finding { note: None, suggestion: None, help: vec![note], ..finding }
 }
 
 /// The right place of the key that a finding is about.

@@ -44,8 +44,7 @@ pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&Dec
         let optional = found.needs.iter().filter(|need| need.strength == Strength::IfManaged).cloned();
         for need in optional.chain(network_acl::named_in_rules(key, &found.declared.spec)) {
             if is_undeclared_attachment(&need.key, &attachable) {
-                let finding =
-                    Finding { code: Code::UndeclaredAttachment.as_str().into(), ..missing(key, &need, index) };
+                let finding = Finding { code: Code::UndeclaredAttachment, ..missing(key, &need, index) };
                 findings.push(finding.at(found.place(&need.path, Spot::Value)));
             }
         }
@@ -128,7 +127,7 @@ fn missing(key: &Key, need: &Need, index: &SetIndex<'_>) -> Finding {
     let finding = Code::UndeclaredReference.warning(message);
     // The number of compared names is bounded, because each comparison takes time.
     match key_table::nearest(name, declared.take(200).filter(|known| *known != name || need.key.name == name)) {
-        Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
+        Some(meant) => finding.suggesting(meant),
         None => finding.helping("this works only where it exists already"),
     }
 }

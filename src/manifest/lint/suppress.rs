@@ -105,7 +105,7 @@ fn unknown(code: &str) -> Finding {
     let finding = Code::UnknownSuppression.error(format!("`{code}` is not a rule"));
     let upper = code.to_uppercase();
     // Codes are short and similar, so only a single wrong character gives a clear suggestion.
-    let near = |rule: &&Rule| strsim::damerau_levenshtein(rule.code, &upper) == 1;
+    let near = |rule: &&Rule| strsim::damerau_levenshtein(rule.code.as_str(), &upper) == 1;
     let mut near = codes::RULES.iter().filter(near);
     match (near.next(), near.next()) {
         (Some(meant), None) => finding.noting(format!("did you mean `{}`, {}?", meant.code, meant.title)),

@@ -97,8 +97,8 @@ mod tests {
     #[test]
     fn the_last_finding_says_that_there_are_more_and_is_as_grave_as_they_are() {
         let mut findings = Findings::default();
-        findings.extend((0..FINDINGS_MAX + 5).map(|_| Finding::warning("SB001", "odd")));
-        findings.push(Finding::error("SB001", "bad"));
+        findings.extend((0..FINDINGS_MAX + 5).map(|_| Finding::warning(Code::InvalidObject, "odd")));
+        findings.push(Finding::error(Code::InvalidObject, "bad"));
         assert!(findings.is_full());
         let all = findings.into_vec();
         assert_eq!(all.len(), FINDINGS_MAX + 1);
@@ -110,7 +110,7 @@ mod tests {
     #[test]
     fn long_texts_are_cut_between_characters() {
         let mut findings = Findings::default();
-        findings.push(Finding::error("SB001", "é".repeat(1_000)));
+        findings.push(Finding::error(Code::InvalidObject, "é".repeat(1_000)));
         let all = findings.into_vec();
         assert_eq!(all[0].message.chars().count(), 501);
         assert!(all[0].message.ends_with('…'));

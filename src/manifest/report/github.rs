@@ -22,7 +22,8 @@ fn command(text: &mut String, subject: &ReportedFinding<'_>) {
         Severity::Note => "notice",
     };
     let span = &subject.span;
-    let (file, line, end_line, title) = (property(&span.path), span.line, span.end_line, property(&finding.code));
+    let (file, line, end_line, title) =
+        (property(&span.path), span.line, span.end_line, property(finding.code.as_str()));
     let columns = match line == end_line {
         true => format!(",col={},endColumn={}", span.column, span.end_column),
         false => String::new(),

@@ -137,7 +137,7 @@ fn entry(subject: &ReportedFinding<'_>, run: &Run<'_>) -> Entry {
         note: label.note.clone(),
     });
     Entry {
-        code: finding.code.clone(),
+        code: finding.code.to_string(),
         severity: finding.severity,
         message: finding.message.clone(),
         place: finding.place.as_ref().map(|place| at(&subject.span, &place.pointer)),

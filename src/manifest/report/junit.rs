@@ -65,7 +65,7 @@ fn write_case(text: &mut String, case: &Case, subjects: &[ReportedFinding<'_>]) 
     }
     writeln!(text, ">")?;
     if let Some(first) = errors.first() {
-        let (code, message) = (escape(&first.finding.code), escape(&first.finding.message));
+        let (code, message) = (escape(first.finding.code.as_str()), escape(&first.finding.message));
         writeln!(text, "      <failure type=\"{code}\" message=\"{message}\">{}</failure>", lines(&errors))?;
     }
     if !others.is_empty() {

@@ -233,7 +233,7 @@ networks:
         for (path, wanted) in cases {
             let mut place = object.clone();
             place.pointer = "/networks/0".to_owned();
-            let mut findings = [Finding::error("SB140", "differs").at(place.within(path))];
+            let mut findings = [Finding::error(seedbed_model::Code::ClusterDiffers, "differs").at(place.within(path))];
             locate(&mut findings, &[Source::new("a.yaml", TEXT)]);
             let found = findings[0].place.as_ref().expect("a place");
             assert_eq!(format!("{}:{}", found.line, found.column), wanted, "{path:?}");
@@ -245,7 +245,7 @@ networks:
         let place =
             Place { file: "b.yaml".to_owned(), line: 3, column: 4, start: 9, end: 10, pointer: "/x".to_owned() };
         for (path, text) in [("a.yaml", "x: 1"), ("b.yaml", "y: 1"), ("b.yaml", ": : [")] {
-            let mut findings = [Finding::error("SB140", "differs").at(place.clone())];
+            let mut findings = [Finding::error(seedbed_model::Code::ClusterDiffers, "differs").at(place.clone())];
             locate(&mut findings, &[Source::new(path, text)]);
             assert_eq!(findings[0].place.as_ref(), Some(&place), "{path} {text}");
         }

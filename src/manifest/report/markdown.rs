@@ -53,7 +53,7 @@ fn write_row(text: &mut String, subject: &ReportedFinding<'_>) -> fmt::Result {
     let place = finding.place.as_ref().map(|_| format!("{}:{}:{}", span.path, span.line, span.column));
     let note = finding.note.as_deref().map(|note| format!(" ({note})")).unwrap_or_default();
     let (place, message) = (cell(&place.unwrap_or_default()), cell(&format!("{}{note}", finding.message)));
-    writeln!(text, "| {} {} | {place} | {message} |", finding.severity, cell(&finding.code))
+    writeln!(text, "| {} {} | {place} | {message} |", finding.severity, cell(finding.code.as_str()))
 }
 
 fn cell(text: &str) -> String {

@@ -55,7 +55,7 @@ fn group<'a>(finding: &'a Finding, sources: &[&'a Source], secrets: &BTreeSet<&'
         Severity::Warning => Level::WARNING,
         Severity::Note => Level::NOTE,
     };
-    let title = level.primary_title(printable(&finding.message)).id(printable(&finding.code));
+    let title = level.primary_title(printable(&finding.message)).id(printable(finding.code.as_str()));
     let mut group = Group::with_title(title);
     for marks in by_file(finding) {
         group = match sources.iter().copied().find(|source| source.path == marks[0].place.file) {
@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn the_line_is_shown_with_carets_and_help() {
         let source = Source::new("site/pools.yaml", "a:\n  sorce: 1\n");
-        let finding = Finding::error("SB014", "unknown key `sorce`")
+        let finding = Finding::error(seedbed_model::Code::UnknownKey, "unknown key `sorce`")
             .at(place("site/pools.yaml", 5, 10))
             .noting("did you mean `source`?")
             .helping("seedbed explain storage-zfs.source");
@@ -196,7 +196,8 @@ mod tests {
 
     #[test]
     fn a_place_without_its_text_still_prints() {
-        let finding = Finding::warning("SB014", "unknown key `sorce`").at(place("gone.yaml", 5, 10));
+        let finding =
+            Finding::warning(seedbed_model::Code::UnknownKey, "unknown key `sorce`").at(place("gone.yaml", 5, 10));
         insta::assert_snapshot!(render(&[finding], &[], Colour::Never), @r"
         warning[SB014]: unknown key `sorce`
         --> gone.yaml:2:3
@@ -206,7 +207,7 @@ mod tests {
     #[test]
     fn two_places_of_one_file_stand_in_one_picture_and_secrets_are_covered() {
         let source = Source::new("a.yaml", "config:\n  core.trust_password: one\n  core.trust_password: two\n");
-        let finding = Finding::error("SB007", "the key `core.trust_password` stands twice")
+        let finding = Finding::error(seedbed_model::Code::DuplicateKey, "the key `core.trust_password` stands twice")
             .at(place("a.yaml", 37, 56))
             .with(place("a.yaml", 10, 29), "first here");
         insta::assert_snapshot!(render(&[finding], &[source], Colour::Never), @r"
@@ -223,7 +224,8 @@ mod tests {
     #[test]
     fn a_key_that_another_line_lists_as_a_secret_is_covered() {
         let source = Source::new("a.yaml", "secrets: [user.pin]\nconfig: {sorce: 1, user.pin: hunter2}\n");
-        let finding = Finding::error("SB014", "unknown key `sorce`").at(place("a.yaml", 29, 34));
+        let finding =
+            Finding::error(seedbed_model::Code::UnknownKey, "unknown key `sorce`").at(place("a.yaml", 29, 34));
         let shown = render(&[finding], &[source], Colour::Never);
         assert!(shown.contains("user.pin: ***") && !shown.contains("hunter2"), "{shown}");
     }
@@ -231,7 +233,7 @@ mod tests {
     #[test]
     fn a_place_that_does_not_fit_the_text_does_no_harm() {
         let source = Source::new("a.yaml", "é\nb");
-        let finding = Finding::error("SB001", "odd").at(place("a.yaml", 1, 900));
+        let finding = Finding::error(seedbed_model::Code::InvalidObject, "odd").at(place("a.yaml", 1, 900));
         assert!(render(&[finding], &[source], Colour::Never).contains("odd"));
     }
 }

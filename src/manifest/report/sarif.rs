@@ -19,7 +19,7 @@ const RESULTS_MAX: usize = 25_000;
 #[derive(Clone, Debug)]
 pub struct ReportedFix {
     /// The code of the finding.
-    pub code: String,
+    pub code: seedbed_model::Code,
     /// Its place.
     pub place: Place,
     /// What the fix does.
@@ -84,7 +84,7 @@ fn result(subject: &ReportedFinding<'_>, codes: &[&str], run: &Run<'_>) -> Value
     let finding = subject.finding;
     let mut result = json!({
         "ruleId": finding.code,
-        "ruleIndex": codes.iter().position(|code| *code == finding.code),
+        "ruleIndex": codes.iter().position(|code| finding.code == *code),
         "level": match finding.severity {
             Severity::Error => "error",
             Severity::Warning => "warning",

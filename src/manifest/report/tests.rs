@@ -20,13 +20,13 @@ fn fixture() -> (Vec<Source>, Vec<Finding>, Counts) {
         pointer: "/storage_pools/0/sorce".into(),
     };
     let findings = vec![
-        Finding::warning("SB020", "odd, but 100% usable: yes").at(place.clone()),
-        Finding::error("SB014", "unknown key `sorce` <here> & \u{1} there")
+        Finding::warning(seedbed_model::Code::InvalidServerValue, "odd, but 100% usable: yes").at(place.clone()),
+        Finding::error(seedbed_model::Code::UnknownKey, "unknown key `sorce` <here> & \u{1} there")
             .at(place.clone())
             .noting("did you mean `source`?")
             .with(place, "first\nhere")
             .helping("seedbed explain storage-dir.source"),
-        Finding::error("SB002", "nothing to read"),
+        Finding::error(seedbed_model::Code::UnreadableFile, "nothing to read"),
     ];
     let counts = Counts { files: 2, objects: 1, valid: 0, ..Counts::default() };
     (sources, findings, counts)

@@ -169,7 +169,7 @@ impl SchemaError<'_, '_> {
             .error(format!("unknown key `{key}` in {}", self.spoken_owner()))
             .at(self.document.place(span, pointer(&path)));
         match self.hint(key, &known) {
-            Some(Hint::Meant(meant)) => finding.noting(format!("did you mean `{meant}`?")),
+            Some(Hint::Meant(meant)) => finding.suggesting(meant),
             Some(Hint::Note(note)) => finding.noting(note),
             None => finding.helping(format!("known keys: {}", known.join(", "))),
         }
@@ -237,7 +237,7 @@ impl SchemaError<'_, '_> {
             if key_table::is_secret_key(step) || text.is_empty() { "this".to_owned() } else { format!("`{text}`") };
         let finding = Code::InvalidWord.error(format!("{shown} is not a valid value of `{step}`")).at(self.place());
         let finding = match key_table::nearest(text, options.iter().copied()) {
-            Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
+            Some(meant) => finding.suggesting(meant),
             None => finding,
         };
         finding.helping(format!("one of {}", options.join(", ")))

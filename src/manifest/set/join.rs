@@ -44,7 +44,7 @@ fn unknown_members(section: &ClusterNode<'_>, found: &SetObject<'_>) -> Vec<Find
         let place = found.place(&["members".to_owned(), name.to_string()], Spot::Key);
         let finding = Code::UnlistedMember.error(format!("`{name}` is not among cluster.members")).at(place);
         match key_table::nearest(name.as_str(), names()) {
-            Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
+            Some(meant) => finding.suggesting(meant),
             None => finding.with(section.key_place(&["members"]), "the members of the cluster"),
         }
     };

@@ -59,7 +59,7 @@ fn unknown(entry: &MemberConfig, entities: &[&'static str], spoken: &str) -> Fin
     let of_member = |info: &&KeyInfo| info.scope != KeyScope::Global;
     let known = entities.iter().flat_map(|entity| key_table::keys_of(entity)).filter(of_member).map(|info| info.key);
     match key_table::nearest(&entry.key, known) {
-        Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
+        Some(meant) => finding.suggesting(meant),
         None => finding.helping("an entry has: entity, name of the object, key, value"),
     }
 }

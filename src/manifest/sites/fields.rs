@@ -77,7 +77,7 @@ pub(super) fn unknown_in_site(field: &str, site: &str) -> Finding {
     let finding = Code::UnknownField.error(format!("unknown key `{field}` in {site}"));
     let synonym = SYNONYMS.iter().find(|(word, _)| *word == field).map(|(_, meant)| *meant);
     match synonym.or_else(|| key_table::nearest(&field.to_lowercase(), SITE_FIELDS.into_iter())) {
-        Some(meant) => finding.noting(format!("did you mean `{meant}`?")).helping(known_fields()),
+        Some(meant) => finding.suggesting(meant).helping(known_fields()),
         None => finding.helping(known_fields()),
     }
 }
@@ -92,7 +92,7 @@ pub(super) fn unknown_at_top(field: &str) -> Finding {
     if SITE_FIELDS.contains(&field) {
         finding.noting("this belongs inside an entry of `sites:`")
     } else if key_table::nearest(&field.to_lowercase(), ["sites"].into_iter()).is_some() {
-        finding.noting("did you mean `sites`?")
+        finding.suggesting("sites")
     } else {
         finding
     }

@@ -265,7 +265,7 @@ impl Reader<'_> {
         let words = SiteProduct::ALL.map(SiteProduct::word);
         let mut finding = Code::InvalidWord.error(format!("`{word}` is not a valid value of `product`"));
         if let Some(meant) = key_table::nearest(&word.to_lowercase(), words.into_iter()) {
-            finding = finding.noting(format!("did you mean `{meant}`?"));
+            finding = finding.suggesting(meant);
         }
         let help = format!("one of {}; a release belongs into `version`", words.join(", "));
         self.report_at_value(field, finding.helping(help));

@@ -90,7 +90,7 @@ fn replaced(text: &str, variables: &Variables) -> Result<String, VariableFinding
 fn unknown(name: &str, variables: &Variables) -> Finding {
     let finding = Code::UnknownVariable.error(format!("this set has no variable `{name}`"));
     match key_table::nearest(name, variables.keys().map(String::as_str)) {
-        Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
+        Some(meant) => finding.suggesting(meant),
         None => finding.helping(format!(
             "give it a value: --var {name}=VALUE, a line of a --vars FILE, or seedbed source set … --var for a source; \
              or write $${{ for the two characters themselves"

@@ -2,13 +2,13 @@
 //!
 //! The fields that hold them stay text, because newer members and the kinds of other programs have further values.
 
-/// A variant without a text stands for its own name.
+/// A variant stands for its own name.
 macro_rules! text_enum {
-    ($(#[$doc:meta])* $name:ident { $($variant:ident $(= $text:literal)?,)+ }) => {
+    ($(#[$doc:meta])* $name:ident { $($variant:ident,)+ }) => {
         $(#[$doc])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum $name {
-            $(#[doc = text_enum!(@text $variant $($text)?)] $variant,)+
+            $(#[doc = stringify!($variant)] $variant,)+
         }
 
         impl $name {
@@ -18,7 +18,7 @@ macro_rules! text_enum {
             /// The text that is stored and sent.
             pub const fn as_str(self) -> &'static str {
                 match self {
-                    $(Self::$variant => text_enum!(@text $variant $($text)?),)+
+                    $(Self::$variant => stringify!($variant),)+
                 }
             }
 
@@ -51,8 +51,6 @@ macro_rules! text_enum {
             }
         }
     };
-    (@text $variant:ident) => { stringify!($variant) };
-    (@text $variant:ident $text:literal) => { $text };
 }
 
 pub(crate) use text_enum;

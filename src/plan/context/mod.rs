@@ -72,11 +72,11 @@ pub(super) enum HostedBy {
 
 impl HostedBy {
     /// Whether a finding with this code counts.
-    pub fn minds(self, code: &str) -> bool {
+    pub fn minds(self, code: Code) -> bool {
         // SB080 repeats the rules of the table for the instances that a change reaches.
         // SB014 depends on the version of the server, and is found by whoever knows that.
         self == Self::Seedbed
-            || !(Code::is_any(code, &[Code::CannotStart, Code::UnknownKey])
+            || !(code.is_any(&[Code::CannotStart, Code::UnknownKey])
                 || seedbed_kinds::tables::capability::is_about_seedbed(code))
     }
 }

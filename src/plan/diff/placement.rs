@@ -187,7 +187,7 @@ fn unknown_members(
         let text = format!("has keys for the member `{member}`, which is not in the cluster");
         let finding = Code::UnknownMember.error(text).at(declared.place(&["members", member.as_str()]));
         match key_table::nearest(member.as_str(), input.members.iter().map(MemberName::as_str)) {
-            Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
+            Some(meant) => finding.suggesting(meant),
             None => finding.helping("declare it under cluster.members, or let it join first"),
         }
     };

@@ -80,7 +80,7 @@ fn size(word: &str, all: usize) -> Option<usize> {
 fn no_wave(word: &str, members: &[MemberName]) -> Finding {
     let finding = Code::InvalidWave.error(format!("`{word}` is neither a member nor a number or share of members"));
     match kinds::tables::key_table::nearest(word, members.iter().map(MemberName::as_str)) {
-        Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
+        Some(meant) => finding.suggesting(meant),
         None => finding.helping("write members, numbers or shares, as in node1,2,50% or node1+node2"),
     }
 }

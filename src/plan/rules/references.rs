@@ -189,7 +189,7 @@ fn with_hint(finding: Finding, key: &Key, wanted: &WantedObjects<'_>, state: &Cl
     let is_similar = |other: &&Key| other.kind == key.kind && other.project == key.project;
     let names = wanted.keys().chain(state.objects.keys()).filter(is_similar).map(|other| other.name.as_str());
     match key_table::nearest(&key.name, names) {
-        Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
+        Some(meant) => finding.suggesting(meant),
         None => finding.helping(format!("declare {key} in the same set of files, or create it first")),
     }
 }

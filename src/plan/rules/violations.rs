@@ -19,7 +19,7 @@ pub fn check(
     findings: &mut PlanFindings,
 ) {
     let mut add = |finding: Finding, subject: Option<&Key>| {
-        let finding = Some(finding).filter(|it| input.hosts.minds(&it.code));
+        let finding = Some(finding).filter(|it| input.hosts.minds(it.code));
         match subject {
             Some(subject) => findings.about(subject, finding),
             None => findings.all.extend(finding),

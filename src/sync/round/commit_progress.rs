@@ -74,7 +74,7 @@ fn failure_of(status: &SourceStatus) -> String {
 
 /// A finding without its message, which may quote a value.
 fn cause_of(finding: &Finding) -> String {
-    let title = codes::find(&finding.code).map_or("", |rule| rule.title);
+    let title = codes::find(finding.code.as_str()).map_or("", |rule| rule.title);
     let cause = format!("{} {title}", finding.code);
     match finding.place.as_ref().filter(|place| !place.file.is_empty()) {
         Some(place) => format!("{cause}, at {}:{}", place.file, place.line),

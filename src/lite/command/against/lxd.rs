@@ -153,7 +153,7 @@ fn refusals(mut desired: Desired, state: &ClusterState, info: &Info) -> Vec<Find
     let findings = plan(&desired, state, &context, &mut SeededRng::new(0)).err().unwrap_or_default();
     findings
         .into_iter()
-        .filter(|finding| !(finding.code == Code::KeyWithoutMember || capability::is_about_seedbed(&finding.code)))
+        .filter(|finding| !(finding.code == Code::KeyWithoutMember || capability::is_about_seedbed(finding.code)))
         .collect()
 }
 
