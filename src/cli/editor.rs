@@ -6,6 +6,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 use std::process::Command;
 
+use seedbed_model::text_file;
 use seedbed_terminal::failure::Failure;
 
 /// The YAML `text` after `$VISUAL` or `$EDITOR` has ended; standard input when that is no terminal.
@@ -14,7 +15,7 @@ use seedbed_terminal::failure::Failure;
 /// When the editor fails, or the input cannot be read.
 pub fn edited(text: &str) -> Result<String, Failure> {
     if !io::stdin().is_terminal() {
-        return io::read_to_string(io::stdin()).map_err(|cause| Failure::because("read standard input", &cause));
+        return text_file::read_from(io::stdin()).map_err(|cause| Failure::because("read standard input", &cause));
     }
     // Editors write copies beside the file, so the whole directory is private.
     let dir = std::env::temp_dir().join(format!("seedbed-{}", uuid::Uuid::new_v4()));
@@ -29,5 +30,5 @@ fn run_editor(file: &Path, text: &str) -> io::Result<String> {
     if !status.success() {
         return Err(io::Error::other(format!("the editor ended with {status}")));
     }
-    fs::read_to_string(file)
+    text_file::read(file)
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use seedbed_client::{Client, ClientError, Identity};
-use seedbed_model::split_address;
+use seedbed_model::{split_address, text_file};
 use seedbed_plan::Plan;
 use seedbed_remote::MemberRemotes;
 use seedbed_remote::known::Remotes;
@@ -173,6 +173,6 @@ pub fn address_of(url: &str) -> Option<&str> {
 
 fn read(file: Option<&Path>, option: &str, url: &str) -> Result<String, Failure> {
     let file = file.ok_or_else(|| Failure::usage(format!("{option} is needed to query {url}")))?;
-    std::fs::read_to_string(file)
+    text_file::read(file)
         .map_err(|cause| Failure::because(format!("read {}", file.display()), &cause).exiting(Exit::NoInput))
 }

@@ -217,11 +217,6 @@ fn read_sized(from: impl Read, size: u64) -> io::Result<Vec<u8>> {
     let bytes_max = InputLimits::default().source_bytes_max;
     let mut bytes = Vec::with_capacity(usize::try_from(size).unwrap_or(bytes_max).min(bytes_max) + 1);
     from.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;
-    if bytes.len() > bytes_max {
-        // The cut may split a character. A file of this size is refused anyway.
-        let end = bytes.iter().rposition(u8::is_ascii).map_or(0, |last| last + 1);
-        bytes[end..].fill(b' ');
-    }
     Ok(bytes)
 }
 

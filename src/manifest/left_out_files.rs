@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::regular::{open_regular, read_at_most};
 use crate::walk::{FileChoice, IGNORE_FILE, WalkRequest, WalkedDirectory, walk};
-use seedbed_model::{Code, Finding, Place, Severity, decode, printable};
+use seedbed_model::{Code, Finding, Place, Severity, decode, printable, text_file};
 
 /// A larger JSON file is not examined.
 const JSON_BYTES_MAX: u64 = 1 << 20;
@@ -37,8 +37,8 @@ fn is_like_a_manifest(path: &Path) -> bool {
         return true;
     }
     let Ok(Some(bytes)) = open_regular(path).and_then(|file| read_at_most(file, JSON_BYTES_MAX)) else { return false };
-    let text = String::from_utf8_lossy(&bytes);
-    let Ok(document) = decode::text::<Value>(text.trim_start_matches('\u{feff}')) else { return false };
+    let Ok(text) = text_file::decode(&bytes) else { return false };
+    let Ok(document) = decode::text::<Value>(text) else { return false };
     let has_named_object = |section: &str| document[section][0]["name"].is_string();
     seedbed_kinds::all().iter().any(|kind| has_named_object(kind.words().section))
 }

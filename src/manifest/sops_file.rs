@@ -6,7 +6,7 @@ use crate::loaded::InputLimits;
 use crate::source::Source;
 use crate::yaml::dom::YamlNode;
 use crate::yaml::parse::parse;
-use seedbed_model::{Code, Finding, ciphertext, decode, printable};
+use seedbed_model::{Code, Finding, ciphertext, decode, printable, text_file};
 
 /// The settings that leave values unencrypted, apart from `unencrypted_suffix`.
 const SELECTORS: [&str; 5] = [
@@ -122,7 +122,7 @@ fn dotenv_values(text: &str) -> NamedValues {
 
 fn ini_values(text: &str) -> NamedValues {
     let (mut values, mut section, mut is_quoted) = (Vec::new(), "DEFAULT", false);
-    for line in text.trim_start_matches('\u{feff}').lines().map(str::trim) {
+    for line in text_file::without_mark(text).lines().map(str::trim) {
         let is_skipped = is_quoted || line.starts_with(['#', ';']);
         is_quoted ^= line.matches("\"\"\"").count() == 1;
         match (line.strip_prefix('[').and_then(|it| it.strip_suffix(']')), line.split_once('=')) {

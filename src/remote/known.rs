@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::formation::pins::ClusterPins;
 use seedbed_client::{Client, ClientError, Identity};
-use seedbed_model::split_address;
+use seedbed_model::{split_address, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -224,7 +224,7 @@ impl Remotes<'_> {
         let entries = self.own_dir().and_then(|dir| fs::read_dir(dir).ok()).into_iter().flatten().flatten();
         let remote = |entry: fs::DirEntry| {
             let name = entry.file_name().into_string().ok().filter(|name| !name.starts_with('.'))?;
-            let address = fs::read_to_string(entry.path().join("address")).ok()?.trim().to_owned();
+            let address = text_file::read(entry.path().join("address")).ok()?.trim().to_owned();
             Some(KnownRemote { name, program: "seedbed", address, files: own_files(&entry.path()) })
         };
         let mut own: Vec<KnownRemote> = entries.filter_map(remote).collect();
@@ -252,9 +252,8 @@ fn of_client(
 ) -> Result<Vec<KnownRemote>, Failure> {
     let path = dir.join("config.yml");
     let doing = format!("read {}", path.display());
-    let text = fs::read_to_string(&path).map_err(|cause| Failure::because(&doing, &cause))?;
-    let file: Option<ClientFile> = serde_saphyr::from_str(text.trim_start_matches('\u{feff}'))
-        .map_err(|cause| Failure::because(&doing, &cause))?;
+    let text = text_file::read(&path).map_err(|cause| Failure::because(&doing, &cause))?;
+    let file: Option<ClientFile> = serde_saphyr::from_str(&text).map_err(|cause| Failure::because(&doing, &cause))?;
     let remote = |(name, remote): (String, ClientRemote)| {
         if remote.public || !["", "lxd", "incus"].contains(&remote.protocol.as_str()) {
             return None;
@@ -294,7 +293,7 @@ impl KnownRemote {
         let has_port = split_address(address).is_some_and(|(_, port)| port.is_some());
         let address = if has_port { address.to_owned() } else { format!("{address}:443") };
         let [server, certificate, key] = self.files.each_ref().map(|file| {
-            fs::read_to_string(file).map_err(|cause| {
+            text_file::read(file).map_err(|cause| {
                 Failure::because(format!("read {} for the remote `{}`", file.display(), self.name), &cause)
                     .hint(format!("to give Seedbed a certificate of its own: seedbed remote add NAME {}", self.address))
             })

@@ -19,7 +19,7 @@ use seedbed_kinds::{self as kinds, directives, secrets, server};
 use seedbed_manifest::included::EncryptedValue;
 use seedbed_manifest::walk::resolve::resolve as follow;
 use seedbed_manifest::{SecretReference, open_regular, open_regular_below, read_at_most};
-use seedbed_model::{Code, Config, Declared, Desired, Finding, Key, ciphertext, dotenv};
+use seedbed_model::{Code, Config, Declared, Desired, Finding, Key, ciphertext, dotenv, text_file};
 
 /// Size limit of a secret. A longer file is a mistake.
 const SECRET_BYTES_MAX: u64 = 64 << 10;
@@ -228,7 +228,7 @@ fn checked(reference: &SecretReference, secret: &str) -> Result<String, SecretFa
         SecretReference::Env(name) => format!("the variable {name}: "),
         SecretReference::Exec(_) => "the output of the program: ".to_owned(),
     };
-    let secret = secret.trim_start_matches('\u{feff}');
+    let secret = text_file::without_mark(secret);
     let secret = secret.strip_suffix('\n').map(|line| line.strip_suffix('\r').unwrap_or(line)).unwrap_or(secret);
     let unusable = |why: &str| Err(SecretFault::Unusable(format!("{origin}{why}")));
     match secret {

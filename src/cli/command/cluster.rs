@@ -22,7 +22,7 @@ use super::cluster_group::{self, GroupVerb};
 use crate::session::{Session, failure};
 use seedbed_api::{ClusterCertificatePut, ClusterMember, ClusterPut, JoinToken, Operation, paths};
 use seedbed_client::Force;
-use seedbed_model::{MemberName, OrderBy as _, Secret, decode, printable};
+use seedbed_model::{MemberName, OrderBy as _, Secret, decode, printable, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -280,7 +280,7 @@ async fn update_certificate(
     let text = |path: Option<&Path>| match path {
         None => Ok(String::new()),
         Some(path) => {
-            std::fs::read_to_string(path).map_err(|cause| Failure::because(format!("read {}", path.display()), &cause))
+            text_file::read(path).map_err(|cause| Failure::because(format!("read {}", path.display()), &cause))
         }
     };
     let put = ClusterCertificatePut {

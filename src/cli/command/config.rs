@@ -12,7 +12,7 @@ use crate::session::Session;
 use crate::without_effect;
 use seedbed_api::paths;
 use seedbed_kinds::tables::key_table;
-use seedbed_model::Key;
+use seedbed_model::{Key, text_file};
 use seedbed_plan::hazards;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -184,7 +184,7 @@ fn from_input(mut pairs: Vec<(String, String)>) -> Result<Vec<(String, String)>,
         return Err(Failure::usage("`-` can be the value of one key only: standard input is read once"));
     }
     let doing = format!("read the value of {key} from standard input");
-    let text = std::io::read_to_string(std::io::stdin()).map_err(|cause| Failure::because(&doing, &cause))?;
+    let text = text_file::read_from(std::io::stdin()).map_err(|cause| Failure::because(&doing, &cause))?;
     let text = text.strip_suffix('\n').unwrap_or(&text);
     *value = text.strip_suffix('\r').unwrap_or(text).to_owned();
     Ok(pairs)

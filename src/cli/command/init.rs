@@ -22,7 +22,7 @@ use crate::duration;
 use crate::session::{Session, failure_in};
 use seedbed_api::{ClusterSection, DeclaredMember, InitOutcome, InitReply, InitRequest, MemberConfigKey};
 use seedbed_manifest::{self as manifest, DeclaredCluster, Source};
-use seedbed_model::millis;
+use seedbed_model::{millis, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -206,7 +206,7 @@ fn member_key(entry: manifest::MemberConfig) -> MemberConfigKey {
 }
 
 fn read_certificate(path: &Path) -> Result<String, Failure> {
-    std::fs::read_to_string(path).map_err(|cause| {
+    text_file::read(path).map_err(|cause| {
         Failure::because(format!("read the cluster's certificate from {}", path.display()), &cause)
             .untouched("Nothing was sent to the cluster.")
             .hint("copy cluster.crt from a member of the cluster, and name it in cluster_certificate_path")

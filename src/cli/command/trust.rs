@@ -13,7 +13,7 @@ use crate::instance::InProjects;
 use crate::session::{Session, failure};
 use seedbed_api::{Certificate, CertificateAdd, CertificateToken, Operation, paths};
 use seedbed_client::der_of;
-use seedbed_model::decode;
+use seedbed_model::{decode, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -174,7 +174,7 @@ async fn revoke(name: &str, session: &Session) -> Result<(), Failure> {
 
 async fn add_file(file: &Path, request: CertificateAdd, session: &Session) -> Result<(), Failure> {
     let doing = format!("read {}", file.display());
-    let text = std::fs::read_to_string(file).map_err(|cause| Failure::because(&doing, &cause))?;
+    let text = text_file::read(file).map_err(|cause| Failure::because(&doing, &cause))?;
     let Some(der) = der_of(&text) else {
         let text =
             format!("{} contains no certificate in PEM format, which begins with BEGIN CERTIFICATE", file.display());

@@ -1,6 +1,5 @@
 //! `seedbed webhook`: manages addresses outside of the cluster that receive its events.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
@@ -13,7 +12,7 @@ use serde_json::{Map, Value, json};
 use crate::session::Session;
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_api::paths;
-use seedbed_model::{ciphertext, decode};
+use seedbed_model::{ciphertext, decode, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Format, Table};
@@ -131,7 +130,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
 }
 
 fn read(what: &str, path: &Path) -> Result<String, Failure> {
-    fs::read_to_string(path).map_err(|cause| Failure::because(format!("read the {what} {}", path.display()), &cause))
+    text_file::read(path).map_err(|cause| Failure::because(format!("read the {what} {}", path.display()), &cause))
 }
 
 fn made() -> Result<String, Failure> {

@@ -15,7 +15,7 @@ use crate::session::Session;
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_api::PlanRequest;
 use seedbed_kinds::{self as kinds, secrets};
-use seedbed_model::{Desired, Finding, Key, Timestamp, decode};
+use seedbed_model::{Desired, Finding, Key, Timestamp, decode, text_file};
 use seedbed_plan::Plan;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -94,8 +94,7 @@ pub fn keep(
 /// The saved plan that the arguments name, if any.
 pub fn find(args: &[String]) -> Option<RemotePlan> {
     let [only] = args else { return None };
-    let value: serde_json::Value =
-        decode::text(std::fs::read_to_string(only).ok()?.trim_start_matches('\u{feff}')).ok()?;
+    let value: serde_json::Value = decode::text(&text_file::read(only).ok()?).ok()?;
     decode::value(value.get(FIELD)?).ok()
 }
 

@@ -18,7 +18,7 @@ use crate::follow::{Goal, follow};
 use crate::session::{Session, failure};
 use seedbed_api::{ApplyReply, SavePlanRequest, paths};
 use seedbed_client::{BufferedResponse, ClientError};
-use seedbed_model::{Key, decode, millis};
+use seedbed_model::{Key, decode, millis, text_file};
 use seedbed_plan::Plan;
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::failure::Failure;
@@ -90,7 +90,7 @@ pub async fn find(args: &[String], name: Option<&str>, session: &Session) -> Res
         return Ok(file(value));
     }
     let [only] = args else { return Ok(None) };
-    let text = fs::read_to_string(only).unwrap_or_default();
+    let text = text_file::read(only).unwrap_or_default();
     // Manifests are no JSON objects with a signature.
     Ok(decode::text(&text).ok().and_then(file))
 }

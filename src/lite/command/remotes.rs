@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::remote::{REMOTES, RemoteArgs, socket_of};
 use crate::session::{Session, failure};
 use seedbed_client::{Client, Identity, fetch_certificate, fingerprint};
-use seedbed_model::{Secret, split_address};
+use seedbed_model::{Secret, split_address, text_file};
 use seedbed_remote::enrol::{self, TrustProof};
 use seedbed_remote::info::Info;
 use seedbed_remote::known::{self, KnownRemote};
@@ -208,14 +208,10 @@ fn untrusted(url: &str, cause: &str) -> Failure {
 impl AddRemoteArgs {
     fn credential(&self) -> Result<Option<TrustProof>, Failure> {
         let Some(file) = &self.password_file else { return Ok(self.token.clone().map(TrustProof::Token)) };
-        let text = if file == Path::new("-") {
-            std::io::read_to_string(std::io::stdin())
-        } else {
-            std::fs::read_to_string(file)
-        };
+        let text = if file == Path::new("-") { text_file::read_from(std::io::stdin()) } else { text_file::read(file) };
         let text =
             text.map_err(|cause| Failure::because(format!("read {}", file.display()), &cause).exiting(Exit::NoInput))?;
-        let password = text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
+        let password = text.trim_end_matches(['\r', '\n']);
         Ok(Some(TrustProof::Password(Secret::new(password.to_owned()))))
     }
 }

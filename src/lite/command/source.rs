@@ -22,7 +22,7 @@ use seedbed_api::paths;
 use seedbed_kinds::source::access::AGE_KEY;
 use seedbed_kinds::source::signers;
 use seedbed_kinds::source::{READER, ROLLBACK, Reason, SITES_FILE, STRICT_SYNC};
-use seedbed_model::CollectMap as _;
+use seedbed_model::{CollectMap as _, text_file};
 use seedbed_sync::target::{Capability, RoundRequest, SOURCES_PATH, source_path};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -331,7 +331,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
         set("ref", json!(reference));
     }
     if let Some(keys) = &args.verify_signatures {
-        let text = std::fs::read_to_string(keys)
+        let text = text_file::read(keys)
             .map_err(|cause| Failure::because(format!("read the signers {}", keys.display()), &cause))?;
         if let Some(fault) = signers::fault(&text) {
             return Err(Failure::usage(format!("{} {fault}", keys.display())).hint(signers::FORMAT));

@@ -6,6 +6,7 @@ use similar::{ChangeTag, TextDiff, udiff::UnifiedHunkHeader};
 
 use seedbed_manifest::edit::file::FileEdit;
 use seedbed_manifest::report::redact::redact_file;
+use seedbed_model::text_file;
 use seedbed_plan::masked_text::{self, MASK};
 
 const CONTEXT_LINES: usize = 2;
@@ -80,7 +81,7 @@ pub fn has_secret(text: &str, bytes: std::ops::Range<usize>) -> bool {
 }
 
 fn lines(text: &str) -> Vec<&str> {
-    let text = text.trim_start_matches('\u{feff}');
+    let text = text_file::without_mark(text);
     if text.contains('\n') { text.lines().collect() } else { text.split_terminator('\r').collect() }
 }
 

@@ -10,7 +10,7 @@ use super::subject::{LineSpan, Paths, ReportedFinding, allowed, from_root, shown
 use crate::codes;
 use crate::lint::suppress::SuppressedFinding;
 use seedbed_model::program;
-use seedbed_model::{Place, Severity};
+use seedbed_model::{Place, Severity, text_file};
 
 /// The maximum number of results that GitHub accepts in a run.
 const RESULTS_MAX: usize = 25_000;
@@ -109,7 +109,7 @@ fn result(subject: &ReportedFinding<'_>, codes: &[&str], run: &Run<'_>) -> Value
 
 fn fix(fix: &ReportedFix, path: &str) -> Value {
     // A byte-order mark is no character of the first line.
-    let deleted = fix.deleted.trim_start_matches('\u{feff}');
+    let deleted = text_file::without_mark(&fix.deleted);
     let last_line = deleted.rsplit('\n').next().unwrap_or_default();
     let region = json!({
         "startLine": fix.first_line,
@@ -117,7 +117,7 @@ fn fix(fix: &ReportedFix, path: &str) -> Value {
         "endLine": fix.first_line + deleted.matches('\n').count(),
         "endColumn": 1 + last_line.chars().count(),
     });
-    let inserted = json!({"text": fix.inserted.trim_start_matches('\u{feff}')});
+    let inserted = json!({"text": text_file::without_mark(&fix.inserted)});
     json!({
         "description": {"text": fix.title},
         "artifactChanges": [{

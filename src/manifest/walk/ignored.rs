@@ -9,6 +9,7 @@ use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
 use super::resolve::resolve;
 use crate::regular::{open_regular_below, read_at_most, stray};
+use seedbed_model::text_file;
 
 /// The ignore file: it excludes files from a directory, with the syntax of `.gitignore`.
 pub const IGNORE_FILE: &str = ".seedbedignore";
@@ -53,11 +54,11 @@ impl IgnoreFile {
         }
         let bytes = read_at_most(open_regular_below(bound, &real)?, BYTES_MAX)?;
         let bytes = bytes.ok_or_else(|| io::Error::other(format!("it is larger than {} MiB", BYTES_MAX >> 20)))?;
-        let text = String::from_utf8(bytes).map_err(|_| io::Error::other("it is not UTF-8 text"))?;
+        let text = text_file::decode(&bytes)?;
 
         let mut builder = GitignoreBuilder::new(written);
         let mut invalid_line = None;
-        for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
+        for (number, line) in (1..).zip(text.lines()) {
             if let Err(cause) = builder.add_line(None, line) {
                 invalid_line.get_or_insert(InvalidLine { number, cause });
             }

@@ -14,19 +14,15 @@ enum Encoding {
 /// Decodes a file or standard input.
 ///
 /// # Errors
-/// A finding at the first invalid byte, with the most likely encoding of the file.
+/// A finding for a file that is too large, or at the first byte that does not belong to the encoding.
 pub fn decode(path: &str, bytes: Vec<u8>) -> Result<String, Box<Finding>> {
-    // A file of this size is refused anyway, so only its length matters.
-    if bytes.len() > InputLimits::default().source_bytes_max {
-        return Ok(String::from_utf8_lossy(&bytes).into_owned());
-    }
-    // YAML allows no null characters, so a file with many of them is UTF-16 or UTF-32 without a mark.
-    if let Some(encoding) = Encoding::unmarked(&bytes) {
-        return Err(Box::new(unmarked(path, encoding)));
+    let bytes_max = InputLimits::default().source_bytes_max;
+    if bytes.len() > bytes_max {
+        return Err(Box::new(too_large(path, bytes_max)));
     }
     let (encoding, mark) = Encoding::marked(&bytes);
     let decoded = match encoding {
-        Encoding::Utf8 => return String::from_utf8(bytes).map_err(|wrong| Box::new(foreign(path, wrong))),
+        Encoding::Utf8 => return from_utf8(path, bytes),
         Encoding::Utf16 { is_big_endian } => from_utf16(&bytes[mark..], is_big_endian),
         Encoding::Utf32 { is_big_endian } => from_utf32(&bytes[mark..], is_big_endian),
     };
@@ -34,6 +30,12 @@ pub fn decode(path: &str, bytes: Vec<u8>) -> Result<String, Box<Finding>> {
         let message = format!("this file begins as {} and does not stay in that encoding", encoding.name());
         Box::new(Code::UnreadableFile.error(message).at(Place::of_file(path)).helping("save the file as UTF-8"))
     })
+}
+
+/// The finding for a file that is larger than its limit.
+pub fn too_large(path: &str, bytes_max: usize) -> Finding {
+    let message = format!("`{path}` is larger than {} MiB", bytes_max >> 20);
+    Code::FileTooLarge.error(message).at(Place::of_file(path)).helping("split it: a directory is read as one set")
 }
 
 /// Encodes a text as the file with these bytes is encoded.
@@ -66,18 +68,6 @@ impl Encoding {
         }
     }
 
-    // ASCII text in wide encodings has a null in every other byte.
-    fn unmarked(bytes: &[u8]) -> Option<Self> {
-        match bytes {
-            [0, 0, 0, 1..=0x7f, ..] => Some(Self::Utf32 { is_big_endian: true }),
-            [1..=0x7f, 0, 0, 0, ..] => Some(Self::Utf32 { is_big_endian: false }),
-            [0, 1..=0x7f, 0, 1..=0x7f, ..] => Some(Self::Utf16 { is_big_endian: true }),
-            [1..=0x7f, 0, 1..=0x7f, 0, ..] => Some(Self::Utf16 { is_big_endian: false }),
-            _ => None,
-        }
-    }
-
-    /// The name for `iconv`.
     fn name(self) -> &'static str {
         match self {
             Self::Utf8 => "UTF-8",
@@ -87,6 +77,14 @@ impl Encoding {
             Self::Utf32 { is_big_endian: true } => "UTF-32BE",
         }
     }
+}
+
+// No text has a null byte. A finding of the parser would quote its line, in which no secret can be recognised.
+fn from_utf8(path: &str, bytes: Vec<u8>) -> Result<String, Box<Finding>> {
+    if let Some(at) = memchr::memchr(0, &bytes) {
+        return Err(wrong_byte(path, &bytes, at));
+    }
+    String::from_utf8(bytes).map_err(|wrong| wrong_byte(path, wrong.as_bytes(), wrong.utf8_error().valid_up_to()))
 }
 
 fn from_utf16(bytes: &[u8], is_big_endian: bool) -> Option<String> {
@@ -103,29 +101,9 @@ fn from_utf32(bytes: &[u8], is_big_endian: bool) -> Option<String> {
     rest.is_empty().then_some(text)
 }
 
-fn convert(path: &str, from: &str) -> String {
-    format!("convert it: iconv -f {from} -t UTF-8 {path}")
-}
-
-fn unmarked(path: &str, encoding: Encoding) -> Finding {
-    let message = format!("this file is {} without a byte-order mark, not UTF-8 text", encoding.name());
-    Code::UnreadableFile.error(message).at(Place::of_file(path)).helping(convert(path, encoding.name()))
-}
-
-// Without a mark, YAML must be UTF-8. Other encodings can only be named in the finding.
-fn foreign(path: &str, wrong: std::string::FromUtf8Error) -> Finding {
-    let at = wrong.utf8_error().valid_up_to();
-    let bytes = wrong.into_bytes();
-    let place = place_of(path, &bytes, at);
-    let byte = bytes.get(at).copied().unwrap_or_default();
-    let finding = |maybe: String, help: String| {
-        let message = format!("this file is not UTF-8 text: byte 0x{byte:02X} is wrong{maybe}");
-        Code::UnreadableFile.error(message).at(place).helping(help)
-    };
-    match latin(byte) {
-        Some((letter, encoding)) => finding(format!(" (`{letter}` in {encoding}?)"), convert(path, encoding)),
-        None => finding(String::new(), "save the file as UTF-8".to_owned()),
-    }
+fn wrong_byte(path: &str, bytes: &[u8], at: usize) -> Box<Finding> {
+    let message = format!("this file is not UTF-8 text: byte 0x{:02X} is wrong", bytes[at]);
+    Box::new(Code::UnreadableFile.error(message).at(place_of(path, bytes, at)).helping("save the file as UTF-8"))
 }
 
 fn place_of(path: &str, bytes: &[u8], at: usize) -> Place {
@@ -138,16 +116,6 @@ fn place_of(path: &str, bytes: &[u8], at: usize) -> Place {
         start: at,
         end: at + 1,
         ..Place::of_file(path)
-    }
-}
-
-// The meaning of the byte in the two most common Western encodings.
-fn latin(byte: u8) -> Option<(char, &'static str)> {
-    const QUOTES: [(u8, char); 8] =
-        [(0x80, '€'), (0x84, '„'), (0x91, '‘'), (0x92, '’'), (0x93, '“'), (0x94, '”'), (0x96, '–'), (0x97, '—')];
-    match byte {
-        0xa0.. => Some((char::from(byte), "ISO-8859-1")),
-        byte => QUOTES.iter().find(|(known, _)| *known == byte).map(|(_, letter)| (*letter, "WINDOWS-1252")),
     }
 }
 
@@ -175,21 +143,22 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_mark_is_named() {
+    fn what_has_no_mark_must_be_utf_8() {
         let message = |bytes: Vec<u8>| {
             let finding = decode("a.yaml", bytes).expect_err("no text");
             assert_eq!(finding.code, "SB002");
             finding.to_string()
         };
-        let named = "error[SB002]: this file is UTF-16BE without a byte-order mark, not UTF-8 text (a.yaml)";
-        assert_eq!(message(wide(true, false)), named);
-        let latin = message(b"a: 1\nb: caf\xe9\n".to_vec());
-        assert_eq!(
-            latin,
-            "error[SB002]: this file is not UTF-8 text: byte 0xE9 is wrong (`é` in ISO-8859-1?) (a.yaml:2:7)"
-        );
-        assert!(message(b"a: \x93b\x94".to_vec()).contains("(`“` in WINDOWS-1252?) (a.yaml:1:4)"));
+        let refusal = "error[SB002]: this file is not UTF-8 text";
+        assert_eq!(message(wide(true, false)), format!("{refusal}: byte 0x00 is wrong (a.yaml:1:1)"));
+        assert_eq!(message(b"a: 1\nb: caf\xe9\n".to_vec()), format!("{refusal}: byte 0xE9 is wrong (a.yaml:2:7)"));
         let torn = [wide(false, true), vec![0]].concat();
         assert!(message(torn).contains("begins as UTF-16LE and does not stay in that encoding"));
+    }
+
+    #[test]
+    fn a_file_above_the_limit_is_refused() {
+        let bytes = vec![b'#'; InputLimits::default().source_bytes_max + 1];
+        assert_eq!(decode("a.yaml", bytes).expect_err("too large").code, Code::FileTooLarge);
     }
 }

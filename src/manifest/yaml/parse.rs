@@ -52,9 +52,7 @@ pub fn parse<'a>(source: &'a Source, limits: &InputLimits) -> Parsed<'a> {
         is_partial: false,
     };
     if source.text.len() > limits.source_bytes_max {
-        let message = format!("`{}` is larger than {} MiB", source.path, limits.source_bytes_max >> 20);
-        let finding = Code::FileTooLarge.error(message).at(Place::of_file(source.path.as_str()));
-        parsed.findings.push(finding.helping("split it: a directory is read as one set"));
+        parsed.findings.push(super::encoding::too_large(&source.path, limits.source_bytes_max));
         parsed.is_partial = true;
         return parsed;
     }

@@ -1,6 +1,6 @@
 //! Reads files of variables in the dotenv format. Nothing is expanded: a value never comes from the environment.
 
-use super::ciphertext;
+use super::{ciphertext, text_file};
 
 /// The number of a line, and the name and value that begin in it.
 pub type VariableLine = (usize, (String, String));
@@ -10,7 +10,7 @@ pub type VariableLine = (usize, (String, String));
 /// # Errors
 /// The number of the first line that is no variable or is encrypted, and why. The line itself may be secret.
 pub fn read(text: &str) -> Result<Vec<VariableLine>, (usize, &'static str)> {
-    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
+    let text = text_file::without_mark(text).replace("\r\n", "\n").replace('\r', "\n");
     let (mut variables, mut rest) = (Vec::new(), text.trim_start());
     let (mut line, mut counted) = (1, 0);
     while !rest.is_empty() {

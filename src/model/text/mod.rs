@@ -15,6 +15,7 @@ mod reference;
 mod secret;
 mod sha256;
 mod size;
+pub mod text_file;
 
 pub use address::{
     address_covers, canonical_address, is_same_address, is_wildcard, split_address, with_default_port, with_port,

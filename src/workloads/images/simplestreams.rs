@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 
 use seedbed_host::{Fingerprint, ImageFile, ImageFiles, kernel_architecture};
 use seedbed_kinds::image::PREFIX_MIN;
-use seedbed_model::{CollectMap as _, decode};
+use seedbed_model::{CollectMap as _, decode, text_file};
 
 /// The path of the index below the address of a server.
 pub const INDEX: &str = "streams/v1/index.json";
@@ -96,7 +96,7 @@ struct Item {
 /// # Errors
 /// When it is no JSON, or lacks its `index` or `products`.
 pub fn parse<D: DeserializeOwned>(document: &[u8]) -> serde_json::Result<D> {
-    decode::text(String::from_utf8_lossy(document).trim_start_matches('\u{feff}'))
+    decode::text(text_file::without_mark(&String::from_utf8_lossy(document)))
 }
 
 /// A value of this type; `None` for any other.

@@ -14,7 +14,7 @@ use crate::session::{Session, failure};
 use seedbed_api::{ClusterSection, Environment, InitOutcome, InitRequest, JoinToken, MemberConfigKey};
 use seedbed_kinds::tables::value::address_fault;
 use seedbed_kinds::token::{admits, is_pattern};
-use seedbed_model::{Secret, millis, split_address};
+use seedbed_model::{Secret, millis, split_address, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -93,7 +93,7 @@ async fn preflight(args: &JoinArgs, section: &mut ClusterSection, session: &Sess
 
 async fn section(args: &JoinArgs, server: &Environment, session: &Session) -> Result<ClusterSection, Failure> {
     let text = match args.token.reveal() {
-        "-" => io::read_to_string(io::stdin()).map_err(|cause| Failure::because("read the token", &cause))?,
+        "-" => text_file::read_from(io::stdin()).map_err(|cause| Failure::because("read the token", &cause))?,
         text => text.to_owned(),
     };
     let token = JoinToken::decode(&text).ok_or_else(|| {

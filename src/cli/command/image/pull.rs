@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::instance::{InProject, operate, remote_source};
 use crate::session::Session;
 use seedbed_api::{Operation, paths};
+use seedbed_model::text_file;
 use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed image copy`.
@@ -36,7 +37,7 @@ pub struct ImageCopyArgs {
 pub async fn copy(args: &ImageCopyArgs, session: &Session) -> Result<(), Failure> {
     let mut source = remote_source(&args.image)?;
     if let Some(path) = &args.server_certificate {
-        let read = std::fs::read_to_string(path);
+        let read = text_file::read(path);
         source.certificate = read.map_err(|cause| Failure::because(format!("read {}", path.display()), &cause))?;
     }
     let aliases: Vec<Value> = args.aliases.iter().map(|name| json!({ "name": name })).collect();

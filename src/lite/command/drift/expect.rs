@@ -5,7 +5,7 @@ use std::path::Path;
 use jiff::civil::Date;
 
 use seedbed_api::DriftItem;
-use seedbed_model::Key;
+use seedbed_model::{Key, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -33,7 +33,7 @@ impl Expectations {
     /// When the file cannot be read, or with all invalid lines.
     pub fn read(file: &Path) -> Result<Self, Failure> {
         let shown = file.display();
-        let text = std::fs::read_to_string(file)
+        let text = text_file::read(file)
             .map_err(|cause| Failure::because(format!("read {shown}"), &cause).exiting(Exit::NoInput))?;
         Self::parse(&text).map_err(|faults| {
             let failure = Failure::new(Exit::Failed, format!("{shown} is not a list of expected drift"));

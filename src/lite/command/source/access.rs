@@ -6,7 +6,7 @@ use clap::Args;
 use serde_json::{Map, Value};
 
 use seedbed_kinds::source::access;
-use seedbed_model::{CollectMap as _, ciphertext};
+use seedbed_model::{CollectMap as _, ciphertext, text_file};
 use seedbed_terminal::failure::Failure;
 
 /// How the repository is reached. An empty value removes a setting.
@@ -67,9 +67,8 @@ pub fn read_text(file: &Path) -> Result<String, Failure> {
     if file.as_os_str().is_empty() {
         return Ok(String::new());
     }
-    let text =
-        std::fs::read_to_string(file).map_err(|cause| Failure::because(format!("read {}", file.display()), &cause))?;
-    match text.trim_start_matches('\u{feff}').trim().replace("\r\n", "\n") {
+    let text = text_file::read(file).map_err(|cause| Failure::because(format!("read {}", file.display()), &cause))?;
+    match text.trim().replace("\r\n", "\n") {
         text if text.is_empty() => Err(Failure::usage(format!("{} is empty", file.display()))),
         text if text.contains('\0') => {
             Err(Failure::usage(format!("{} contains NUL bytes: save it as UTF-8 text", file.display())))

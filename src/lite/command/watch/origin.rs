@@ -14,6 +14,7 @@ use seedbed_kinds::Resource;
 use seedbed_kinds::source::forge::PREFIX as STATUS_PREFIX;
 use seedbed_kinds::source::signers;
 use seedbed_kinds::source::{ROLLBACK, SITES_FILE, STRICT_SYNC, SourceKind, SourceSpec, access};
+use seedbed_model::text_file;
 use seedbed_sync::forge::{self, CommitGate};
 use seedbed_sync::git::{GitAccess, GitError, GitRemote};
 use seedbed_sync::round::FetchedCommit;
@@ -101,7 +102,7 @@ pub fn is_in_repository(path: &Path) -> bool {
 
 /// An empty list would accept every commit.
 fn signers(file: &Path) -> Result<String, Failure> {
-    let read = std::fs::read_to_string(file);
+    let read = text_file::read(file);
     let text =
         read.map_err(|cause| Failure::because(format!("read {}", file.display()), &cause).exiting(Exit::NoInput))?;
     if let Some(fault) = signers::fault(&text) {

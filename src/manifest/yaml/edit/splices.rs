@@ -7,6 +7,7 @@ use super::layout::{TextLayout, WrittenChild, WrittenCollection, WrittenForm, Wr
 use super::request::{EditRefusal, YamlChange, YamlEdit, nested};
 use super::style::{BlockText, TextStyle};
 use super::text::{Splice, begins_line, blanks_start, column, line_end, skip_trivia, whole_lines};
+use seedbed_model::text_file;
 
 /// Computes the replacements for one text.
 pub struct Splicer<'l, 'a> {
@@ -89,7 +90,7 @@ impl<'l, 'a> Splicer<'l, 'a> {
 
     fn first_document(&self, value: &Json) -> Splices {
         let lines = self.style.children(value, 0).ok_or(EditRefusal::Missing)?;
-        let is_at_line_start = self.text.trim_start_matches('\u{feff}').is_empty() || self.text.ends_with(['\n', '\r']);
+        let is_at_line_start = text_file::without_mark(&self.text).is_empty() || self.text.ends_with(['\n', '\r']);
         let text = if is_at_line_start { format!("{}\n", &lines[1..]) } else { lines };
         Ok(vec![Splice::insert(self.text.len(), text)])
     }

@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use seedbed_model::text_file::MARK;
+
 const LINE_ENDS: [char; 2] = ['\n', '\r'];
-const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// A replacement of some bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,7 +49,7 @@ fn newline(text: &str) -> &'static str {
 }
 
 pub fn line_start(text: &str, at: usize) -> usize {
-    let first = if text.starts_with(BYTE_ORDER_MARK) { BYTE_ORDER_MARK.len_utf8().min(at) } else { 0 };
+    let first = if text.starts_with(MARK) { MARK.len_utf8().min(at) } else { 0 };
     text[..at].rfind(LINE_ENDS).map_or(first, |end| end + 1)
 }
 
@@ -86,7 +87,7 @@ pub fn whole_lines(text: &str, bytes: Range<usize>) -> Range<usize> {
 /// The next byte that is no white space, comment, anchor or tag.
 pub fn skip_trivia(text: &str, mut at: usize) -> usize {
     loop {
-        let rest = text[at..].trim_start_matches([' ', '\t', '\n', '\r', BYTE_ORDER_MARK]);
+        let rest = text[at..].trim_start_matches([' ', '\t', '\n', '\r', MARK]);
         at = text.len() - rest.len();
         if rest.starts_with('#') {
             at = line_end(text, at);
