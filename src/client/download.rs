@@ -147,8 +147,10 @@ impl Downloader {
 
     async fn send(&self, uri: &Uri, pinned: &str, headers: &HeaderMap) -> Result<Response<Incoming>, Failure> {
         let config = match pinned {
-            "" => trusting("")
-                .map_err(|_| "this machine has no certificate authorities (Debian package ca-certificates)".to_owned()),
+            "" => trusting("").map_err(|_| {
+                "this machine has no certificate authorities (Debian package ca-certificates, or SSL_CERT_FILE)"
+                    .to_owned()
+            }),
             pinned => client_config(pinned, None).map_err(|cause| cause.to_string()),
         };
         let connector = TlsConnector::from(config.map_err(Refused)?);

@@ -5,7 +5,6 @@
 //! followed.
 
 use std::fmt;
-use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,14 +24,6 @@ use tokio_rustls::TlsConnector;
 use super::connector::Duplex;
 use super::proxy::{ForwardProxy, ProxyConnection, send};
 use seedbed_model::Config;
-
-/// The files with the system's trusted authorities on different distributions. The first existing one is used.
-const AUTHORITIES: [&str; 4] = [
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-];
 
 /// The longest answer that is read.
 const ANSWER_BYTES_MAX: usize = 8 << 20;
@@ -225,19 +216,23 @@ fn retry_after(text: &str, now: jiff::Timestamp) -> Option<Duration> {
     text.trim().parse().ok().map(Duration::from_secs).or_else(until)
 }
 
-/// The authorities in a PEM text, or those of the machine for an empty one.
+/// The authorities in a PEM text, or those of the machine for an empty one, which `SSL_CERT_FILE` and `SSL_CERT_DIR` replace.
 pub(super) fn roots(authorities: &str) -> Result<RootCertStore, ExternalServerError> {
-    let text = match authorities {
-        "" => AUTHORITIES.iter().find_map(|path| fs::read(path).ok()).ok_or(ExternalServerError::Unusable(
-            "this machine has no certificate authorities (Debian package ca-certificates): name those of the server",
-        ))?,
-        given => given.as_bytes().to_vec(),
+    // Unreadable certificates are skipped.
+    let (certificates, if_none) = match authorities {
+        "" => (
+            rustls_native_certs::load_native_certs().certs,
+            "this machine has no certificate authorities (Debian package ca-certificates, or SSL_CERT_FILE): name those of the server",
+        ),
+        given => (
+            CertificateDer::pem_slice_iter(given.as_bytes()).filter_map(Result::ok).collect(),
+            "none of the certificate authorities can be read",
+        ),
     };
     let mut roots = RootCertStore::empty();
-    // Unreadable certificates are skipped.
-    let (taken, _) = roots.add_parsable_certificates(CertificateDer::pem_slice_iter(&text).filter_map(Result::ok));
-    if taken == 0 {
-        return Err(ExternalServerError::Unusable("none of the certificate authorities can be read"));
+    roots.add_parsable_certificates(certificates);
+    if roots.is_empty() {
+        return Err(ExternalServerError::Unusable(if_none));
     }
     Ok(roots)
 }

@@ -96,7 +96,7 @@ impl Client {
     /// # Errors
     /// When the machine has no authorities, or the key is not usable.
     pub fn https_by_authority(address: &str, identity: &Identity) -> Result<Self, ClientError> {
-        let cause = "there are none (Debian package ca-certificates)".to_owned();
+        let cause = "there are none (Debian package ca-certificates, or SSL_CERT_FILE)".to_owned();
         let roots = external::roots("")
             .or(Err(ClientError::Certificate { what: "the certificate authorities of this machine", cause }))?;
         let config = tls::vouched_config(roots, identity)?;

@@ -80,9 +80,7 @@ fn a_certificate_of_an_authority_is_not_pinned() {
         server.sh("lxc config set core.https_address=:8443; sed -i s/10.86.0.1/127.0.0.1/ client/config.yml");
         let own = certificate(server);
         let trusting = |authority: &str, arguments: &str| {
-            format!(
-                "unshare --mount sh -ec 'mount --bind {authority} /etc/ssl/certs/ca-certificates.crt; seedbed {arguments}'"
-            )
+            format!("env -u SSL_CERT_DIR SSL_CERT_FILE={authority} seedbed {arguments}")
         };
         let add = "--system-ca --client-cert client/client.crt --client-key client/client.key";
         server.sh(&trusting(own, &format!("remote add ours 127.0.0.1 {add}")));

@@ -15,6 +15,7 @@ use tokio::sync::{broadcast, watch};
 use self::backlog::EventBacklog;
 use seedbed_api::{Event, Operation};
 use seedbed_model::{ProjectName, Revision, Timestamp};
+pub use seedbed_status::rfc3339;
 
 /// The number of events that are kept for a slow subscriber. It misses older ones.
 const BACKLOG: usize = 1024;
@@ -106,9 +107,4 @@ impl Events {
         // The sender lives in this struct.
         let _ended = has_ended.wait_for(|has_ended| *has_ended).await;
     }
-}
-
-/// A time in RFC 3339, as LXD writes it.
-pub fn rfc3339(at: Timestamp) -> String {
-    jiff::Timestamp::from_millisecond(at.0).map(|moment| moment.to_string()).unwrap_or_default()
 }

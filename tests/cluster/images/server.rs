@@ -89,7 +89,7 @@ impl ImageServer {
         // `ip netns exec` gives each program mounts of its own.
         let script = format!(
             "set -e\nmount --bind {hosts} /etc/hosts\nmount --bind {certificate} /etc/ssl/certs/ca-certificates.crt\n\
-             unset SSL_CERT_FILE https_proxy HTTPS_PROXY\nexec \"$@\"\n"
+             unset SSL_CERT_FILE SSL_CERT_DIR https_proxy HTTPS_PROXY\nexec \"$@\"\n"
         );
         Self { content, certificate, trusting: lab.write("trusting.sh", &script) }
     }
