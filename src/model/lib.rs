@@ -2,6 +2,7 @@
 //! may import them.
 
 mod audit;
+mod backoff;
 mod codes;
 mod command;
 mod compile_once;
@@ -28,6 +29,7 @@ mod text;
 mod waves;
 
 pub use audit::{AuditCheck, AuditEntry, AuditedAction, AuditedChange, BrokenEntry, ChainedEntry, Origin};
+pub use backoff::Backoff;
 pub use codes::{Code, ReasonCode};
 pub use command::{Change, Command, Expect, FailedPrecondition, PlacementReport, Put, Reply, Report, Stage, Write};
 pub use compile_once::{CollectMap, OrderBy, decode};

@@ -31,8 +31,8 @@ struct Attempt {
 pub(super) enum Next {
     /// At the next resync.
     AtResync,
-    /// At this time after a failure, with the wait that led to it.
-    At { due: Timestamp, wait_ms: u64 },
+    /// At this time after a failure, with the number of failures in a row.
+    At { due: Timestamp, failures: u32 },
 }
 
 impl Attempts {
@@ -49,11 +49,11 @@ impl Attempts {
         }
     }
 
-    /// The wait after the last failed attempt at this version; `None` after a success or a change.
-    pub fn waited_ms(&self, task: &Task) -> Option<u64> {
-        match self.of(&task.object.key, &task.version)?.next {
-            Next::At { wait_ms, .. } => Some(wait_ms),
-            Next::AtResync => None,
+    /// The failed attempts in a row at this version; 0 after a success or a change.
+    pub fn failures(&self, task: &Task) -> u32 {
+        match self.of(&task.object.key, &task.version).map(|attempt| attempt.next) {
+            Some(Next::At { failures, .. }) => failures,
+            Some(Next::AtResync) | None => 0,
         }
     }
 
@@ -83,7 +83,7 @@ impl Attempts {
     /// Makes the next attempt at an object due at once, unless it has failed.
     pub fn repeat(&mut self, key: &Key, now: Timestamp) {
         if let Some(attempt) = self.0.get_mut(key).filter(|attempt| attempt.next == Next::AtResync) {
-            attempt.next = Next::At { due: now, wait_ms: 0 };
+            attempt.next = Next::At { due: now, failures: 0 };
         }
     }
 

@@ -1,36 +1,33 @@
 //! The backoff before the next attempt: it grows with each failure, and is random, so that members do not retry in
 //! step.
 
+use std::time::Duration;
+
 use seedbed_host::Lasting;
 use seedbed_kinds::Rng;
+use seedbed_model::Backoff;
 
-/// The shortest and the longest wait after a failure that may pass.
-const PASSING_MS: (u64, u64) = (250, 30_000);
+/// After a failure that may pass.
+const PASSING: Backoff = Backoff { first: Duration::from_millis(500), longest: Duration::from_secs(30) };
 
-/// The same for a failure that lasts until somebody acts: an attempt costs little, but a useless one should be rare.
-const LASTING_MS: (u64, u64) = (5_000, 60_000);
+/// After a failure that lasts until somebody acts: an attempt costs little, but a useless one should be rare.
+const LASTING: Backoff = Backoff { first: Duration::from_secs(10), longest: Duration::from_secs(60) };
 
-/// The same after a failure of the store, which concerns all objects.
-const STORE_MS: (u64, u64) = (200, 5_000);
+/// After a failure of the store, which concerns all objects.
+const STORE: Backoff = Backoff { first: Duration::from_millis(400), longest: Duration::from_secs(5) };
 
-/// The wait after a failure, in milliseconds.
-pub(super) fn wait_ms(last_ms: Option<u64>, lasting: Lasting, rng: &mut dyn Rng) -> u64 {
-    let bounds = match lasting {
-        Lasting::Passing => PASSING_MS,
-        Lasting::UntilMended => LASTING_MS,
+/// The wait after so many failures in a row, in milliseconds.
+pub(super) fn wait_ms(failures: u32, lasting: Lasting, rng: &mut dyn Rng) -> u64 {
+    let backoff = match lasting {
+        Lasting::Passing => PASSING,
+        Lasting::UntilMended => LASTING,
     };
-    longer(last_ms.unwrap_or(bounds.0), bounds, rng)
+    backoff.jittered_ms(failures, |bound| rng.below(bound))
 }
 
-/// The wait after the store has failed, in milliseconds. `last_ms` is the one before, 0 after it worked.
-pub(super) fn store_wait_ms(last_ms: u64, rng: &mut dyn Rng) -> u64 {
-    longer(last_ms, STORE_MS, rng)
-}
-
-/// Decorrelated jitter: random between the shortest wait and three times the last one.
-fn longer(last_ms: u64, (shortest, longest): (u64, u64), rng: &mut dyn Rng) -> u64 {
-    let spread = (last_ms * 3).saturating_sub(shortest).max(1);
-    (shortest + rng.below(spread)).min(longest)
+/// The same after failures of the store.
+pub(super) fn store_wait_ms(failures: u32, rng: &mut dyn Rng) -> u64 {
+    STORE.jittered_ms(failures, |bound| rng.below(bound))
 }
 
 /// A bound of the wait in words. It has few steps, because each new message of a placement costs a write.
@@ -48,25 +45,13 @@ mod tests {
     use super::*;
     use seedbed_kinds::registry::fixed_rng::{Highest, Lowest};
 
-    fn waits(rng: &mut dyn Rng, lasting: Lasting) -> Vec<u64> {
-        let next = |last: &Option<u64>, rng: &mut dyn Rng| Some(wait_ms(*last, lasting, rng));
-        let mut last = None;
-        (0..8)
-            .map(|_| {
-                last = next(&last, rng);
-                last.expect("just set")
-            })
-            .collect()
-    }
-
     #[test]
-    fn waits_grow_up_to_a_bound() {
-        assert_eq!(waits(&mut Highest, Lasting::Passing), [749, 2246, 6737, 20210, 30000, 30000, 30000, 30000]);
-        assert_eq!(waits(&mut Highest, Lasting::UntilMended).last(), Some(&60_000));
-    }
-
-    #[test]
-    fn waits_never_fall_below_the_shortest() {
-        assert!(waits(&mut Lowest, Lasting::Passing).iter().all(|wait| *wait == 250));
+    fn a_failure_that_lasts_waits_longer_than_one_that_may_pass() {
+        let range =
+            |failures, lasting| [wait_ms(failures, lasting, &mut Lowest), wait_ms(failures, lasting, &mut Highest)];
+        assert_eq!(range(1, Lasting::Passing), [250, 500]);
+        assert_eq!(range(20, Lasting::Passing), [15_000, 30_000]);
+        assert_eq!(range(1, Lasting::UntilMended), [5_000, 10_000]);
+        assert_eq!(range(20, Lasting::UntilMended), [30_000, 60_000]);
     }
 }

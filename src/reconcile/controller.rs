@@ -345,13 +345,14 @@ impl Controller {
             ActOutcome::Cancelled => return,
             ActOutcome::Failed(error) if !has_failed => {
                 let due = Timestamp(now.0.saturating_add_unsigned(AWAIT_MS));
-                (StatusUpdate::awaiting(&task, &error), Next::At { due, wait_ms: 0 })
+                (StatusUpdate::awaiting(&task, &error), Next::At { due, failures: 0 })
             }
             ActOutcome::Failed(error) => {
                 tracing::warn!(object = %key, %error, "an attempt failed");
-                let wait_ms = wait_ms(self.attempts.waited_ms(&task), error.lasting, rng);
+                let failures = self.attempts.failures(&task).saturating_add(1);
+                let wait_ms = wait_ms(failures, error.lasting, rng);
                 let due = Timestamp(now.0.saturating_add_unsigned(wait_ms));
-                (StatusUpdate::failed(&task, &error, wait_ms), Next::At { due, wait_ms })
+                (StatusUpdate::failed(&task, &error, wait_ms), Next::At { due, failures })
             }
         };
         self.inputs.saw(&key, &task.work.local.inputs);

@@ -71,7 +71,7 @@ pub async fn run_member(
         outbox,
         resync_at: now,
         rest_until: now,
-        waited_ms: 0,
+        store_failures: 0,
         is_confirmed: false,
     };
     tokio::select! {
@@ -130,8 +130,8 @@ struct MemberLoop {
     resync_at: Instant,
     /// The next look at the state is not before this.
     rest_until: Instant,
-    /// How long the loop last waited after an error of the store, in milliseconds; 0 after a success.
-    waited_ms: u64,
+    /// The errors of the store in a row.
+    store_failures: u32,
     /// Whether the state was as new as anywhere since the start.
     is_confirmed: bool,
 }
@@ -206,19 +206,20 @@ impl MemberLoop {
         let trigger = if self.resync_at <= begun { Trigger::Resync } else { Trigger::Change };
         let rest = match self.show(trigger) {
             Ok(()) => {
-                self.waited_ms = 0;
+                self.store_failures = 0;
                 match trigger {
                     Trigger::Change => REST.max(begun.elapsed() * REST_FACTOR),
                     Trigger::Resync => REST,
                 }
             }
             Err(error) => {
-                self.waited_ms = store_wait_ms(self.waited_ms, rng);
-                tracing::warn!(%error, again_in_ms = self.waited_ms, "the state cannot be read");
-                Duration::from_millis(self.waited_ms)
+                self.store_failures = self.store_failures.saturating_add(1);
+                let wait_ms = store_wait_ms(self.store_failures, rng);
+                tracing::warn!(%error, again_in_ms = wait_ms, "the state cannot be read");
+                Duration::from_millis(wait_ms)
             }
         };
-        if trigger == Trigger::Resync && self.waited_ms == 0 {
+        if trigger == Trigger::Resync && self.store_failures == 0 {
             self.resync_at = begun + RESYNC_EVERY;
         }
         self.rest_until = Instant::now() + rest;

@@ -59,18 +59,19 @@ pub(super) async fn run(
     mut rng: Box<dyn Rng + Send>,
 ) {
     let mut unsent = UnsentReports::default();
-    let mut waited_ms = 0;
+    let mut failures = 0_u32;
     while gather(&mut unsent, &mut batches).await {
         let entries = unsent.take();
         let report = Report { at: clock.now(), entries: entries.clone() };
         let Err(error) = store.submit(Command::Report(report)).await else {
-            waited_ms = 0;
+            failures = 0;
             continue;
         };
         unsent.put_back(entries);
-        waited_ms = store_wait_ms(waited_ms, rng.as_mut());
-        tracing::warn!(%error, again_in_ms = waited_ms, "the reports could not be stored; they are sent again");
-        sleep(Duration::from_millis(waited_ms)).await;
+        failures = failures.saturating_add(1);
+        let wait_ms = store_wait_ms(failures, rng.as_mut());
+        tracing::warn!(%error, again_in_ms = wait_ms, "the reports could not be stored; they are sent again");
+        sleep(Duration::from_millis(wait_ms)).await;
     }
 }
 

@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use seedbed_model::Backoff;
+
 /// The wait after the first failure.
 const DELAY_MIN: Duration = Duration::from_secs(1);
 
 /// The wait after so many failures in a row: one second, which doubles up to `max`.
 pub fn retry_delay(failures: u32, max: Duration) -> Duration {
-    DELAY_MIN.saturating_mul(1 << failures.saturating_sub(1).min(16)).min(max)
+    Backoff { first: DELAY_MIN, longest: max }.after(failures)
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::tree::Digest;
 use crate::target::Verdict;
+use seedbed_model::Backoff;
 
 /// Monotonic time since the start.
 pub type Elapsed = Duration;
@@ -240,8 +241,8 @@ impl Tracker {
             Verdict::Later => {
                 // The content is the same as before: the next read loads it only if its digest is unknown.
                 self.known = None;
-                let wait = self.timing.retry.saturating_mul(1 << self.failures.min(16)).min(self.timing.poll);
                 self.failures += 1;
+                let wait = Backoff { first: self.timing.retry, longest: self.timing.poll }.after(self.failures);
                 let since = now + wait.saturating_sub(self.timing.quiet);
                 self.state = match is_stale {
                     true => State::Settling { since: now, last_event: now, rest: Rest::ByEvents },

@@ -1,11 +1,12 @@
 //! The limits of webhooks, as pure functions: the backoff after failures, and how often the progress is stored.
 
-use seedbed_kinds::Rng;
+use std::time::Duration;
 
-/// The wait after the first failure, which each further one doubles.
-const RETRY_MS: u64 = 500;
-/// The longest wait: a receiver that has come back gets its messages after this time at the latest.
-const RETRY_MS_MAX: u64 = 120_000;
+use seedbed_kinds::Rng;
+use seedbed_model::Backoff;
+
+/// A receiver that has come back gets its messages after the longest wait at the latest.
+const RETRY: Backoff = Backoff { first: Duration::from_millis(500), longest: Duration::from_secs(120) };
 /// The most messages that wait for one webhook. Beyond that, the oldest ones are dropped.
 pub const WAITING_MAX: usize = 1_000;
 /// How often the progress of the messages is stored.
@@ -16,9 +17,7 @@ const TURN_MS: u64 = 2_000;
 /// The wait after `failures` failures in a row, at least one. Half of it is random, so that webhooks do not retry in
 /// step.
 pub fn wait_ms(failures: u32, rng: &mut dyn Rng) -> u64 {
-    let doubled = RETRY_MS.saturating_mul(1u64.checked_shl(failures.saturating_sub(1)).unwrap_or(u64::MAX));
-    let whole = doubled.min(RETRY_MS_MAX);
-    whole / 2 + rng.below(whole / 2 + 1)
+    RETRY.jittered_ms(failures, |bound| rng.below(bound))
 }
 
 /// The part of the status that is not stored yet.

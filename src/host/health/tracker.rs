@@ -5,13 +5,14 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::probe::{CheckFailure, HealthProbe};
+use seedbed_model::Backoff;
 
 /// The longest pause between two probes of an instance that is starting.
 const STARTING_INTERVAL: Duration = Duration::from_secs(1);
 /// An unhealthy instance has to pass so many probes in a row.
 const RECOVERY_PASSES: u32 = 2;
 /// The shortest time between two restarts. It doubles with each, up to the longest.
-const RESTART_PAUSES: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(300));
+const RESTART_PAUSES: Backoff = Backoff { first: Duration::from_secs(10), longest: Duration::from_secs(300) };
 /// A restart no longer counts when the instance is healthy so long afterwards.
 const RESTARTS_EXPIRE: Duration = Duration::from_secs(600);
 
@@ -154,10 +155,10 @@ impl HealthTracker {
 
     /// Records a restart. The instance stays unhealthy until its probes pass, so a restart loop stores nothing.
     pub fn record_restart(&mut self, now: Instant) {
-        let (shortest, longest) = RESTART_PAUSES;
-        self.next_restart = now + shortest.saturating_mul(2_u32.saturating_pow(self.restarts)).min(longest);
-        (self.restarts, self.failures, self.excused_until) =
-            (self.restarts.saturating_add(1), 0, now + self.policy.grace);
+        self.restarts = self.restarts.saturating_add(1);
+        self.next_restart = now + RESTART_PAUSES.after(self.restarts);
+        self.failures = 0;
+        self.excused_until = now + self.policy.grace;
         self.report.needs_restart = false;
     }
 }

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use seedbed_model::Backoff;
+
 /// The backoff grows to this, unless it begins higher.
 const BACKOFF_MAX: Duration = Duration::from_secs(30);
 
@@ -51,6 +53,6 @@ impl Schedule {
 
     /// The pause after so many failures in a row.
     pub(super) fn backoff(&self, failures: u32) -> Duration {
-        self.retry.saturating_mul(1 << failures.saturating_sub(1).min(16)).min(BACKOFF_MAX.max(self.retry))
+        Backoff { first: self.retry, longest: BACKOFF_MAX.max(self.retry) }.after(failures)
     }
 }
