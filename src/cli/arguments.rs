@@ -77,9 +77,6 @@ pub enum Verb {
     Template(template::TemplateVerb),
     /// Copy files into instances and out of them
     File(file::FileArgs),
-    /// The same as `file pull`
-    #[command(subcommand, hide = true)]
-    Pull(file::PullVerb),
     /// Start instances
     Start(power::StartArgs<power::InstancesArgs>),
     /// Stop instances

@@ -84,7 +84,6 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Exec(args) => command::exec::run(&args, session).await,
             Verb::Console(args) => command::console::run(&args, session).await,
             Verb::File(args) => command::file::run(&args, session).await,
-            Verb::Pull(verb) => command::file::run(&verb.into(), session).await,
             Verb::Start(args) => command::power::start(&args, session).await,
             Verb::Stop(args) => command::power::stop(&args, session).await,
             Verb::Restart(args) => command::power::restart(&args, session).await,

@@ -69,8 +69,6 @@ pub struct Outputs<'a> {
     pub screen: Screen,
     /// Whether people read standard output.
     shows_text: bool,
-    /// Whether SARIF reports have the allowed findings.
-    sarif_allowed: bool,
     /// The files of `--report text=FILE`.
     texts: Vec<(&'a Path, File)>,
     /// What they are to get.
@@ -78,7 +76,7 @@ pub struct Outputs<'a> {
 }
 
 impl<'a> Outputs<'a> {
-    pub fn open(reports: &'a [ReportOption], sarif_allowed: bool, screen: Screen) -> Result<Self, Failure> {
+    pub fn open(reports: &'a [ReportOption], screen: Screen) -> Result<Self, Failure> {
         refuse_shared_file(reports)?;
         let mut texts = Vec::new();
         for file in reports.iter().filter(|report| report.format.is_none()).filter_map(|report| report.file.as_deref())
@@ -91,7 +89,7 @@ impl<'a> Outputs<'a> {
             None => !screen.format.is_for_programs(),
             Some(_) => on_stdout.any(|report| report.format.is_none()),
         };
-        Ok(Self { reports, screen, shows_text, sarif_allowed, texts, text: String::new() })
+        Ok(Self { reports, screen, shows_text, texts, text: String::new() })
     }
 
     pub fn renderer(&self) -> Renderer {
@@ -118,8 +116,6 @@ impl<'a> Outputs<'a> {
 
     pub fn finish(&self, run: &Run<'_>, fixes: &[ReportedFix]) -> Result<(), Failure> {
         for ReportOption { format, file } in self.reports {
-            let has_allowed = self.sarif_allowed || *format != Some(ReportFormat::Sarif);
-            let run = &Run { allowed: if has_allowed { run.allowed } else { &[] }, ..*run };
             match (format, file) {
                 (None, _) => {}
                 // The log of a CI job is shown like a terminal: control characters are escaped.

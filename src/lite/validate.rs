@@ -65,12 +65,6 @@ pub struct ValidateArgs {
     /// Append a summary in Markdown to FILE, such as "$GITHUB_STEP_SUMMARY"
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
-    /// Put allowed findings into SARIF reports, as suppressed results; this is the default
-    #[arg(long)]
-    sarif_allowed: bool,
-    /// Leave allowed findings out of SARIF reports, for GitHub, which shows suppressed results as open alerts
-    #[arg(long, conflicts_with = "sarif_allowed")]
-    no_sarif_allowed: bool,
 }
 
 /// The dialects by their names on the command line.
@@ -332,7 +326,7 @@ impl<'a> Validation<'a> {
         Ok(Self {
             args,
             start: Instant::now(),
-            output: Outputs::open(&args.report, !args.no_sarif_allowed, screen)?,
+            output: Outputs::open(&args.report, screen)?,
             total,
             fixable: FixableFindings::default(),
         })

@@ -6,7 +6,6 @@ use clap::Args;
 
 use super::exit::Exit;
 use super::failure::Failure;
-use super::vars_file;
 use seedbed_manifest::{self as manifest, Variables, env_file};
 use seedbed_model::{Finding, dotenv};
 
@@ -22,7 +21,7 @@ pub struct LayerArgs {
     /// A value for ${NAME}; without any variable, ${ is plain text
     #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable)]
     pub variables: Vec<(String, String)>,
-    /// A file with a variable on each line, as NAME=VALUE; --var has priority
+    /// A file of variables, read as --env-file reads it; --var has priority
     #[arg(long, value_name = "FILE")]
     pub vars: Vec<PathBuf>,
     /// A file of variables in the dotenv format, with quotes and comments; it has priority over --vars
@@ -54,13 +53,7 @@ impl LayerArgs {
     pub fn variables(&self) -> Result<(Option<Variables>, Vec<Finding>), Failure> {
         let (mut all, mut warnings) = (Variables::new(), Vec::new());
         let invalid = |file: &Path, (line, why)| Failure::usage(format!("{}, line {line}: {why}", file.display()));
-        for file in &self.vars {
-            let (read, found) =
-                vars_file::read(&file.to_string_lossy(), &text_of(file)?).map_err(|it| invalid(file, it))?;
-            all.extend(read);
-            warnings.extend(found);
-        }
-        for file in &self.env_file {
+        for file in self.vars.iter().chain(&self.env_file) {
             let lines = dotenv::read(&text_of(file)?).map_err(|it| invalid(file, it))?;
             let read = env_file::last_values(&file.to_string_lossy(), lines);
             all.extend(read.variables);
@@ -104,6 +97,12 @@ mod tests {
         let wanted = [("POOL", "fast"), ("URL", "a=b")].map(|(name, value)| (name.to_owned(), value.to_owned()));
         assert_eq!(args.variables().expect("variables").0, Some(wanted.into()));
         assert_eq!(LayerArgs::default().variables().expect("none").0, None);
+        std::fs::write(file.path(), "URL='a b' # ours\n").expect("a file");
+        let (variables, warnings) = args.variables().expect("variables");
+        assert_eq!(variables.expect("some")["URL"], "a b");
+        assert_eq!(warnings, []);
+        std::fs::write(file.path(), "URL='90s music\n").expect("a file");
+        assert!(args.variables().expect_err("an open quote").message.ends_with("line 1: its quote is not closed"));
         std::fs::write(file.path(), "sekret\n").expect("a file");
         let failure = args.variables().expect_err("a line without a name");
         assert!(!failure.message.contains("sekret"), "{}", failure.message);

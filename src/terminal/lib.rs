@@ -9,4 +9,3 @@ pub mod process;
 pub mod remote_hints;
 pub mod screen;
 pub mod usage;
-mod vars_file;

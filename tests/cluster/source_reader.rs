@@ -115,7 +115,8 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         write(&site.join("base/a.yaml"), &profile(1));
         write(&site.join("prod/a.yaml"), "profiles:\n- name: web\n  description: of prod\n");
         let (node, path) = (&lab.nodes[0], site.to_string_lossy().into_owned());
-        let add = ["source", "add", "site", "--path", &path, "--layer", "base", "--layer", "prod", "--interval", "1s"];
+        let add =
+            ["source", "add", "site", "--path", &path, "--overlay", "base", "--overlay", "prod", "--interval", "1s"];
         node.run_ok(&add);
         wait_state(node, "site", "Ready");
         assert!(has_cpus(node, 1));

@@ -157,7 +157,8 @@ fn a_source_has_layers_variables_and_a_secret_that_is_kept_elsewhere() {
         fs::write(site.join("base/.seedbedignore"), "notes.yaml\n").expect("a file");
         prod("profiles:\n- name: web\n  config: {user.place: prod}\n");
         let path = site.to_string_lossy().into_owned();
-        let add = ["source", "add", "site", "--path", &path, "--layer", "base", "--layer", "prod", "--var", "CPUS=3"];
+        let add =
+            ["source", "add", "site", "--path", &path, "--overlay", "base", "--overlay", "prod", "--var", "CPUS=3"];
         node.run_ok(&add);
         let stalled = wait_state(node, "site", "Stalled");
         assert!(

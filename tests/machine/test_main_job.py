@@ -101,7 +101,7 @@ class FoundingDocument(ThreeMachines):
         self.assertRegex(self.type(one, "lxc list"), r"xenial .* RUNNING .* node2")
         self.assertIn("etc", self.type(one, "lxc exec xenial ls /").split())
         # The document has this line last, and in an order of words that `lxc` does not take.
-        self.assertIn("xenial", self.type(one, "seedbed pull file xenial/etc/hosts . && cat hosts"))
+        self.assertIn("xenial", self.type(one, "seedbed file pull xenial/etc/hosts . && cat hosts"))
         self.type(one, "lxc stop xenial")
         self.type(one, "lxc delete xenial")
 

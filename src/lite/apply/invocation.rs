@@ -68,7 +68,7 @@ impl How {
 #[derive(Args, Clone, Debug, Default)]
 pub struct ApplySelection {
     /// Only this object and what it needs, as in storage-pool/data or 'network/*'; may be given several times
-    #[arg(long = "only", visible_alias = "target", value_name = "KEY")]
+    #[arg(long = "only", value_name = "KEY")]
     pub target: Vec<String>,
     /// Leave out this object; may be given several times
     #[arg(long, value_name = "KEY")]

@@ -42,7 +42,7 @@ pub struct DriftArgs {
     #[arg(long, conflicts_with_all = ["adopt", "put_back", "write"])]
     require_secrets: bool,
     /// Accept the manual changes of this object, until a manifest declares it again; not on LXD or Incus
-    #[arg(long = "accept", visible_alias = "adopt", value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
+    #[arg(long = "accept", value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
     adopt: Option<Key>,
     /// Apply the last declaration of this object again; not on LXD or Incus
     #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "expect"])]

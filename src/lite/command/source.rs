@@ -122,7 +122,7 @@ struct AddArgs {
     #[arg(long, value_name = "FILE", requires = "git")]
     verify_signatures: Option<PathBuf>,
     /// A subdirectory to apply as an overlay; may be given several times, the base first
-    #[arg(long = "overlay", visible_alias = "layer", value_name = "DIR")]
+    #[arg(long = "overlay", value_name = "DIR")]
     layers: Vec<String>,
     /// A value for ${NAME}; without any, ${ is plain text
     #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable)]

@@ -60,7 +60,7 @@ pub const OPTION_GROUPS: &[OptionGroup] = &[
         options: &["from-backups", "take-over-backups", "from-cluster", "skip-unreadable"],
     },
     OptionGroup { heading: "Fixes", options: &["fix", "diff"] },
-    OptionGroup { heading: "Reports", options: &["report", "summary", "sarif-allowed", "no-sarif-allowed"] },
+    OptionGroup { heading: "Reports", options: &["report", "summary"] },
     OptionGroup { heading: "Saved plans", options: &["out", "save", "expires"] },
     OptionGroup {
         heading: "Permissions",

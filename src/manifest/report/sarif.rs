@@ -6,9 +6,8 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
 use super::Run;
-use super::subject::{LineSpan, Paths, ReportedFinding, allowed, from_root, shown_path, span, subjects, whole_message};
+use super::subject::{LineSpan, Paths, ReportedFinding, from_root, shown_path, span, subjects, whole_message};
 use crate::codes;
-use crate::lint::suppress::SuppressedFinding;
 use seedbed_model::program;
 use seedbed_model::{Place, Severity, text_file};
 
@@ -32,10 +31,10 @@ pub struct ReportedFix {
     pub inserted: String,
 }
 
+/// Findings that comments allow are left out, because GitHub shows suppressed results as open alerts.
 pub(super) fn report(run: &Run<'_>, fixes: &[ReportedFix]) -> Value {
     let subjects = subjects(run, Paths::Rooted);
-    let all = run.findings.iter().chain(run.allowed.iter().map(|allowed| &allowed.finding));
-    let used: BTreeSet<&str> = all.map(|finding| finding.code.as_str()).collect();
+    let used: BTreeSet<&str> = run.findings.iter().map(|finding| finding.code.as_str()).collect();
     let codes: Vec<&str> = used.into_iter().collect();
     let fixes: HashMap<_, _> = fixes.iter().map(|fix| ((&fix.code, &fix.place.file, fix.place.start), fix)).collect();
     let results = subjects.iter().map(|subject| {
@@ -46,12 +45,7 @@ pub(super) fn report(run: &Run<'_>, fixes: &[ReportedFix]) -> Value {
         }
         result
     });
-    let allowed = allowed(run, Paths::Rooted).map(|(subject, allowed)| {
-        let mut result = result(&subject, &codes, run);
-        result["suppressions"] = json!([suppression(allowed, run)]);
-        result
-    });
-    let results: Vec<Value> = results.chain(allowed).take(RESULTS_MAX).collect();
+    let results: Vec<Value> = results.take(RESULTS_MAX).collect();
     json!({
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
         "version": "2.1.0",
@@ -125,11 +119,6 @@ fn fix(fix: &ReportedFix, path: &str) -> Value {
             "replacements": [{"deletedRegion": region, "insertedContent": inserted}],
         }],
     })
-}
-
-fn suppression(allowed: &SuppressedFinding, run: &Run<'_>) -> Value {
-    let place = location(&span(&allowed.at, run, Paths::Rooted));
-    json!({"kind": "inSource", "justification": allowed.reason, "location": place})
 }
 
 fn location(span: &LineSpan) -> Value {

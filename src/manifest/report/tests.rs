@@ -147,14 +147,7 @@ fn what_comments_allow_is_told_apart_from_what_was_found() {
     assert_eq!((&ours["summary"]["warnings"], &ours["summary"]["allowed"]), (&0.into(), &1.into()));
     assert_eq!(ours["allowed"][0]["reason"], "the template sets it");
     assert!(jsonschema::validator_for(&report_schema()).expect("a schema").is_valid(&ours), "{ours:#}");
-    let sarif = parse(ReportFormat::Sarif);
-    let results = sarif["runs"][0]["results"].as_array().expect("results");
-    let suppressed: Vec<&Value> = results.iter().filter(|result| !result["suppressions"].is_null()).collect();
-    assert_eq!(suppressed.len(), 1);
-    assert_eq!(suppressed[0]["ruleId"], "SB020");
-    assert_eq!(suppressed[0]["suppressions"][0]["kind"], "inSource");
-    assert_eq!(suppressed[0]["suppressions"][0]["justification"], "the template sets it");
-    for format in [ReportFormat::Github, ReportFormat::Gitlab, ReportFormat::Junit] {
+    for format in [ReportFormat::Sarif, ReportFormat::Github, ReportFormat::Gitlab, ReportFormat::Junit] {
         assert!(!report(format, &run).contains("SB020"), "{}", format.name());
     }
     assert!(markdown(&run).contains("1 allowed by comments"));

@@ -37,7 +37,7 @@ fn instances_are_configured_and_watched_with_our_own_commands() {
             ("config device remove c1 eth0", 0, ""),
             ("config device list c1 --format csv", 0, "eth0,nic,YES\nroot,disk,YES\nsrv,disk,NO"),
             ("config device show c1", 0, "source: /srv"),
-            ("pull file c1/notes -", 0, "to be done"),
+            ("file pull c1/notes -", 0, "to be done"),
             ("operation list", 0, "Updating instance"),
         ] {
             let said = seedbed(lab, &format!("{line} --project bank"), code);

@@ -64,7 +64,7 @@ fn a_volume_whose_file_moves_to_another_source_keeps_its_data() {
                 "git init -q {repo}; mkdir {repo}/{name}; echo 'profiles: [{{name: {name}}}]' >{repo}/{name}/p.yaml"
             );
             let add =
-                format!("seedbed source add {name} --git file://$PWD/{repo} --layer {name} --prune --interval 1h");
+                format!("seedbed source add {name} --git file://$PWD/{repo} --overlay {name} --prune --interval 1h");
             run(0, &format!("{files}; g {repo}; {add}; seedbed source sync {name}"), &[]);
         }
         lab.write("one/a/v.yaml", "storage_volumes: [{name: v, pool: data, delete: allow}]\n");
@@ -131,7 +131,7 @@ fn a_volume_is_not_pruned_while_the_files_of_a_source_beside_it_cannot_be_listed
     with_simulated(|lab| {
         for name in ["a", "b"] {
             let file = format!("mkdir -p site/{name}; echo 'profiles: [{{name: {name}}}]' >site/{name}/p.yaml");
-            lab.sh(0, &format!("{file}; seedbed source add {name} --path site --layer {name} --prune"), &[]);
+            lab.sh(0, &format!("{file}; seedbed source add {name} --path site --overlay {name} --prune"), &[]);
         }
         let volume = "echo 'storage_volumes: [{name: v, pool: data, delete: allow}]' >site/a/v.yaml";
         lab.sh(0, &format!("{volume}; seedbed source sync a; seedbed storage volume snapshot data v marker"), &[]);

@@ -67,16 +67,6 @@ fn what_a5b9871b_accepted_works_until_the_documented_strict_options_are_set() {
 }
 
 #[test]
-fn sarif_has_allowed_findings_unless_they_are_left_out() {
-    with_simulated(|lab| {
-        lab.write("a.yaml", "config:\n  core.shutdown_timeout: 5 # seedbed: allow SB033 for LXD\n");
-        for (option, code) in [("", 0), ("--sarif-allowed", 0), ("--no-sarif-allowed", 1)] {
-            lab.sh(code, &format!("seedbed validate a.yaml --report sarif {option} | grep 'for LXD'"), &[]);
-        }
-    });
-}
-
-#[test]
 fn a_name_that_is_a_branch_and_a_tag_means_the_branch_with_a_warning() {
     with_simulated(|lab| {
         let commit = |text: &str| {

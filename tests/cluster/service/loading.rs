@@ -31,7 +31,7 @@ fn commands_use_the_variables_and_layers_of_their_source() {
         lab.write("site/test/a.yaml", "profiles: [{name: web, config: {limits.cpu: 2}}]");
         lab.sh(
             0,
-            "seedbed source add site --path site --layer base --layer prod --var DOMAIN=one.test --var CPUS=8",
+            "seedbed source add site --path site --overlay base --overlay prod --var DOMAIN=one.test --var CPUS=8",
             &[],
         );
         let digest = || lab.sh(0, &format!("{SYNC} 2>&1 | grep -oP 'set \\K[0-9a-f]{{12}}'"), &[]).trim().to_owned();

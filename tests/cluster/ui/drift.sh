@@ -2,11 +2,11 @@
 set -ex
 refused() { reason=$1; shift; "$@" 2> refusal.txt && exit 1; grep "$reason" refusal.txt; }
 seedbed drift --put-back profile/web
-refused 'does not differ' seedbed drift --adopt profile/web
+refused 'does not differ' seedbed drift --accept profile/web
 
 seedbed hold profile/batch --for 1h --reason test
 seedbed profile set batch limits.cpu=3
-refused 'the source fleet would put' seedbed drift --adopt profile/batch
+refused 'the source fleet would put' seedbed drift --accept profile/batch
 seedbed drift --put-back profile/batch
 [ "$(seedbed profile get batch limits.cpu)" = 1 ]
 
@@ -21,6 +21,6 @@ seedbed network unset side bridge.external_interfaces --target node2
 curl -sSf --unix-socket "$SEEDBED_DIR/unix.socket" -X PUT localhost/1.0/profiles/disks \
     -d '{"devices": {"a": {"type": "disk", "path": "/c", "source": "/a", "readonly": "true"}}}'
 for key in network/side profile/disks; do
-    seedbed drift --adopt $key
+    seedbed drift --accept $key
     refused 'does not differ' seedbed drift --put-back $key
 done

@@ -24,7 +24,7 @@ jobs:
     - uses: example/seedbed/packaging/action@main
     - run: >-
         seedbed-lite validate --strict
-        --report github --report sarif=seedbed.sarif --no-sarif-allowed --summary "$GITHUB_STEP_SUMMARY"
+        --report github --report sarif=seedbed.sarif --summary "$GITHUB_STEP_SUMMARY"
     # Optional: a private repository needs GitHub Code Security for this step.
     - uses: github/codeql-action/upload-sarif@v4
       continue-on-error: true

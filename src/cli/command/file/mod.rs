@@ -20,19 +20,6 @@ pub struct FileArgs {
     verb: FileVerb,
 }
 
-/// `seedbed pull file`, as LXD's guide to clustering prints `file pull`.
-#[derive(Subcommand, Debug)]
-pub enum PullVerb {
-    /// Copy files out of an instance
-    File(pull::PullArgs),
-}
-
-impl From<PullVerb> for FileArgs {
-    fn from(PullVerb::File(args): PullVerb) -> Self {
-        Self { verb: FileVerb::Pull(args) }
-    }
-}
-
 /// The commands of `seedbed file`.
 #[derive(Subcommand, Debug)]
 enum FileVerb {

@@ -89,7 +89,7 @@ pub struct WatchArgs {
     #[arg(long = "ref", value_name = "NAME", requires = "git")]
     reference: Option<String>,
     /// With --git: apply only commits that are signed by one of these allowed signers
-    #[arg(long = "verify-signatures", visible_alias = "verify", value_name = "FILE", requires = "git")]
+    #[arg(long = "verify-signatures", value_name = "FILE", requires = "git")]
     verify: Option<PathBuf>,
     /// Serve /metrics and /healthz at this address, over plain HTTP
     #[arg(long, value_name = "ADDRESS:PORT", conflicts_with = "once")]

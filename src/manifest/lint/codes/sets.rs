@@ -314,12 +314,12 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::AmbiguousInput,
         "an input that releases have read differently",
-        "The warning names the reading that holds, and the spelling for each of the two. It concerns references in keys that are not listed under secrets, secrets that have left a manifest, quotes and comments in --vars files, a name that is both a branch and a tag, and a name that one file of variables sets twice. Release a5b9871b stored such a reference as text, took all text after `=` in a --vars file, and preferred the tag.",
+        "The warning names the reading that holds, and the spelling for each of the two. It concerns references in keys that are not listed under secrets, secrets that have left a manifest, and a name that one file of variables sets twice. Release a5b9871b stored such a reference as text.",
     ),
     rule(
         Code::UnreadDirectory,
         "a directory whose manifests are not read",
-        "Seedbed does not follow links to directories, and does not fetch git submodules. The other manifests are applied, unless that could prune the objects of the unread ones, or the source is strict. Copy the files, or list the directory in .seedbedignore.",
+        "Seedbed does not follow links to directories, and does not fetch git submodules. A source, a controller and a site apply nothing then. An apply of paths takes the other manifests, unless it prunes. Copy the files, or list the directory in .seedbedignore.",
     )
     .mandatory(),
     rule(
