@@ -290,7 +290,7 @@ mod tests {
             parsed("seedbed source set s --prune off".into()),
             parsed("seedbed source set s --prune=off".into())
         );
-        for option in ["--prune", "--canary", "--strict", "--allow-raw"] {
+        for option in ["--prune", "--canary", "--allow-raw"] {
             let before_name = parsed(format!("seedbed source add {option} s --path p"));
             assert_eq!(before_name, parsed(format!("seedbed source add s --path p {option}")));
         }

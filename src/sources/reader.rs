@@ -236,7 +236,6 @@ impl LoopHost for Reader {
             if let Some(commit) = chosen.checkout.as_ref().map(|checkout| &checkout.commit).filter(is_new) {
                 let summary = git::summary(commit, &home, loader.git_user(&spec.git)).await;
                 *last_commit.lock() = summary;
-                chosen.ambiguity.iter().for_each(|warning| tracing::warn!(source = %name, "{}", warning.message));
             }
             Ok(chosen)
         })

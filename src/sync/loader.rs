@@ -29,8 +29,6 @@ pub struct SetLoader {
     pub recipe: Recipe,
     /// How the set is applied.
     pub rules: SetRules,
-    /// Whether a set needs every directory even without pruning.
-    pub is_strict: bool,
     /// Whether the top of the roots is a fetched commit, whose files cannot be caught while they are written.
     pub is_commit: bool,
 }
@@ -120,7 +118,6 @@ impl SetLoader {
             roots: Roots { paths, top: Some(Path::new(".").join(top)) },
             ignore_scope: IgnoreScope::Root,
             rules: SetRules::of_source(spec),
-            is_strict: spec.is_strict(),
             is_commit: !spec.git.is_empty(),
         }
     }
@@ -160,7 +157,7 @@ impl SetLoader {
 
     /// Fails if a tree lacks files that its round needs.
     pub fn check_whole(&self, tree: &Tree) -> Result<(), Unfit> {
-        if let Some(why) = tree.incomplete().filter(|_| self.rules.prunes() || self.is_strict) {
+        if let Some(why) = tree.incomplete() {
             return Err(Unfit::Incomplete(why));
         }
         if let Some(why) = tree.half_written().filter(|_| self.rules.prunes() && !self.is_commit) {

@@ -134,7 +134,6 @@ impl SiteRoot {
             ignore_scope: IgnoreScope::Top,
             recipe: Recipe::default(),
             rules: SetRules::default(),
-            is_strict: false,
             is_commit: self.is_commit,
         }
     }

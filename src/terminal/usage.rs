@@ -71,7 +71,7 @@ fn parsed(
 /// Reads `source add --prune NAME`. These options of `source` also take their value as the next word, so this is only
 /// tried when that has failed.
 fn with_bare_switches(arguments: &[OsString], program: &dyn Fn() -> Command) -> Option<ArgMatches> {
-    const SWITCHES: [&str; 5] = ["--prune=on", "--strict=on", "--allow-raw=on", "--allow-exec=on", "--canary=1"];
+    const SWITCHES: [&str; 4] = ["--prune=on", "--allow-raw=on", "--allow-exec=on", "--canary=1"];
     // Somebody who writes `--allow-raw false` must not get the grant.
     const VALUE_LIKE: [&str; 8] = ["on", "off", "yes", "no", "true", "false", "0", "1"];
     for (position, pair) in arguments.windows(2).enumerate() {
@@ -173,7 +173,7 @@ fn is_value(option: &OsString, word: &str) -> bool {
     match option.to_str() {
         Some("--canary") => word.parse::<usize>().is_ok() || word.contains(['%', ',']),
         Some("--rollback") => word == "off" || seedbed_model::read_duration(word).is_some(),
-        Some("--prune" | "--merge" | "--strict") => ["on", "off"].contains(&word),
+        Some("--prune" | "--merge") => ["on", "off"].contains(&word),
         _ => false,
     }
 }

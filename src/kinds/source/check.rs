@@ -1,7 +1,7 @@
 //! The problems of a source's declaration. Pure.
 
 use super::window::Window;
-use super::{ROLLBACK, SITES_FILE, STRICT_SYNC, SourceSpec, access, address, forge, signers};
+use super::{ROLLBACK, SITES_FILE, SourceSpec, access, address, forge, signers};
 use crate::records::trial::Trial;
 use crate::registry::Problem;
 use crate::tables::{key_table, value};
@@ -33,10 +33,6 @@ pub(super) fn problems(key: &Key, spec: &SourceSpec) -> Vec<Problem> {
     problems.extend(secret_problems(spec));
     problems.extend(access::problems(spec));
     problems.extend(forge::problems(&key.name, spec));
-    if spec.config.value(STRICT_SYNC).is_some_and(|text| value::read_bool(text).is_none()) {
-        let text = format!("`{STRICT_SYNC}` must be true or false");
-        problems.push(Problem::in_value(Code::WrongValueType, &["config", STRICT_SYNC], text));
-    }
     if spec.config.value(ROLLBACK).is_some() && spec.rollback().is_none() {
         let text = format!("`{ROLLBACK}` must be {}", Trial::TIME_RULE);
         problems.push(Problem::in_value(Code::WrongValueType, &["config", ROLLBACK], text));

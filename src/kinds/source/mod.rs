@@ -19,7 +19,6 @@ use serde::{Deserialize, Serialize};
 
 use super::records::trial::Trial;
 use super::registry::{Handling, KindNames, Need, Problem, Resource, UnknownFields, lenient};
-use super::tables::value;
 use seedbed_model::{
     Canary, CollectMap as _, Config, Heal, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp, millis,
     read_duration,
@@ -30,9 +29,6 @@ pub use status::{Reason, SourceCondition, SourceState, SourceStatus};
 
 /// The kind.
 pub struct SourceKind;
-
-/// The key that makes a source stall on a directory that it cannot read, and on a `ref` that is both a branch and a tag.
-pub const STRICT_SYNC: &str = "sync.strict";
 
 /// The key with the time in which an apply must become healthy. Otherwise it is rolled back.
 pub const ROLLBACK: &str = "sync.rollback";
@@ -65,7 +61,7 @@ pub struct SourceSpec {
     /// Free text.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub description: String,
-    /// `user.*` keys, `auth.*` keys, `status.*` keys, `hook.secret`, `sync.rollback` and `sync.strict`.
+    /// `user.*` keys, `auth.*` keys, `status.*` keys, `hook.secret` and `sync.rollback`.
     #[serde(default, deserialize_with = "lenient")]
     pub config: Config,
     /// The absolute path of a directory or file on the member that reads it.
@@ -158,11 +154,6 @@ impl SourceSpec {
     /// Whether it is a site that no member reads.
     pub fn is_read_by_client(&self) -> bool {
         self.follows_site() && self.config.value(READER) == Some(CLIENT_READER)
-    }
-
-    /// Whether [`STRICT_SYNC`] is on.
-    pub fn is_strict(&self) -> bool {
-        self.config.value(STRICT_SYNC).and_then(value::read_bool) == Some(true)
     }
 
     /// The time in which an apply must become healthy; `None` when it is never rolled back.

@@ -9,7 +9,7 @@ use crate::instance::service::{AFTER, FILES, HEALTH, order};
 use crate::replication::{self, TARGET_INSTANCE};
 use crate::server::{MASK_ENVIRONMENT, STRICT_API};
 use crate::source::access::AGE_KEY;
-use crate::source::{ROLLBACK, STRICT_SYNC, SourceKind, forge};
+use crate::source::{ROLLBACK, SourceKind, forge};
 use crate::webhook::OptInEvent;
 use crate::{Resource as _, backups, certificate};
 use seedbed_model::{Key, Level, Spec, is_compound_duration};
@@ -23,13 +23,8 @@ pub const RETIRING: Level = Level(3);
 pub const ORDERING: Level = Level(4);
 
 /// Each kind with one of its configuration keys.
-const KEYS: [(&str, &str); 5] = [
-    ("config", MASK_ENVIRONMENT),
-    ("config", STRICT_API),
-    ("source", STRICT_SYNC),
-    ("source", ROLLBACK),
-    ("source", AGE_KEY),
-];
+const KEYS: [(&str, &str); 4] =
+    [("config", MASK_ENVIRONMENT), ("config", STRICT_API), ("source", ROLLBACK), ("source", AGE_KEY)];
 
 const FIELDS_OF_INSTANCES: [&str; 4] = [FILES, HEALTH, AFTER, SPREAD];
 

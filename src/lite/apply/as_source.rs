@@ -94,13 +94,11 @@ impl NamedSet {
             None => (Roots { paths, top: None }, self.layers.overlays.len()),
         };
         roots.top = checkout.map(Path::to_owned).or(roots.top);
-        let is_strict = self.source.as_ref().is_some_and(SourceSpec::is_strict);
         SetLoader {
             roots,
             recipe: Recipe { overlays, variables },
             ignore_scope: IgnoreScope::Root,
             rules: SetRules::default(),
-            is_strict,
             is_commit: checkout.is_some(),
         }
     }

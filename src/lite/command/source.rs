@@ -21,7 +21,7 @@ use crate::site::server::stored_source;
 use seedbed_api::paths;
 use seedbed_kinds::source::access::AGE_KEY;
 use seedbed_kinds::source::signers;
-use seedbed_kinds::source::{READER, ROLLBACK, Reason, SITES_FILE, STRICT_SYNC};
+use seedbed_kinds::source::{READER, ROLLBACK, Reason, SITES_FILE};
 use seedbed_model::{CollectMap as _, text_file};
 use seedbed_sync::target::{Capability, RoundRequest, SOURCES_PATH, source_path};
 use seedbed_terminal::exit::Exit;
@@ -202,9 +202,6 @@ struct Limits {
     /// Apply only at these times, in UTC, as in 'sat,sun 02:00-04:00'; may be given several times; '' for always
     #[arg(long = "window", value_name = "WINDOW")]
     windows: Vec<String>,
-    /// Stall instead of warning when a submodule or a linked directory is unread, or --ref names both a branch and a tag
-    #[arg(long, value_name = "WHETHER", num_args = 0..=1, default_missing_value = "on", value_parser = ["on", "off"])]
-    strict: Option<String>,
 }
 
 impl Limits {
@@ -232,7 +229,6 @@ fn settings(
     fields.extend(grants.fields());
     fields.extend(access.field()?);
     let keys = [
-        (STRICT_SYNC, limits.strict.as_deref().map(|word| if word == "on" { "true" } else { "" })),
         (ROLLBACK, limits.rollback.as_deref().map(|time| if time == "off" { "" } else { time })),
         (AGE_KEY, grants.age_key.as_deref()),
     ];

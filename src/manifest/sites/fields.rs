@@ -53,7 +53,6 @@ const OPERATOR_SETTINGS: &[OperatorSetting] = &[
     OperatorSetting { option: "--canary", field: None, what: GATE },
     OperatorSetting { option: "--max-failures", field: None, what: GATE },
     OperatorSetting { option: "--rollback", field: None, what: GATE },
-    OperatorSetting { option: "--strict", field: None, what: GATE },
     OperatorSetting { option: "--interval", field: None, what: OPERATION },
     OperatorSetting { option: "--heal", field: None, what: OPERATION },
 ];
@@ -109,7 +108,7 @@ fn operator_setting(field: &str) -> Option<Finding> {
         return Some(never(GATE).helping("use the command instead: seedbed source suspend NAME"));
     }
     if field == "config" {
-        let options = "--token, --ssh-key, --age-key, --hook-secret-file, --rollback or --strict";
+        let options = "--token, --ssh-key, --age-key, --hook-secret-file or --rollback";
         return Some(never("a mapping of credentials and gates").helping(instead(options)));
     }
     let option = format!("--{}", field.replace('_', "-"));

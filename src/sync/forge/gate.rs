@@ -7,7 +7,7 @@ use super::api::{Forge, ForgeCalls, ForgeError};
 use super::wire::{ListedStatus, SUCCESS, StatusList, latest};
 use crate::git::{self, BranchHistory, Checkout, GitAccess, GitError, GitRemote, HISTORY_DEPTH};
 use seedbed_kinds::source::forge::{ForgeProduct, RequiredStatus};
-use seedbed_model::{Finding, printable};
+use seedbed_model::printable;
 
 /// The longest state of a forge that a message repeats.
 const STATE_CHARS_MAX: usize = 20;
@@ -29,8 +29,6 @@ pub struct CommitGate {
 pub struct ChosenCommit {
     /// `None` if no commit has passed a gate, and the last one is not at hand.
     pub checkout: Option<Checkout>,
-    /// The warning about a reference that is both a branch and a tag.
-    pub ambiguity: Option<Finding>,
     /// Why it is not the newest commit.
     pub note: Option<GateNote>,
 }
@@ -52,8 +50,8 @@ pub async fn fetch(
     gate: Option<CommitGate>,
 ) -> Result<ChosenCommit, GitError> {
     let Some(gate) = gate else {
-        let (checkout, ambiguity) = git::fetch_with(remote, access, home).await?;
-        return Ok(ChosenCommit { checkout: Some(checkout), ambiguity, note: None });
+        let checkout = git::fetch_with(remote, access, home).await?;
+        return Ok(ChosenCommit { checkout: Some(checkout), note: None });
     };
     let history = BranchHistory::fetch(remote, access, home, &gate.last).await?;
     let GateDecision { passed, note } = gate.decide(&history).await.unwrap_or_else(|error| GateDecision {
@@ -62,7 +60,7 @@ pub async fn fetch(
     });
     let last = history.has_last.then_some(gate.last.as_str());
     let checkout = history.check_out(passed.as_deref().or(last)).await?;
-    Ok(ChosenCommit { checkout, ambiguity: history.ambiguity, note })
+    Ok(ChosenCommit { checkout, note })
 }
 
 #[derive(Default)]

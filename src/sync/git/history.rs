@@ -5,7 +5,6 @@ use std::path::Path;
 
 use super::repository::Repository;
 use super::{Checkout, GitAccess, GitError, GitRemote, UNKNOWN_COMMIT_BYTES, newest, open, take};
-use seedbed_model::Finding;
 
 /// How many commits of a branch are fetched.
 pub const HISTORY_DEPTH: usize = 50;
@@ -24,19 +23,17 @@ pub struct BranchHistory<'a> {
     pub later: Vec<String>,
     /// Whether the last commit can be checked out.
     pub has_last: bool,
-    /// The warning about a reference that is both a branch and a tag.
-    pub ambiguity: Option<Finding>,
 }
 
 impl<'a> BranchHistory<'a> {
     /// Fetches it. `last` is empty if the source has taken no commit yet.
     pub async fn fetch(remote: &'a GitRemote, access: GitAccess, home: &'a Path, last: &str) -> Result<Self, GitError> {
         let repository = open(remote, access, home).await?;
-        let (head, ambiguity) = newest(&repository, remote, HISTORY_DEPTH).await?;
+        let head = newest(&repository, remote, HISTORY_DEPTH).await?;
         let listed = repository.commits(&["--first-parent", &format!("--max-count={HISTORY_DEPTH}"), &head]).await;
         let later =
             listed.map_err(|cause| GitError::Fetch { what: format!("the history of {}", remote.url), cause })?;
-        let mut history = Self { repository, remote, home, head, later, has_last: false, ambiguity };
+        let mut history = Self { repository, remote, home, head, later, has_last: false };
         if let Some(position) = history.later.iter().position(|commit| commit == last) {
             history.later.truncate(position);
             history.has_last = true;

@@ -4,8 +4,6 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::PathBuf;
 
-use seedbed_model::{Code, Finding};
-
 /// The hash function of a repository. Git fetches only between repositories with the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ObjectFormat {
@@ -40,16 +38,11 @@ pub fn resolve(reference: &str, listed: &str) -> (String, ObjectFormat) {
     (if is_branch { branch } else { reference.to_owned() }, format)
 }
 
-/// The warning about a `reference` that is both a branch and a tag.
-pub fn ambiguity(reference: &str, listed: &str) -> Option<Finding> {
-    let (branch, tag) = (format!("refs/heads/{reference}"), format!("refs/tags/{reference}"));
+/// Whether `reference` is both a branch and a tag.
+pub fn is_ambiguous(reference: &str, listed: &str) -> bool {
+    let tag = format!("refs/tags/{reference}");
     let has_tag = listed.lines().filter_map(|line| line.split_once('\t')).any(|(_, name)| name == tag);
-    (has_tag && resolve(reference, listed).0 == branch).then(|| {
-        Code::AmbiguousInput.warning(format!(
-            "`{reference}` is both a branch and a tag, and means the branch; \
-             write --ref {branch} for the branch, or --ref {tag} for the tag"
-        ))
-    })
+    has_tag && resolve(reference, listed).0 == format!("refs/heads/{reference}")
 }
 
 /// One entry of a commit.

@@ -26,7 +26,6 @@ pub use history::{BranchHistory, HISTORY_DEPTH};
 pub use links::leave_out_submodules;
 use repository::{FETCH_BYTES_MAX, Repository};
 use seedbed_kinds::source::commits::CommitSummary;
-use seedbed_model::Finding;
 
 /// What a user may have signed in vain.
 const NOT_CHECKED: &str = " (only SSH signatures of the commit count, and not that of a tag)";
@@ -89,6 +88,14 @@ pub enum GitError {
         /// The error of git.
         cause: ProgramError,
     },
+    /// Whoever may create a branch could replace the tag that a source follows, and the other way round.
+    #[error(
+        "`{reference}` is both a branch and a tag: write --ref refs/heads/{reference} for the branch, or --ref refs/tags/{reference} for the tag"
+    )]
+    Ambiguous {
+        /// The name.
+        reference: String,
+    },
     /// The commit has no signature, or none of an allowed signer.
     #[error("commit {commit} has no signature of an allowed signer{}", .cause.as_ref().map_or_else(|| NOT_CHECKED.to_owned(), |cause| format!(": {cause}")))]
     Unsigned {
@@ -136,18 +143,14 @@ impl GitError {
 /// # Errors
 /// See [`GitError`]. The last commit that was fetched stays checked out.
 pub async fn fetch(remote: &GitRemote, home: &Path) -> Result<Checkout, GitError> {
-    fetch_with(remote, GitAccess::default(), home).await.map(|(checkout, _)| checkout)
+    fetch_with(remote, GitAccess::default(), home).await
 }
 
-/// [`fetch`] with credentials or a proxy. Also returns the warning about a reference that is both a branch and a tag.
-pub async fn fetch_with(
-    remote: &GitRemote,
-    access: GitAccess,
-    home: &Path,
-) -> Result<(Checkout, Option<Finding>), GitError> {
+/// [`fetch`] with credentials or a proxy.
+pub async fn fetch_with(remote: &GitRemote, access: GitAccess, home: &Path) -> Result<Checkout, GitError> {
     let repository = open(remote, access, home).await?;
-    let (commit, ambiguity) = newest(&repository, remote, 1).await?;
-    Ok((take(&repository, commit, remote, home).await?, ambiguity))
+    let commit = newest(&repository, remote, 1).await?;
+    take(&repository, commit, remote, home).await
 }
 
 async fn open(remote: &GitRemote, access: GitAccess, home: &Path) -> Result<Repository, GitError> {
@@ -157,11 +160,7 @@ async fn open(remote: &GitRemote, access: GitAccess, home: &Path) -> Result<Repo
 }
 
 /// Fetches the newest commit, and limits what a failure leaves on the disk.
-async fn newest(
-    repository: &Repository,
-    remote: &GitRemote,
-    depth: usize,
-) -> Result<(String, Option<Finding>), GitError> {
+async fn newest(repository: &Repository, remote: &GitRemote, depth: usize) -> Result<String, GitError> {
     let fetched = repository.fetch(remote, depth).await;
     if fetched.is_err() {
         repository.shrink(UNKNOWN_COMMIT_BYTES).await?;

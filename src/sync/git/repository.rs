@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::super::program::{OUTPUT_BYTES_MAX, Program, ProgramError, RunAs};
-use super::listing::{ObjectFormat, TreeEntry, ambiguity, entries, resolve};
+use super::listing::{ObjectFormat, TreeEntry, entries, is_ambiguous, resolve};
 use super::{GitError, GitRemote};
 use seedbed_kinds::source::commits::CommitSummary;
-use seedbed_model::{Finding, Timestamp, printable};
+use seedbed_model::{Timestamp, printable};
 
 /// A commit that takes longer to fetch is too large, or its server does not answer.
 const FETCH_LIMIT: Duration = Duration::from_secs(120);
@@ -68,8 +68,8 @@ impl Repository {
         made.map(drop).map_err(|cause| GitError::Fetch { what: "anything".to_owned(), cause })
     }
 
-    /// Fetches the newest commit with `depth` generations, and returns its hash and the warning about an ambiguous reference.
-    pub async fn fetch(&self, remote: &GitRemote, depth: usize) -> Result<(String, Option<Finding>), GitError> {
+    /// Fetches the newest commit with `depth` generations, and returns its hash.
+    pub async fn fetch(&self, remote: &GitRemote, depth: usize) -> Result<String, GitError> {
         let reference = if remote.reference.is_empty() { "HEAD" } else { &remote.reference };
         let what = format!("{reference} of {}", remote.url);
         let failed = |cause| GitError::Fetch { what: what.clone(), cause };
@@ -81,13 +81,16 @@ impl Repository {
                 format!("an abbreviated commit cannot be fetched; use the whole one, from: git rev-parse {reference}");
             return Err(failed(ProgramError::Failed("git".to_owned(), text)));
         }
+        if is_ambiguous(reference, &listed) {
+            return Err(GitError::Ambiguous { reference: reference.to_owned() });
+        }
         let (name, format) = resolve(reference, &listed);
         self.create(format).await?;
         self.download(&remote.url, &format!("+{name}:{HEAD}"), depth).await.map_err(failed)?;
         // An annotated tag is an object of its own; `^{commit}` names the commit behind it.
         let peeled = format!("{HEAD}^{{commit}}");
         let name = self.git(&["rev-parse", "--verify", &peeled], LOCAL_LIMIT).run().await.map_err(failed)?;
-        Ok((String::from_utf8_lossy(&name).trim().to_owned(), ambiguity(reference, &listed)))
+        Ok(String::from_utf8_lossy(&name).trim().to_owned())
     }
 
     /// Fetches what a refspec names.

@@ -331,13 +331,16 @@ async fn a_checkout_with_a_missing_changed_or_added_file_is_noticed_and_made_aga
 }
 
 #[tokio::test]
-async fn a_branch_wins_over_a_tag_of_its_name_and_a_tag_alone_is_found() {
+async fn a_name_of_both_a_branch_and_a_tag_is_refused_and_a_whole_name_is_found() {
     let fixture = Fixture::new();
     fixture.commit("tagged", &[]);
     fixture.git(&["tag", "main"]);
     fixture.git(&["tag", "v1"]);
     fixture.commit("reviewed", &[]);
-    for (reference, wanted) in [("main", "reviewed"), ("", "reviewed"), ("v1", "tagged"), ("refs/tags/main", "tagged")]
+    let refused = fixture.fetch(&fixture.remote()).await;
+    assert!(matches!(refused, Err(GitError::Ambiguous { .. })), "{refused:?}");
+    for (reference, wanted) in
+        [("refs/heads/main", "reviewed"), ("", "reviewed"), ("v1", "tagged"), ("refs/tags/main", "tagged")]
     {
         let remote = GitRemote { reference: reference.to_owned(), ..fixture.remote() };
         assert_eq!(text(&fixture.fetch(&remote).await.expect("fetched")), wanted, "{reference}");

@@ -299,7 +299,7 @@ impl<H: LoopHost> SyncLoop<H> {
 
     /// Runs the round of a set. `answered` is the newest request that it answers.
     async fn evaluate(&mut self, offered: OfferedSet, answered: u64) -> Verdict {
-        let OfferedSet { files, commit, ambiguity } = offered;
+        let OfferedSet { files, commit } = offered;
         self.host.observe(LoopEvent::RoundBegun);
         if let Some(forge) = &mut self.forge {
             forge.begin(&commit);
@@ -307,11 +307,9 @@ impl<H: LoopHost> SyncLoop<H> {
         self.check_inputs();
         let requested = if answered > self.status.handled { RoundCause::Requested } else { RoundCause::Routine };
         let cause = self.due.take().map_or(requested, |due| due.max(requested));
-        let RoundResult { verdict, status, is_healed } =
-            self.round().take(files, &commit, ambiguity.as_ref(), cause).await;
+        let RoundResult { verdict, status, is_healed } = self.round().take(files, &commit, cause).await;
 
         let mut status = limited(&self.status, status, self.host.now());
-        status.findings.extend(ambiguity);
         status.handled = status.handled.max(answered);
         if is_healed && self.heals() {
             let is_edit = self.rounds.in_force().is_some_and(|set| set.is_edit);

@@ -49,8 +49,6 @@ pub(super) struct OfferedSet {
     pub files: SetFiles,
     /// Empty for a directory.
     pub commit: String,
-    /// The warning about a reference that is both a branch and a tag.
-    pub ambiguity: Option<Finding>,
 }
 
 /// Why there is no set.

@@ -39,7 +39,7 @@ pub struct LoopSettings {
     pub name: String,
     /// The generation of the source, for the status.
     pub generation: Generation,
-    /// Its repository, healing, trials, windows, strictness and suspension.
+    /// Its repository, healing, trials, windows and suspension.
     pub spec: SourceSpec,
     /// How often it polls.
     pub interval: Duration,

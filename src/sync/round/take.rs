@@ -110,20 +110,13 @@ impl<H: LoopHost> Round<'_, H> {
     }
 
     /// Loads a set and applies it. A member only repairs the set in force, unless the round was requested.
-    pub async fn take(
-        mut self,
-        mut files: SetFiles,
-        commit: &str,
-        ambiguity: Option<&Finding>,
-        cause: RoundCause,
-    ) -> RoundResult {
+    pub async fn take(mut self, mut files: SetFiles, commit: &str, cause: RoundCause) -> RoundResult {
         let is_routine = cause == RoundCause::Routine && self.settings.abilities.tracks_drift;
         let manifests = files.tree.digest.clone();
         let settled = self.rounds.settled().filter(|_| is_routine);
         // A failure to load the same files again says nothing against the set in force.
         let may_be_in_force = settled.is_some_and(|set| !set.is_followed_by(&manifests, commit));
 
-        files.loader.is_strict |= self.settings.spec.is_strict();
         let mut host_stamps = FileStamps::default();
         let prepared = match self.host.admit(&mut files, &mut host_stamps).await {
             Ok(()) => self.prepare(files, commit, is_routine).await.map_err(|rejection| self.reject(rejection)),
@@ -148,8 +141,7 @@ impl<H: LoopHost> Round<'_, H> {
             self.rounds.superseded();
             return result;
         }
-        let warnings: Vec<Finding> = ambiguity.into_iter().chain(&prepared.set.findings).cloned().collect();
-        self.host.observe(LoopEvent::Loaded(&warnings));
+        self.host.observe(LoopEvent::Loaded(&prepared.set.findings));
         self.submit(prepared).await
     }
 

@@ -45,10 +45,10 @@ fn what_a5b9871b_accepted_works_until_the_documented_strict_options_are_set() {
         lab.sh(0, "echo 'storage_pools: [{name: p, driver: ceph}]' | seedbed validate --strict -", &["SB050"]);
         lab.sh(0, "seedbed validate --strict site", &["SB199", "SB033", "SB032"]);
         assert!(!lab.sh(2, "seedbed plan site -f json -q", &["\"UTC\""]).contains("hunter2"));
-        lab.sh(0, "seedbed source add site --path site --heal off; seedbed source sync site", &["SB199"]);
-        lab.sh(1, "seedbed apply site --source site --prune", &["was not read"]);
-        lab.sh(1, "seedbed source set site --prune on; seedbed source sync site", &["Stalled", "link to a directory"]);
-        lab.sh(0, "seedbed source set site --prune off; seedbed source sync site", &[]);
+        let add = "seedbed source add site --path site --heal off; seedbed source sync site";
+        lab.sh(1, add, &["Stalled", "link to a directory"]);
+        lab.sh(1, "seedbed apply site --source site --prune", &["link to a directory"]);
+        lab.sh(0, "echo more >site/.seedbedignore; seedbed source sync site", &[]);
         let drift = "seedbed profile set a environment.TZ=CET; seedbed drift -f json";
         let history = "seedbed history show $(seedbed history -f csv | grep source:site | cut -d, -f1)";
         lab.sh(2, drift, &["\"UTC\"", "\"CET\""]);
@@ -59,7 +59,6 @@ fn what_a5b9871b_accepted_works_until_the_documented_strict_options_are_set() {
 
         lab.write("site.env", "A=\"quoted\"\n");
         Page::section("docs/compatibility.md", "Keeping the strict behaviour of 47866fb4").run_rest(lab);
-        lab.sh(1, "seedbed source sync site", &["Stalled"]);
         assert!(!lab.sh(2, drift, &[]).contains("CET") && !lab.sh(0, history, &[]).contains("CET"));
         lab.sh(1, "seedbed storage create q dir size=10GiB", &["has no size"]);
         lab.sh(1, "seedbed config set storage.images_volume=p/b", &["not supported"]);
@@ -67,7 +66,7 @@ fn what_a5b9871b_accepted_works_until_the_documented_strict_options_are_set() {
 }
 
 #[test]
-fn a_name_that_is_a_branch_and_a_tag_means_the_branch_with_a_warning() {
+fn a_name_that_is_a_branch_and_a_tag_stalls_a_source() {
     with_simulated(|lab| {
         let commit = |text: &str| {
             format!(
@@ -82,13 +81,8 @@ fn a_name_that_is_a_branch_and_a_tag_means_the_branch_with_a_warning() {
         let synced = "seedbed source sync site; seedbed profile get p user.of";
         let both = ["refs/heads/v1", "refs/tags/v1"];
         lab.sh(0, "seedbed watch . --git file://$PWD/repo --ref v1 --once --dry-run || true", &both);
-        assert!(
-            lab.sh(0, &format!("seedbed source add site --git file://$PWD/repo --ref v1; {synced}"), &both)
-                .contains("BRANCH")
-        );
-        lab.sh(1, &format!("seedbed source set site --strict; {synced}"), &both);
-        Page::section("docs/compatibility.md", "Inputs with two meanings").run_rest(lab);
-        assert!(!lab.sh(0, synced, &["TAG"]).contains("SB198"));
+        lab.sh(1, "seedbed source add site --git file://$PWD/repo --ref v1; seedbed source sync site", &both);
+        lab.sh(0, &format!("seedbed source set site --ref refs/tags/v1; {synced}"), &["TAG"]);
     });
 }
 

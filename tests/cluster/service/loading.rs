@@ -70,7 +70,7 @@ fn a_link_within_a_commit_is_followed_and_no_other() {
         declare(lab, "{from: conf/link}");
         answer(lab, 200);
         lab.sh(0, "cd site; mkdir real; ln -s real conf; ln -s ../answer real/link; mv a.yaml a; ln -s a a.yaml", &[]);
-        lab.sh(0, &format!("{COMMIT}; seedbed source add site --git file://$PWD/site --strict; {SYNC}"), &[]);
+        lab.sh(0, &format!("{COMMIT}; seedbed source add site --git file://$PWD/site; {SYNC}"), &[]);
         assert!(pull(lab, "web/ports/80").contains("200"));
         lab.sh(
             0,

@@ -73,9 +73,6 @@ pub struct WatchArgs {
     /// Apply only at these times, in UTC, as in 'sat,sun 02:00-04:00'; may be given several times
     #[arg(long = "window", value_name = "WINDOW")]
     windows: Vec<String>,
-    /// Apply nothing while a submodule or a linked directory is unread, or --ref names both a branch and a tag
-    #[arg(long, switch(), default_value = "off")]
-    strict: bool,
     /// Apply once and exit; the exit code is that of an apply
     #[arg(long)]
     once: bool,

@@ -13,7 +13,7 @@ use crate::command::source::statuses::with_options;
 use seedbed_kinds::Resource;
 use seedbed_kinds::source::forge::PREFIX as STATUS_PREFIX;
 use seedbed_kinds::source::signers;
-use seedbed_kinds::source::{ROLLBACK, SITES_FILE, STRICT_SYNC, SourceKind, SourceSpec, access};
+use seedbed_kinds::source::{ROLLBACK, SITES_FILE, SourceKind, SourceSpec, access};
 use seedbed_model::text_file;
 use seedbed_sync::forge::{self, CommitGate};
 use seedbed_sync::git::{GitAccess, GitError, GitRemote};
@@ -33,9 +33,6 @@ pub fn spec_of(args: &WatchArgs) -> Result<SourceSpec, Failure> {
     };
     for (key, value) in args.access.keys()?.into_iter().chain(args.statuses.keys()?) {
         spec.config.insert(key.to_owned(), value);
-    }
-    if args.strict {
-        spec.config.insert(STRICT_SYNC.to_owned(), "true".to_owned());
     }
     if let Some(time) = args.rollback.time() {
         spec.config.insert(ROLLBACK.to_owned(), format!("{}s", time.as_secs()));

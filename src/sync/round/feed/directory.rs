@@ -84,7 +84,7 @@ impl DirectoryFeed {
             },
         };
         match files {
-            Ok(files) => FeedEvent::Set(Box::new(OfferedSet { files, commit: String::new(), ambiguity: None })),
+            Ok(files) => FeedEvent::Set(Box::new(OfferedSet { files, commit: String::new() })),
             // The file of sites has changed, and its follower may have missed that.
             Err(DefinitionFailure::Files(ScanFailure::Moving(_))) => {
                 self.took(Verdict::Later);

@@ -14,7 +14,6 @@ use crate::round::outcome::NO_COMMIT_PASSED;
 use crate::target::Verdict;
 use crate::tree::{Digest, GitLock};
 use seedbed_kinds::source::{Reason, SourceState};
-use seedbed_model::Finding;
 
 /// Repairs do not wait for a fetch that takes longer.
 const SLOW_AFTER: Duration = Duration::from_secs(5);
@@ -25,7 +24,6 @@ const ALL_COMMITS_INTERVAL: Duration = Duration::from_secs(300);
 
 pub struct RepositoryFeed {
     interval: Duration,
-    is_strict: bool,
     /// The running fetch, which outlives a cancelled wait.
     fetch: Option<BoxFuture<'static, FetchedCommit>>,
     /// When that has begun, or else when the next one is due.
@@ -38,10 +36,9 @@ pub struct RepositoryFeed {
     is_outdated: bool,
     /// The attempts in a row that have failed and are repeated.
     failures: u32,
-    /// The commit that was offered last, with the digest of its manifests and its warning.
+    /// The commit that was offered last, with the digest of its manifests.
     commit: String,
     digest: Option<Digest>,
-    ambiguity: Option<Finding>,
     /// Whether it has got its final verdict.
     is_evaluated: bool,
     /// Whether a failure was reported since.
@@ -62,7 +59,6 @@ impl RepositoryFeed {
     pub fn new(settings: &LoopSettings, known: String, gate: Option<CommitGate>) -> Self {
         Self {
             interval: settings.interval,
-            is_strict: settings.spec.is_strict(),
             fetch: None,
             at: Instant::now(),
             answered: 0,
@@ -71,7 +67,6 @@ impl RepositoryFeed {
             failures: 0,
             commit: known,
             digest: None,
-            ambiguity: None,
             is_evaluated: true,
             has_failed: false,
             gate,
@@ -119,7 +114,7 @@ impl RepositoryFeed {
     }
 
     pub async fn read(&mut self, fetched: FetchedCommit, host: &impl LoopHost, is_needed: bool) -> FeedEvent {
-        let ChosenCommit { checkout, ambiguity, note } = match fetched {
+        let ChosenCommit { checkout, note } = match fetched {
             Ok(chosen) => chosen,
             Err(error) => {
                 self.subject = commit_of(&error);
@@ -137,11 +132,7 @@ impl RepositoryFeed {
             self.is_requested = false;
             return self.fail(self.closed_gate(is_unanswered), false);
         };
-        if let Some(ambiguity) = ambiguity.as_ref().filter(|_| self.is_strict) {
-            return self
-                .fail(MissingSet::new(SourceState::Stalled, Reason::SourceMissing, ambiguity.message.clone()), false);
-        }
-        let is_same = self.is_evaluated && checkout.commit == self.commit && ambiguity == self.ambiguity;
+        let is_same = self.is_evaluated && checkout.commit == self.commit;
         if is_same && !self.is_requested && !is_needed {
             if is_unanswered {
                 return self.fail(self.closed_gate(true), false);
@@ -161,10 +152,9 @@ impl RepositoryFeed {
                 self.commit.clone_from(&commit);
                 self.is_in_round = true;
                 self.digest = Some(files.tree.digest.clone());
-                self.ambiguity.clone_from(&ambiguity);
                 self.is_requested = false;
                 self.has_failed = false;
-                FeedEvent::Set(Box::new(OfferedSet { files, commit, ambiguity }))
+                FeedEvent::Set(Box::new(OfferedSet { files, commit }))
             }
             // Only this loop writes to the checkout, so a set that keeps changing counts as missing.
             Err(failure) => {
@@ -236,13 +226,14 @@ impl RepositoryFeed {
 fn commit_of(error: &GitError) -> Option<String> {
     match error {
         GitError::Unsigned { commit, .. } | GitError::Unusable { commit, .. } => Some(commit.clone()),
-        GitError::Fetch { .. } | GitError::Disk { .. } => None,
+        GitError::Fetch { .. } | GitError::Ambiguous { .. } | GitError::Disk { .. } => None,
     }
 }
 
 fn of_error(error: &GitError) -> MissingSet {
     let (state, reason) = match error {
         GitError::Fetch { .. } | GitError::Disk { .. } => (SourceState::Reconciling, Reason::FetchFailed),
+        GitError::Ambiguous { .. } => (SourceState::Stalled, Reason::SourceMissing),
         GitError::Unsigned { .. } => (SourceState::Stalled, Reason::VerifyFailed),
         GitError::Unusable { .. } => (SourceState::Stalled, Reason::Invalid),
     };
