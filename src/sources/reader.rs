@@ -227,7 +227,6 @@ impl LoopHost for Reader {
         let server = Arc::clone(&self.server);
         let loader = Arc::clone(&self.loader);
         let last_commit = Arc::clone(&self.last_commit);
-        let name = self.name.clone();
         let spec = self.spec.clone();
         let home = self.home.clone();
         Box::pin(async move {

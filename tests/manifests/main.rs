@@ -254,7 +254,7 @@ fn every_rule_has_a_case_or_is_known_to_need_the_stored_state() {
     }
     for rule in RULES {
         let has_case = shown.contains(&format!("[{}]", rule.code));
-        let place = NOT_IN_FILES.iter().find(|(code, _)| *code == rule.code);
+        let place = NOT_IN_FILES.iter().find(|(code, _)| rule.code == *code);
         assert!(
             has_case != place.is_some(),
             "{} needs a case in tests/manifests, or a reason why there is none",
@@ -509,7 +509,7 @@ mod laws {
             let shown = render(&loaded.findings, &sources, Colour::Never);
             prop_assert_eq!(shown.is_empty(), loaded.findings.is_empty());
             for finding in &loaded.findings {
-                prop_assert!(find(&finding.code).is_some(), "{} is not explained", finding.code);
+                prop_assert!(find(finding.code.as_str()).is_some(), "{} is not explained", finding.code);
                 prop_assert!(finding.place.is_some(), "{} has no place", finding.message);
             }
         }

@@ -49,7 +49,7 @@ impl Set {
         assert!(loaded.is_usable(), "{:#?}", loaded.findings);
         let mut objects = loaded.desired.objects.iter();
         let (_, declared) = objects.find(|(declared, _)| declared.to_string() == key).expect(key);
-        Finding::error(seedbed::model::Code::ImpossibleChange, "refused").at(declared.place(path))
+        Finding::error(seedbed_model::Code::ImpossibleChange, "refused").at(declared.place(path))
     }
 
     /// The file and line that such a finding gets afterwards.

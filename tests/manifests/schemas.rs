@@ -100,7 +100,7 @@ fn every_manifest_that_breaks_the_grammar_fails_both_schemas() {
         let Ok(text) = fs::read_to_string(&path) else { continue };
         let loaded = load(&[Source::new("m.yaml", text.clone())], &Options::default());
         let is_of_schemas = |code: &str| OF_SCHEMAS.contains(&code);
-        let breaks = loaded.findings.iter().any(|finding| finding.is_error() && is_of_schemas(&finding.code));
+        let breaks = loaded.findings.iter().any(|finding| finding.is_error() && is_of_schemas(finding.code.as_str()));
         let Ok(documents) = documents(&text) else { continue };
         if !breaks {
             continue;
@@ -406,7 +406,7 @@ impl Variant {
         let is_bad = key_table::lookup_any(&self.entities, key).is_some_and(|info| bad(info) == Some(value));
         let counts = |problem: &kinds::Problem| match is_bad {
             true => problem.severity == Severity::Error,
-            false => OF_SCHEMAS.contains(&problem.code),
+            false => OF_SCHEMAS.contains(&problem.code.as_str()),
         };
         found.into_iter().filter(counts).map(|problem| problem.message).collect()
     }

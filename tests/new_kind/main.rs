@@ -74,7 +74,7 @@ fn with_new_kinds() {
 
 fn codes(text: &str) -> Vec<String> {
     let loaded = manifest::load(&[Source::new("site.yaml", text)], &Options::default());
-    loaded.findings.into_iter().map(|finding| finding.code).collect()
+    loaded.findings.into_iter().map(|finding| finding.code.to_string()).collect()
 }
 
 #[test]

@@ -283,8 +283,9 @@ pub fn is_taken_here(product: Product, entity: &str, key: &str, value: &str) -> 
     let key = Key::new(kind.words().kind, name);
     let problems = kinds::check(kind, &key, &Spec(spec), &members, &Config::default());
     let unsupported = ["SB047", "SB050"];
-    let fault =
-        problems.iter().find(|problem| problem.severity == Severity::Error && !unsupported.contains(&problem.code));
+    let fault = problems
+        .iter()
+        .find(|problem| problem.severity == Severity::Error && !unsupported.contains(&problem.code.as_str()));
     fault.map_or(Verdict::Taken, |fault| Verdict::Refused(fault.message.clone()))
 }
 

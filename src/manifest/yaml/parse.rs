@@ -8,7 +8,7 @@ use super::dom::{Document, Span};
 use crate::lint::suppress::{self, Suppressions};
 use crate::loaded::InputLimits;
 use crate::source::Source;
-use seedbed_model::{Code, Finding, Place};
+use seedbed_model::{Code, Finding};
 
 /// The maximum number of broken documents. Then the rest of the source is skipped.
 const BROKEN_MAX: usize = 100;

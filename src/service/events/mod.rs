@@ -14,7 +14,7 @@ use tokio::sync::{broadcast, watch};
 
 use self::backlog::EventBacklog;
 use seedbed_api::{Event, Operation};
-use seedbed_model::{ProjectName, Revision, Timestamp};
+use seedbed_model::{ProjectName, Revision};
 pub use seedbed_status::rfc3339;
 
 /// The number of events that are kept for a slow subscriber. It misses older ones.

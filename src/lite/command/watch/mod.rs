@@ -43,7 +43,6 @@ use seedbed_kinds::source::access::HOOK_SECRET;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
-use seedbed_terminal::usage::Switch as _;
 use subject::WatchSubject;
 use webhook::{WatchWebhookArgs, WebhookSender};
 

@@ -90,7 +90,7 @@ impl<'l, 'a> Splicer<'l, 'a> {
 
     fn first_document(&self, value: &Json) -> Splices {
         let lines = self.style.children(value, 0).ok_or(EditRefusal::Missing)?;
-        let is_at_line_start = text_file::without_mark(&self.text).is_empty() || self.text.ends_with(['\n', '\r']);
+        let is_at_line_start = text_file::without_mark(self.text).is_empty() || self.text.ends_with(['\n', '\r']);
         let text = if is_at_line_start { format!("{}\n", &lines[1..]) } else { lines };
         Ok(vec![Splice::insert(self.text.len(), text)])
     }
