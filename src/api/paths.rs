@@ -92,8 +92,6 @@ pub const KEPT: &str = "/1.0/seedbed/failover/kept";
 pub const UPGRADE: &str = "/1.0/seedbed/upgrade";
 /// Raises the level of the cluster.
 pub const FINALIZE: &str = "/1.0/seedbed/upgrade/finalize";
-/// The public images and open metrics of earlier releases, which wait for a confirmation.
-pub const PUBLIC_ACCESS: &str = "/1.0/seedbed/upgrade/public-access";
 /// The progress of long steps.
 pub const STEPS: &str = "/1.0/seedbed/steps";
 /// Drift.

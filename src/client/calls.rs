@@ -7,7 +7,6 @@ use hyper::Method;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::{Client, ClientError, json};
-use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::paths;
 use seedbed_api::{
     ApplyReply, ApplyRequest, Cluster, ClusterMember, Envelope, InitReply, InitRequest, ObjectsReply, Operation,
@@ -35,11 +34,6 @@ pub enum Waited {
 
 #[expect(clippy::missing_errors_doc, reason = "`ClientError` describes the errors of all calls")]
 impl Client {
-    /// The public access that waits for a confirmation.
-    pub async fn unconfirmed_access(&self) -> Result<Vec<UnconfirmedAccess>, ClientError> {
-        self.get(paths::PUBLIC_ACCESS).await
-    }
-
     /// The server with its configuration and environment.
     pub async fn server(&self) -> Result<ServerInfo, ClientError> {
         self.get(paths::SERVER).await

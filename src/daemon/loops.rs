@@ -31,9 +31,11 @@ pub fn of_features(
         driver.start_controller(|stop| run_member(store(), services, clock(), me, Box::new(SystemRng), activity, stop));
         let statuses = server.replica.loops.clone();
         driver.start_controller(|stop| run_leader_with_statuses(store(), clock(), Box::new(SystemRng), statuses, stop));
-        seedbed_membership::start_loops(membership, context, &mut driver);
         driver.start(ChangeEvents::new(context.clone()));
         driver.start(MemberEvents::new(context.clone()));
+        // A blocked member renews its leases too, or its instances would be frozen.
+        seedbed_replication::start_loops(&replication, &mut driver);
+        seedbed_membership::start_loops(membership, context, &mut driver);
         driver.start(SourceLoop::new(
             context.clone(),
             Arc::clone(&loader),
@@ -44,7 +46,6 @@ pub fn of_features(
         driver.start(WebhookLoop::new(context.clone()));
         driver.start(BackupLoop::new(Arc::clone(&backups)));
         driver.start(TargetLoop::new(Arc::clone(&backups), database_of(membership)));
-        seedbed_replication::start_loops(&replication, &mut driver);
         seedbed_workloads::start_loops(&workloads, context, &mut driver);
         driver
     })

@@ -6,9 +6,9 @@
 use serde_json::Value;
 
 use super::hold::{self, Hold};
-use super::records::confirmation::AppliedObjects;
 use super::records::history::PriorObjects;
 use super::records::saved_plan::{SavedPlan, SavedWork};
+use super::records::superseded::AppliedObjects;
 use super::server::TRUST_PASSWORD;
 use super::source::SourceStatus;
 use super::token::Token;
@@ -153,13 +153,4 @@ fn convert_key(key: &mut Key) {
 /// The name of an object that may be given as in format 0.
 pub fn current_name(kind: &str, name: &str) -> String {
     if kind == Hold::KIND { hold::current_name(name) } else { name.to_owned() }
-}
-
-/// An object for the API, with the fields of format 0 beside those that have replaced them.
-pub fn with_old_fields(mut object: Object) -> Object {
-    if object.key.kind.as_str() == SourceStatus::KIND {
-        let state = object.spec.0.get("state").cloned();
-        object.spec.0.extend(state.map(|state| ("standing".to_owned(), state)));
-    }
-    object
 }

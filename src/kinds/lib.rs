@@ -2,6 +2,7 @@
 
 mod acl_rule;
 pub mod address_set;
+pub mod anonymous;
 pub mod backup_target;
 pub mod backups;
 pub mod bucket_key;

@@ -14,6 +14,7 @@ mod liveness;
 mod loops;
 pub mod machine;
 mod maintenance;
+mod migration;
 mod peer_runtime;
 mod removal_check;
 mod renew;

@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::maintenance::public_access;
+use crate::migration;
 use seedbed_api::ApiError;
 use seedbed_kinds::member::id_of;
-use seedbed_model::{Key, Object, Phase, Revision, Spec};
+use seedbed_model::{Key, Level, Object, Phase, Revision, Spec};
+use seedbed_plan::Migration;
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::loop_context::LoopContext;
 use seedbed_service::objects::records;
-use seedbed_service::{EXTENSIONS, LocalMember, Release, ServerCore, commit_once, store_failed};
+use seedbed_service::{EXTENSIONS, LocalMember, Release, ServerCore, store_failed};
 
 /// The pause before a retry. A cluster without a leader accepts no write, so there is no hurry.
 const AGAIN: Duration = Duration::from_secs(5);
@@ -37,7 +38,7 @@ impl BackgroundLoop for RecordRenewal {
         // After a downgrade, an old copy may lack the entry in which the newer program has named itself.
         let is_fresh = server.replica.outdated().is_none();
         let is_done = match own(node) {
-            Some(record) if is_current(&record.spec) => is_fresh,
+            Some(record) if is_current(&record.spec, node.store.level()) => is_fresh,
             Some(record) => renewed(server, &record).await,
             None => false,
         };
@@ -57,8 +58,8 @@ fn own(node: &LocalMember) -> Option<Object> {
     members.into_iter().find(|member| id_of(member) == node.id && member.phase == Phase::Created)
 }
 
-fn is_current(spec: &Spec) -> bool {
-    Release::of(spec) == *Release::running() && spec.text("extensions_digest") == EXTENSIONS.digest
+fn is_current(spec: &Spec, common: Level) -> bool {
+    Release::running().is_in(spec, common) && spec.text("extensions_digest") == EXTENSIONS.digest
 }
 
 async fn renewed(server: &ServerCore, record: &Object) -> bool {
@@ -68,15 +69,19 @@ async fn renewed(server: &ServerCore, record: &Object) -> bool {
     spec.0.insert("api_extensions".to_owned(), EXTENSIONS.count.into());
     spec.0.insert("extensions_digest".to_owned(), EXTENSIONS.digest.clone().into());
     let committed = async {
-        // The old version in this record keeps public objects closed, so the same entry has to list all of them.
-        server.replica.store().read_index().await.map_err(store_failed)?;
-        let (mut expect, mut changes) = public_access::refreshed(&server.replica)?;
-        expect.push(records::unchanged(record));
-        changes.push(records::revised(record, spec, Default::default()));
-        commit_once(server, "daemon", (expect, changes)).await
+        let store = server.replica.store();
+        store.read_index().await.map_err(store_failed)?;
+        let mut entry = Migration::default();
+        if store.level() < Level::FLOOR {
+            let state = store.part(&Migration::reads_of_version_0_1).map_err(store_failed)?;
+            entry = Migration::of_version_0_1(&state, server.replica.now());
+        }
+        entry.expect.push(records::unchanged(record));
+        entry.changes.push(records::revised(record, spec, Default::default()));
+        migration::commit(&server.replica, "daemon", entry).await
     };
     match committed.await {
-        Ok(_) => true,
+        Ok(is_applied) => is_applied,
         Err(error) => {
             tracing::debug!(error = %error.message, "the record of this member is not renewed yet");
             false
@@ -87,9 +92,8 @@ async fn renewed(server: &ServerCore, record: &Object) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use seedbed_model::Spec;
 
-    const SCHEMA: u64 = seedbed_model::Level::NEWEST.0;
+    const SCHEMA: u64 = Level::NEWEST.0;
 
     #[test]
     fn a_record_of_another_version_or_level_or_without_its_extensions_is_not_current() {
@@ -98,9 +102,10 @@ mod tests {
             Spec(fields.into_iter().map(|(field, value)| (field.to_owned(), value)).collect())
         };
         let ours = env!("CARGO_PKG_VERSION");
-        assert!(is_current(&spec(ours, &EXTENSIONS.digest, SCHEMA)));
-        assert!(!is_current(&spec("0.0.1", &EXTENSIONS.digest, SCHEMA)));
-        assert!(!is_current(&spec(ours, "", SCHEMA)));
-        assert!(!is_current(&spec(ours, &EXTENSIONS.digest, SCHEMA - 1)));
+        assert!(is_current(&spec(ours, &EXTENSIONS.digest, SCHEMA), Level::FLOOR));
+        assert!(!is_current(&spec("0.0.1", &EXTENSIONS.digest, SCHEMA), Level::FLOOR));
+        assert!(!is_current(&spec(ours, "", SCHEMA), Level::FLOOR));
+        assert!(!is_current(&spec(ours, &EXTENSIONS.digest, SCHEMA - 1), Level::FLOOR));
+        assert!(!is_current(&spec(ours, &EXTENSIONS.digest, SCHEMA), Level(3)), "it does not say that it is blocked");
     }
 }

@@ -55,7 +55,7 @@ pub use text::{
     plural, printable, printable_json, read_bool, read_duration, split_address, with_causes, written_out,
 };
 pub use text::{
-    FirewallBlock, canonical_address, ciphertext, dotenv, is_compound_duration, is_same_address, json_len, text_file,
-    with_article, with_default_port, with_port,
+    FirewallBlock, canonical_address, ciphertext, dotenv, is_same_address, json_len, text_file, with_article,
+    with_default_port, with_port,
 };
 pub use waves::{Canary, KeptContent, Waves};

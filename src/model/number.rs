@@ -48,10 +48,13 @@ number! {
 }
 
 impl Level {
-    /// What this program speaks. All that is older it speaks, too.
+    /// What this program speaks. It reads and applies the entries of all earlier levels, too.
     pub const NEWEST: Self = Self(4);
 
-    /// Where every cluster begins.
+    /// The lowest level that runs. Below it, a member only takes part in Raft and keeps its instances up.
+    pub const FLOOR: Self = Self(4);
+
+    /// The first level.
     pub const OLDEST: Self = Self(1);
 }
 

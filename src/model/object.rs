@@ -94,7 +94,7 @@ pub struct PriorObject {
 }
 
 impl PriorObject {
-    /// With this action, the record has the object as the entry leaves it. It is proposed from level 3 on.
+    /// With this action, the record has the object as the entry leaves it.
     pub const WRITTEN: &str = "written";
 }
 

@@ -29,6 +29,7 @@
 //! - `copies`: the members that keep an object which one of them has already
 //! - [`join`]: the declarations of a joining member and the placements that it gets
 //! - [`membership`]: a new name for a member, and the place of a dead one
+//! - `migration`: from the records of earlier formats to today's
 //! - `resume_pending`: creates that were waiting for an offline member
 //! - [`export`]: from the stored state to a manifest
 //! - [`read_set`]: the part of the state that each of these reads
@@ -50,6 +51,7 @@ pub mod lxd;
 pub mod maintenance;
 pub mod masked_text;
 pub mod membership;
+mod migration;
 mod overlay;
 pub mod projects;
 pub mod read_set;
@@ -85,13 +87,14 @@ pub use impact::consequence::{Consequence, ConsequenceKind};
 pub use impact::left_behind::{left_by_move, left_by_volume_move, of_left_by_move, of_left_by_volume_move};
 pub use impact::moves::DataMove;
 pub use kept::losses::AcceptedLosses;
+pub use migration::Migration;
 pub use overlay::Overlay;
 pub use render::RenderOptions;
 pub use report::{OfflineMember, Plan, Summary};
 pub use resume_pending::{PendingCreates, resume_pending};
 pub use rollback::applied_changes::changes as changes_of_apply;
 pub use rollback::applied_changes::{AppliedChange, applied_changes};
-pub use rollback::commit_confirm::{Confirm, expect_no_pending, roll_back};
+pub use rollback::commit_confirm::{Confirm, expect_no_pending};
 pub use rollback::history::{Occasion, RENAMED};
 pub use rollback::later_edits::LaterEdits;
 pub use rollback::open_apply::{ApplyVerdict, OpenApply, RollbackEntry, RollbackInput};

@@ -30,7 +30,8 @@ impl Levels {
         for peer in peers {
             let id = peer.peer.id;
             let Some(spoken) = self.spoken.get(&id).copied().filter(|level| *level != peer.level) else { continue };
-            let level = level_max(store)?.map_or(spoken, |max| spoken.min(max));
+            // After a restore, the record of a member that has not returned may name a level that the group has left.
+            let level = level_max(store)?.map_or(spoken, |max| spoken.min(max)).max(store.level());
             if level != peer.level {
                 tracing::info!(member = %id, from = %peer.level, to = %level, "the member supports another level");
                 store.set_level(id, level).await?;

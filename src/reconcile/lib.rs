@@ -15,6 +15,7 @@ mod leader_duty;
 mod levels;
 pub mod loss_check;
 mod member;
+pub mod migration;
 
 mod after_boot;
 mod attempt;

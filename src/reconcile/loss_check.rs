@@ -14,7 +14,7 @@ pub fn admit(store: &Store, write: &mut Write, accepted: &AcceptedLosses) -> Res
     }
     block_in_place(|| {
         let state = store.part(&|known| kept::read_set(&write.changes, known))?;
-        Ok(kept::admit(write, accepted, &state, store.level()))
+        Ok(kept::admit(write, accepted, &state))
     })
 }
 

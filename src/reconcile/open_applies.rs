@@ -16,8 +16,9 @@ use super::countdown::Countdown;
 use super::inherited::lacks_inherited;
 use super::leader_duty::{log_failure, server_config};
 use super::member_status::MemberSet;
+use super::migration;
 use seedbed_host::Clock;
-use seedbed_kinds::records::confirmation::{AppliedObjects, CLUSTER, IncompleteRollback};
+use seedbed_kinds::records::confirmation::{CLUSTER, IncompleteRollback};
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::SourceKind;
@@ -106,6 +107,9 @@ impl ApplyJudge {
         };
         self.failed.retain(|id, _| is_judged(id));
         self.healthy.retain(|id, _| is_judged(id));
+        if leadership.is_me && !open.is_empty() && !migration::is_done(&self.store)? {
+            return Ok(POLL_INTERVAL);
+        }
         let mut wait = POLL_INTERVAL;
         for apply in open.iter().filter(|_| leadership.is_me) {
             let left = self.countdown.left(apply.time(), Instant::now()).unwrap_or_default();
@@ -164,7 +168,7 @@ impl ApplyJudge {
         // The request id depends only on the state, so that a retry is applied once.
         let request = format!("{}-{}-rollback", state.revision, leadership.term.0);
         let stamp = Stamp { request, at: liveness.at, by: CLUSTER.to_owned() };
-        let input = RollbackInput { cause, state: &state, history: &history, level: store.level(), stamp };
+        let input = RollbackInput { cause, state: &state, history: &history, stamp };
         let context = Context { here, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
         let entry = apply.roll_back(undo, &input, &context, self.rng.as_mut());
         let entry = entry.inspect_err(|error| tracing::error!(error, cause, "an apply cannot be rolled back")).ok();
@@ -208,13 +212,7 @@ fn superseded(store: &Store, apply: &OpenApply, history: &[Object]) -> Result<BT
 
 fn recorded(store: &Store, apply: &OpenApply) -> Result<Vec<RecordedApply>, StoreError> {
     let one = |name: &String| {
-        let mut recorded =
-            RecordedApply::open(read(store, &PriorObjects::key(name))?, read(store, &Trial::written_key(name))?);
-        // Below level 3, a confirmation has a record of its own.
-        if recorded.after.is_empty() && apply.needs_confirmation() {
-            recorded.after = read::<AppliedObjects>(store, &AppliedObjects::key())?.objects;
-        }
-        Ok(recorded)
+        Ok(RecordedApply::open(read(store, &PriorObjects::key(name))?, read(store, &Trial::written_key(name))?))
     };
     apply.applies().iter().map(one).collect()
 }

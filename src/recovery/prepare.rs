@@ -10,12 +10,11 @@ use super::{addresses, archive};
 use crate::forgotten;
 use crate::present::{with_present, with_present_names};
 use crate::report::differences;
-use crate::rewrite::{cancel_open_requests, changed, members, name_of};
+use crate::rewrite::{cancel_open_requests, changed, members, migrated, name_of};
 use seedbed_api::{ApiError, RecoveryReport, RestoreOptions};
 use seedbed_client::{Client, Identity};
 use seedbed_kinds::data::KeptRecord;
 use seedbed_kinds::member::id_of;
-use seedbed_kinds::tables::level::RETIRING;
 use seedbed_membership::error::api_error;
 use seedbed_membership::state_dir::StateDir;
 use seedbed_membership::{certificate, initial_records};
@@ -72,7 +71,7 @@ impl Preparer<'_> {
     pub async fn quorum_loss(&self) -> Result<PreparedRecovery, ApiError> {
         let scratch = Scratch::beside(self.dir)?;
         let copy = scratch.copy_whole_log(&self.dir.database())?;
-        let (term, last, mut draft) = (copy.term(), copy.last_index(), Draft::of(scratch, copy));
+        let (term, last, mut draft) = (copy.term(), copy.last_index(), Draft::of(scratch, copy, self.now));
         if members(&draft.state).len() < 2 && draft.copy.n_voters() < 2 {
             return Err(ApiError::conflict("this member has no others, and needs no quorum: start its daemon"));
         }
@@ -115,11 +114,11 @@ impl Preparer<'_> {
     fn read(&self, file: &Path) -> Result<Draft, ApiError> {
         let (scratch, other) = (Scratch::beside(self.dir)?, Scratch::beside(self.dir)?);
         let (info, copy) = archive::unpack(file, &scratch)?;
-        let mut draft = Draft::of(scratch, copy);
+        let mut draft = Draft::of(scratch, copy, self.now);
         draft.losses.push(format!("Every change since the backup of {}.", info.created_at));
         let database = self.dir.database();
         if !database.exists() {
-            draft.losses.push(BLIND.to_owned());
+            draft.go_on_blindly();
             return Ok(draft);
         }
         let present = other.copy_whole_log(&database).map_err(|error| {
@@ -144,9 +143,7 @@ impl Preparer<'_> {
                 draft
                     .effects
                     .push("So do protection, holds, owners, and the rules for backups and replicas.".to_owned());
-                if draft.level >= RETIRING {
-                    draft.state = forgotten::keep(draft.state, present, self.now);
-                }
+                draft.state = forgotten::keep(draft.state, present, self.now);
             }
             draft.losses.extend(differences(present, &draft.state));
         } else if is_clustered(present) {
@@ -155,7 +152,7 @@ impl Preparer<'_> {
             ));
         } else {
             draft.losses.push("All that the database of this machine has now.".to_owned());
-            draft.losses.push(BLIND.to_owned());
+            draft.go_on_blindly();
         }
         Ok(draft)
     }
@@ -306,10 +303,20 @@ impl Preparer<'_> {
 }
 
 impl Draft {
-    fn of(scratch: Scratch, copy: DatabaseCopy) -> Self {
-        let (state, known) = (copy.state().clone(), vec![(Epoch::of(copy.term()), copy.last_index())]);
-        let record = RestoreRecord::default();
-        Self { level: copy.level(), scratch, copy, state, known, record, losses: Vec::new(), effects: Vec::new() }
+    fn of(scratch: Scratch, copy: DatabaseCopy, now: Timestamp) -> Self {
+        let level = copy.level();
+        let (state, effects) = migrated(copy.state().clone(), level, now);
+        let known = vec![(Epoch::of(copy.term()), copy.last_index())];
+        Self { level, scratch, copy, state, known, record: RestoreRecord::default(), losses: Vec::new(), effects }
+    }
+
+    /// Goes on without a present state. The members of the backup may be gone, so their old programs must not block the cluster.
+    fn go_on_blindly(&mut self) {
+        self.losses.push(BLIND.to_owned());
+        if self.level < Level::FLOOR {
+            self.level = Level::FLOOR;
+            self.effects.push(format!("The cluster goes on at level {}: upgrade the other members.", self.level));
+        }
     }
 }
 

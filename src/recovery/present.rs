@@ -5,7 +5,7 @@ use super::rewrite::{changed, members, name_of};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::member::id_of;
-use seedbed_kinds::records::maintenance::{Evacuation, Finalization, PublicAccessReview};
+use seedbed_kinds::records::maintenance::{Evacuation, Finalization};
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_model::{Change, ClusterState, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp};
@@ -22,8 +22,6 @@ const OF_MEMBERS: [&str; 4] = [Key::MEMBER, Evacuation::KIND, Vacancy::KIND, Fin
 
 /// `old` with the members of `present`, with instances and volumes where they are, and without what was revoked.
 pub fn with_present(old: ClusterState, present: &ClusterState, at: Timestamp) -> ClusterState {
-    // It follows from the versions of the old members.
-    let review = PublicAccessReview::of(&old);
     let mut state = with_present_names(old, present, at);
     state.objects.retain(|key, _| !OF_MEMBERS.contains(&key.kind.as_str()));
     let of_members = present.objects.values().filter(|it| OF_MEMBERS.contains(&it.key.kind.as_str()));
@@ -36,9 +34,7 @@ pub fn with_present(old: ClusterState, present: &ClusterState, at: Timestamp) ->
     }
     data_places::follow(&mut state, present);
     guards::keep(&mut state, present);
-    let mut changes: Vec<Change> = state.objects.values().filter_map(|object| placed_on_all(object, present)).collect();
-    let unconfirmed = records::spec_of(&review).ok().filter(|_| !review.objects.is_empty());
-    changes.extend(unconfirmed.map(|spec| records::record(PublicAccessReview::key(), spec)));
+    let changes: Vec<Change> = state.objects.values().filter_map(|object| placed_on_all(object, present)).collect();
     changed(state, changes, at)
 }
 

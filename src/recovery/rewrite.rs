@@ -9,9 +9,10 @@ use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::token::Token;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Revision, Spec, Timestamp, Version,
-    Write,
+    Change, ClusterState, Command, Key, Level, MemberName, Object, Phase, PlacementPolicy, Revision, Spec, Timestamp,
+    Version, Write,
 };
+use seedbed_plan::Migration;
 use seedbed_plan::kept::cancelled;
 use seedbed_store::MemoryState;
 
@@ -32,6 +33,19 @@ pub fn changed(state: ClusterState, changes: Vec<Change>, at: Timestamp) -> Clus
     let write = Write { request: String::new(), at, by: String::new(), origin: None, expect: Vec::new(), changes };
     memory.apply(revision, &Command::Write(write));
     memory.state
+}
+
+/// The state of a database at this level with today's records, and the notes of its migration.
+pub fn migrated(mut state: ClusterState, level: Level, now: Timestamp) -> (ClusterState, Vec<String>) {
+    let mut notes = Vec::new();
+    if level < Level::FLOOR {
+        let closing = Migration::of_version_0_1(&state, now);
+        notes = closing.notes;
+        state = changed(state, closing.changes, now);
+    }
+    let migration = Migration::of_records(&state, now);
+    notes.extend(migration.notes);
+    (changed(state, migration.changes, now), notes)
 }
 
 /// Cancels all that would delete data or let somebody in: it may have been taken back, or used, in the lost history.

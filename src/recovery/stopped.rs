@@ -19,7 +19,7 @@ use seedbed_membership::error::DaemonError;
 use seedbed_membership::error::api_error;
 use seedbed_membership::state_dir::StateDir;
 use seedbed_membership::{certificate, initial_records};
-use seedbed_model::{ClusterState, CollectMap as _, MemberName, Object};
+use seedbed_model::{ClusterState, CollectMap as _, Level, MemberName, Object};
 use seedbed_service::{Pair, store_failed};
 use seedbed_store::{Epoch, Peer};
 
@@ -140,8 +140,9 @@ impl StoppedMember {
         let (info, mut copy) = archive::unpack(backup, &scratch)?;
         let me = members(copy.state()).into_iter().next().cloned();
         let me = me.ok_or_else(|| ApiError::bad_request("the backup has no members"))?;
-        copy.regroup(id_of(&me), &[Peer { id: id_of(&me), address: String::new() }], copy.level())
-            .map_err(store_failed)?;
+        // No loop runs in such a copy, so nothing else would raise its level.
+        let level = copy.level().max(Level::FLOOR);
+        copy.regroup(id_of(&me), &[Peer { id: id_of(&me), address: String::new() }], level).map_err(store_failed)?;
         let staged = Staged::new(&dir, scratch, &copy, &me)?;
         staged.mark_for_inspection()?;
         staged.install(&dir, SystemClock.now())?;

@@ -3,15 +3,15 @@
 use serde_json::{Value, json};
 
 use super::present::with_present;
-use super::rewrite::{cancel_open_requests, changed, members};
+use super::rewrite::{cancel_open_requests, changed, members, migrated};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
-use seedbed_kinds::records::maintenance::{Evacuation, PublicAccessReview, RollingRestart};
+use seedbed_kinds::records::maintenance::{Evacuation, RollingRestart};
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::token::Token;
 use seedbed_model::{
-    Change, ClusterState, Config, Key, MemberId, MemberName, Phase, PlacementPolicy, Put, Spec, Stage, Timestamp,
+    Change, ClusterState, Config, Key, Level, MemberId, MemberName, Phase, PlacementPolicy, Put, Spec, Stage, Timestamp,
 };
 
 const NOW: Timestamp = Timestamp(1);
@@ -125,7 +125,9 @@ fn a_backup_of_a5b9871b_opens_no_image_and_does_not_finalize_an_upgrade() {
     let old = changed(present.clone(), then, NOW);
     let manual = Config::from([("cluster.upgrade", "manual")]);
     present.objects.get_mut(&Key::server()).unwrap().spec.set_config(&manual);
+    let (old, notes) = migrated(old, Level::OLDEST, NOW);
     let state = with_present(old, &present, NOW);
-    assert!(!PublicAccessReview::of(&state).serves(&state.objects[&image]));
+    assert_eq!(state.objects[&image].spec.0["public"], false);
+    assert!(notes[0].starts_with("image/abc was public without effect"), "{notes:?}");
     assert_eq!(state.objects[&Key::server()].spec.config(), manual);
 }

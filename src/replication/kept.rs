@@ -10,7 +10,6 @@ use seedbed_host::{ByteStream, Host};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::{KeptData, KeptRecord, KeptStage};
 use seedbed_kinds::replication::ReplicatedPart;
-use seedbed_kinds::tables::level;
 use seedbed_model::{CollectMap, Expect, Key, Object};
 use seedbed_service::blocking::block_in_place;
 use seedbed_service::commit::{self, Consistency, Decision, commit_changes};
@@ -49,7 +48,6 @@ pub async fn restore(
     KeptRestorePost { id, name }: &KeptRestorePost,
     by: &str,
 ) -> Result<Vec<Key>, ApiError> {
-    commit::level_check::require(&server.replica, "`kept restore`", level::RETIRING)?;
     let decide = || {
         let (record, kept) = find(server, id)?;
         if kept.member != server.replica.node().name && !server.replica.liveness().is_reachable(&kept.member) {

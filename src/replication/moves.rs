@@ -196,7 +196,7 @@ impl ReplicationServices for MemberReplication {
                 received = self.receive(host, (&own, &all), volume, context) => received,
                 () = context.cancelled() => return Err(HostError::transient("receive the files", ReasonCode::Cancelled, "it was cancelled")),
             };
-            // The other pool may have another driver, or its member an earlier release.
+            // The other pool may have another driver.
             Ok(received.inspect_err(|error| tracing::info!(object = %key, %error, "it moves in one piece")).is_ok())
         })
     }

@@ -92,7 +92,6 @@ async fn fail_over((State(service), Extension(caller)): RouteInput, request: Req
     caller.trusted()?;
     let (server, (head, body)) = (Arc::clone(&service.server), forwarding::read(request).await?);
     let FailoverPost { instance, accept_loss, force } = parse(&body)?;
-    force.then(|| failover::must_allow_force(&server)).transpose()?;
     let stored = promotable(&service, &instance).await?;
     if let Some(answer) =
         forwarded(&service, &caller, &stored.it.standby, Request::from_parts(head, Body::from(body))).await

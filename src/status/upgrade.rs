@@ -11,6 +11,9 @@ pub fn rank(member: &MemberRelease) -> (Level, Vec<u64>, bool) {
 
 /// How far a member is with an upgrade, and what to do.
 pub fn state(member: &MemberRelease, newest: &MemberRelease, status: &UpgradeStatus) -> String {
+    if member.level < Level::FLOOR && newest.blocked {
+        return format!("to upgrade: install {} there, and restart its daemon", newest.version);
+    }
     if rank(member) < rank(newest) {
         return format!("to upgrade: install {} there, then: seedbed cluster upgrade {}", newest.version, member.name);
     }

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::error::StoreError;
 use super::inner::Inner;
 use super::leader_contact::ContactTimes;
-use super::raft::released_wire::AppendReply;
+use super::raft::messages::AppendReply;
 use super::raft::types::Config;
 use seedbed_model::{SILENT_MS_MAX, StaleReason};
 

@@ -144,7 +144,9 @@ impl Inner {
     pub(super) fn level(&self) -> Level {
         let metrics = self.raft.server_metrics();
         let now = metrics.borrow_watched();
-        common_level(now.membership_config.membership().nodes().map(|(_, node)| node))
+        let mut nodes = now.membership_config.membership().nodes().map(|(_, node)| node).peekable();
+        // A store that has yet to hear of its group waits for no upgrade.
+        if nodes.peek().is_none() { Level::FLOOR } else { common_level(nodes) }
     }
 
     /// Turns a fatal error of openraft into the error for the caller. A store that is being closed has not failed.

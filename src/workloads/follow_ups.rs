@@ -123,11 +123,7 @@ async fn settle_image(server: &ServerCore, instance: &Object) -> Result<(), ApiE
 }
 
 /// Deletes the volume that `copy` replaces, once the copy is whole and nothing uses the earlier one.
-pub(crate) async fn delete_replaced(
-    server: &ServerCore,
-    copy: &Object,
-    (key, uid): (&Key, Revision),
-) -> Result<(), ApiError> {
+async fn delete_replaced(server: &ServerCore, copy: &Object, (key, uid): (&Key, Revision)) -> Result<(), ApiError> {
     if !copy.has_arrived() || copy.phase == Phase::Deleting {
         return Ok(());
     }

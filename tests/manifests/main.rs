@@ -226,7 +226,6 @@ const NOT_IN_FILES: &[(&str, &str)] = &[
     ("SB194", "src/kinds/source"),
     ("SB195", "src/kinds"),
     ("SB197", "src/sources"),
-    ("SB088", "src/service"),
     ("SB144", "src/membership"),
     ("SB089", "src/plan"),
     ("SB090", "src/plan"),

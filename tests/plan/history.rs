@@ -2,7 +2,7 @@
 
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects, RECORDS_MAX};
 use seedbed_model::Code;
-use seedbed_model::{Command, Desired, Finding, Key, Level, Object, PlacementPolicy, Revision, Timestamp};
+use seedbed_model::{Change, Command, Desired, Finding, Key, Object, PlacementPolicy, Revision, Timestamp};
 use seedbed_plan::lxd::Stamp;
 use seedbed_plan::{
     Action, Context, Mode, Occasion, Plan, PriorState, RenderOptions, applied_changes, applies_since, revert,
@@ -260,8 +260,13 @@ fn a_rollback_names_the_files_that_were_replaced_below_level_3() {
         let site = manifest(&format!("storage_pools: [{{name: data, driver: dir}}]\ninstances: [{{{web}}}]"));
         let plan = world.plan(&site, Mode::Declarative).expect("a plan");
         let mut write = plan.write_remembered(stamp(world), Occasion::default(), world.state(), &[]);
-        seedbed_plan::kept::admit(&mut write, &plan.losses(world.state()), world.state(), Level(level))
-            .expect("no loss");
+        seedbed_plan::kept::admit(&mut write, &plan.losses(world.state()), world.state()).expect("no loss");
+        // Such an entry did not say that members save the files that it replaces.
+        for change in &mut write.changes {
+            if let Change::Remember { objects, .. } = change {
+                objects.retain(|(_, action)| level >= 3 || action != "saves files");
+            }
+        }
         world.commit(&Command::Write(write));
         let revision = world.state().revision;
         world.settle();

@@ -1,10 +1,13 @@
 //! Applies that nobody confirms: what goes back, and what does not.
 
-use seedbed_kinds::records::confirmation::{AppliedObjects, IncompleteRollback, PendingConfirmation};
+use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
-use seedbed_model::{Command, Desired, Key, Reply, Revision, Timestamp};
+use seedbed_kinds::records::trial::Trial;
+use seedbed_model::{ClusterState, Command, Desired, Key, Reply, Revision, Timestamp};
 use seedbed_plan::lxd::Stamp;
-use seedbed_plan::{Action, Confirm, Context, Mode, Occasion, PriorState, Rollback, expect_no_pending, roll_back};
+use seedbed_plan::{
+    Action, Confirm, Context, Mode, Occasion, PriorState, RecordedApply, Rollback, Undo, UndoTerms, expect_no_pending,
+};
 
 use crate::applies::{FIRST, SECOND, content, records, stamp, still_protected, typed};
 use crate::world::{Lcg, World, manifest};
@@ -17,7 +20,7 @@ fn apply(world: &mut World, text: &str, confirm: Option<&Confirm>) {
     let mut write = plan.write_remembered(stamp(world), Occasion::default(), &state, &records);
     expect_no_pending(&mut write);
     if let Some(confirm) = confirm {
-        plan.add_confirmation(&mut write, confirm, &state, &records);
+        plan.add_confirmation(&mut write, confirm, &records);
     }
     world.commit(&Command::Write(write));
     world.settle();
@@ -36,7 +39,7 @@ fn go_back(world: &mut World) -> Rollback {
     let record = world.state().objects[&PendingConfirmation::key()].clone();
     let pending = pending(world);
     let before: PriorObjects = typed(&world.state().objects[&PriorObjects::key(&pending.apply)]);
-    let written: AppliedObjects = typed(&world.state().objects[&AppliedObjects::key()]);
+    let written: PriorObjects = typed(&world.state().objects[&Trial::written_key(&pending.apply)]);
     let past = PriorState::before([before.clone()]);
     let part = world.state().part(&|known| {
         let mut extent = past.read_set(known);
@@ -44,8 +47,13 @@ fn go_back(world: &mut World) -> Rollback {
         extent
     });
     let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, sync_policy: None };
-    let on_all = roll_back(before.clone(), &written, world.state(), &context, &mut Lcg(5)).expect("a way");
-    let taken = roll_back(before, &written, &part, &context, &mut Lcg(5)).expect("a way");
+    let roll_back = |state: &ClusterState| {
+        let undo = Undo::of(vec![RecordedApply::open(before.clone(), written.clone())]);
+        let terms = UndoTerms { recreates_empty: true, ..UndoTerms::default() };
+        undo.as_far_as_possible(&terms, state, &context, &mut Lcg(5)).expect("a way").0
+    };
+    let on_all = roll_back(world.state());
+    let taken = roll_back(&part);
     assert_eq!((&taken.plan, &taken.left), (&on_all.plan, &on_all.left));
     let stamp = Stamp { by: "cluster".to_owned(), ..stamp(world) };
     let write = taken.write((&record, &pending), stamp, &part, &records(world));
@@ -70,9 +78,7 @@ fn what_nobody_confirms_goes_back_to_exactly_what_was() {
     let taken = go_back(&mut world);
     assert_eq!(left(&taken), [""; 0]);
     assert_eq!(content(&world), still_protected(&was));
-    assert!(
-        world.state().get(&PendingConfirmation::key()).is_none() && world.state().get(&AppliedObjects::key()).is_none()
-    );
+    assert!(waiting.records().iter().all(|key| world.state().get(key).is_none()));
     let newest: ApplyRecord = typed(records(&world).iter().max_by_key(|record| record.uid).expect("a record"));
     assert_eq!((newest.by.as_str(), newest.why.as_str()), ("cluster", "not confirmed in time"));
     let plan = world.plan(&manifest(FIRST), Mode::Declarative).expect("a plan");
@@ -194,6 +200,4 @@ fn the_pending_record_holds_no_secret() {
     apply(&mut world, "config: {core.trust_password: sekret}", Some(&confirm()));
     let json = serde_json::to_string(&world.state().objects[&PendingConfirmation::key()]).expect("text");
     assert!(!json.contains("sekret"), "{json}");
-    let written: AppliedObjects = typed(&world.state().objects[&AppliedObjects::key()]);
-    assert_eq!(format!("{written:?}"), "AppliedObjects(1 objects)");
 }

@@ -117,6 +117,11 @@ fn the_failures_rollbacks_journal_and_files_of_0e951351_are_used() {
     assert_uses_the_records_of("0e951351");
 }
 
+#[test]
+fn the_failures_rollbacks_journal_and_files_of_de69ab36_are_used() {
+    assert_uses_the_records_of("de69ab36");
+}
+
 fn assert_uses_the_records_of(release: &str) {
     with_applies(release, |server| {
         load_inventory(server, &format!("{release}/inventory-*.json"));

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use seedbed_model::{Key, Level, MemberName};
+use seedbed_model::{Level, MemberName};
 
 /// `POST /1.0/cluster/members/NAME/state`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -82,28 +82,4 @@ pub enum RestartStatus {
     Cancelled,
     /// All of its members have restarted.
     Done,
-}
-
-/// A public image or open metrics that an earlier release has stored, and that no administrator has confirmed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct UnconfirmedAccess {
-    /// The image, or the server configuration.
-    pub key: Key,
-    /// Whether it is served without a certificate meanwhile.
-    pub open: bool,
-    /// The same as a sentence.
-    pub message: String,
-    /// The commands that confirm it and that make it private, each with its purpose.
-    pub remedies: Vec<String>,
-}
-
-/// The decision of an administrator on unconfirmed access.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct PublicAccessPost {
-    /// The objects; none for all that are unconfirmed.
-    #[serde(default)]
-    pub keys: Vec<Key>,
-    /// True confirms the access. False makes the objects private.
-    pub public: bool,
 }

@@ -1,7 +1,5 @@
 //! Seedbed's own endpoints: manifests as JSON, plans, objects with their placements, forming clusters.
 
-mod old_fields;
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
@@ -218,7 +216,6 @@ pub struct ObjectsReply {
     #[serde(default)]
     pub last_log_index: u64,
     /// The objects in the order of their keys.
-    #[serde(serialize_with = "old_fields::with_rollout")]
     pub objects: Vec<Object>,
     /// The revision of `?after=`, if `objects` are only the changes since. Otherwise they are complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -317,7 +314,6 @@ pub struct ClusterSection {
     /// Member-specific keys of this member.
     pub member_config: Vec<MemberConfigKey>,
     /// All members that the manifest declares, in its order. Each daemon uses its own part.
-    #[serde(deserialize_with = "old_fields::members")]
     pub members: Vec<DeclaredMember>,
 }
 

@@ -7,9 +7,7 @@ pub mod site;
 
 use seedbed_host::backups::BackupRepository;
 use seedbed_kinds::data::DataState;
-use seedbed_kinds::tables::level;
 use seedbed_model::{Change, ClusterState, Expect, Key, Object, Timestamp};
-use seedbed_service::commit::level_check;
 use serde_json::json;
 
 use crate::coverage::{self, has_files, with_data};
@@ -48,7 +46,7 @@ pub async fn begin(server: &ServerCore, caller: &Caller, post: &BackupRestorePos
         existing::must_allow(stored, post)?;
     }
     let chosen = search::choose(server, &state, &object, &post.selector).await?;
-    post.take_over.then(|| must_allow_take_over(server, &chosen.repository)).transpose()?;
+    post.take_over.then(|| must_allow_take_over(&chosen.repository)).transpose()?;
     let of_drill = chosen.warning.as_ref().map(|it| format!("{it}; choose one with --backup ID"));
     if let Some(text) = of_drill.as_ref().filter(|_| post.take_over) {
         return Err(ApiError::conflict(text.clone()));
@@ -66,14 +64,14 @@ pub async fn begin(server: &ServerCore, caller: &Caller, post: &BackupRestorePos
     Ok(Restoration { keys, backup: chosen.backup.shown(), warnings })
 }
 
-fn must_allow_take_over(server: &ServerCore, from: &BackupRepository) -> Result<(), ApiError> {
+fn must_allow_take_over(from: &BackupRepository) -> Result<(), ApiError> {
     if from.is_read_only {
         return Err(ApiError::conflict(format!(
             "the backups in `{}` cannot be taken over, because it has `read_only: true`",
             from.target
         )));
     }
-    level_check::require(&server.replica, "taking backups over", level::RETIRING)
+    Ok(())
 }
 
 impl Restoration {

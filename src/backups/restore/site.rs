@@ -66,7 +66,7 @@ pub async fn prepare(
         });
         let Some((backup, part)) = found else { continue };
         let source = repositories.iter().find(|it| post.take_over && it.target == backup.target);
-        source.map(|it| super::must_allow_take_over(server, it)).transpose()?;
+        source.map(super::must_allow_take_over).transpose()?;
         let mut restore =
             request(&backup, &part, key, (&state, &cluster), post.take_over.then(|| server.replica.now()));
         restore.series = restore.series.filter(|it| series.insert(it.clone()));

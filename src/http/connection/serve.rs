@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::Request;
+use axum::response::IntoResponse as _;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -24,11 +25,10 @@ use tower::ServiceExt;
 use super::limits::Slot;
 use crate::server::frontend::Frontend;
 use crate::server::main_runtime::AbortOnDrop;
-use seedbed_api::{MEMBER_NAME, internal};
+use seedbed_api::{ApiError, MEMBER_NAME, internal};
 use seedbed_host::task;
 use seedbed_model::Origin;
 use seedbed_service::access::caller::{Caller, PeerCertificate};
-use seedbed_service::access::format_0::Format0Caller;
 use seedbed_service::access::summary::EventSummary;
 use seedbed_service::peers::connections::ON_BEHALF;
 use seedbed_service::peers::request_origin;
@@ -186,14 +186,16 @@ async fn serve<S>(
         let caller = caller_of(&server, &connection_info, &request);
         let from = origin_of(&connection_info, &caller, &request);
         let is_between_stores = caller.member().is_ok() && request.uri().path().starts_with(internal::RAFT);
-        // Every release but bc97785 calls a member by `MEMBER_NAME`.
-        if is_between_stores && matches!(connection_info, ConnectionInfo::Tls { is_for_member: false, .. }) {
-            request.extensions_mut().insert(Format0Caller);
-        }
+        // Stores call each other by `MEMBER_NAME`. One that does not has format 0, whose entries must not reach this log.
+        let is_foreign =
+            is_between_stores && matches!(connection_info, ConnectionInfo::Tls { is_for_member: false, .. });
         request.extensions_mut().insert(caller);
         let answer = request_origin::within(from, router.clone().oneshot(request));
         let elsewhere = elsewhere.clone().filter(|_| !is_between_stores);
         async move {
+            if is_foreign {
+                return Ok(ApiError::conflict("the cluster is being upgraded: upgrade this member too").into_response());
+            }
             match elsewhere {
                 None => Ok(answer.await.unwrap_or_else(|never| match never {})),
                 // A panic in the handler ends the connection.

@@ -2,7 +2,7 @@
 
 use super::endpoint::{Endpoint, InlineObject, at};
 use seedbed_api as api;
-use seedbed_api::maintenance::{PublicAccessPost, UnconfirmedAccess, UpgradePost, UpgradeStatus};
+use seedbed_api::maintenance::{UpgradePost, UpgradeStatus};
 use seedbed_api::{backup_targets as targets, replication};
 use seedbed_model::Key;
 
@@ -124,13 +124,10 @@ fn changes() -> Vec<Endpoint> {
 
 fn upgrades() -> Vec<Endpoint> {
     let upgrade = at("/seedbed/upgrade");
-    let public = upgrade.join("public-access");
     vec![
         upgrade.get("Show the version of each member").returns::<UpgradeStatus>(),
         upgrade.post("Begin a rolling restart").takes::<UpgradePost>().returns::<UpgradeStatus>(),
         upgrade.delete("Cancel the rolling restart").returns::<UpgradeStatus>(),
-        public.get("List the unconfirmed public images and metrics").returns::<Vec<UnconfirmedAccess>>(),
-        public.post("Confirm them, or make them private").takes::<PublicAccessPost>().returns::<Vec<Key>>(),
         upgrade.join("finalize").post("Raise the level of the cluster").returns::<UpgradeStatus>(),
     ]
 }

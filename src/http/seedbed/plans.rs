@@ -44,7 +44,6 @@ async fn list(State(server): State<Arc<ServerCore>>, Extension(caller): Extensio
             "created_at": rfc3339(plan.created_at),
             "expires_at": rfc3339(plan.expires_at),
             "state": plan.state(now),
-            "standing": plan.state(now),
             "summary": plan.plan["summary"],
         }))
     };

@@ -25,7 +25,6 @@ use super::lingering::Lingering;
 use crate::server::frontend::Frontend;
 use seedbed_api::{ApiError, internal, paths};
 use seedbed_service::access::caller::Caller;
-use seedbed_service::access::format_0;
 use seedbed_service::access::strangers::{is_open, is_open_to_joiner, is_push_hook};
 use seedbed_service::server::ServerCore;
 
@@ -107,7 +106,7 @@ fn limit(server: &ServerCore, caller: &Caller, request: &Request) -> Result<Body
                 });
             }
             let is_proven = certificate.as_ref().is_some_and(|it| server.strangers.is_proven(&it.fingerprint));
-            if is_proven { Ok(join) } else { Err(format_0::joiner_is_old()) }
+            if is_proven { Ok(join) } else { Err(ApiError::forbidden_because("the join did not begin with a proof")) }
         }
         Caller::Joining(_) | Caller::Stranger { .. } => Err(ApiError::forbidden()),
     }

@@ -1,7 +1,7 @@
 //! Middleware for a member whose program needs a level that the cluster does not have yet.
 //!
-//! It refuses its own clients only. It still votes, looks after its instances, and does what other members ask of it, which is
-//! nothing that their level lacks: so the cluster works on while most of its members are blocked.
+//! It refuses its own clients only. It still votes, looks after its instances, and does what other members ask of it, as far as
+//! [`level_check`] admits the entries: so the cluster works on while most of its members are blocked.
 
 use std::sync::Arc;
 
@@ -11,11 +11,9 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
 use seedbed_api::{ApiError, internal, paths};
-use seedbed_model::Level;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::cluster::maintenance_status::Maintenance;
-use seedbed_service::cluster::member_records::MemberRecords;
 use seedbed_service::cluster::release::Release;
+use seedbed_service::commit::level_check;
 use seedbed_service::server::ServerCore;
 
 /// What an administrator needs to see the block and to end it, also by removing a member that lags and is dead.
@@ -33,8 +31,7 @@ pub async fn refuse(State(server): State<Arc<ServerCore>>, request: Request, nex
 }
 
 fn check(server: &ServerCore, request: &Request) -> Result<(), ApiError> {
-    let release = Release::running();
-    if release.level_min == Level::OLDEST || release.level_min <= server.replica.store().level() {
+    if Release::running().level_min <= server.replica.store().level() {
         return Ok(());
     }
     let (caller, path) = (request.extensions().get::<Caller>(), request.uri().path());
@@ -47,10 +44,5 @@ fn check(server: &ServerCore, request: &Request) -> Result<(), ApiError> {
     if !caller.is_some_and(Caller::is_trusted) {
         return Err(ApiError::unavailable("this member is waiting for an upgrade of its cluster"));
     }
-    let name = server.replica.node().name.clone();
-    let maintenance = Maintenance::new(&MemberRecords::read(&server.replica)?, server.replica.store().level());
-    let Some(reason) = maintenance.blocked(name.as_str(), release) else { return Ok(()) };
-    Err(ApiError::unavailable(format!(
-        "{name} is blocked, {reason}; its instances keep running; see seedbed cluster upgrade"
-    )))
+    level_check::require_unblocked(&server.replica)
 }

@@ -47,11 +47,6 @@ impl Retention {
             |wanted: &str| self.periods.iter().find(|(period, _)| *period == wanted).map_or(0, |(_, count)| *count);
         self.within_hours < earlier.within_hours || earlier.periods.iter().any(|(period, had)| count(period) < *had)
     }
-
-    /// Whether release 6b3c8e9a would refuse these rules.
-    pub(crate) fn is_of_level_3(&self) -> bool {
-        self.within_hours.is_some() || self.periods.iter().any(|(_, count)| *count == 0)
-    }
 }
 
 fn hours(text: &str) -> Option<u32> {

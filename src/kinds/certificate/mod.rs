@@ -148,8 +148,5 @@ mod tests {
         assert_eq!((problems(&plan), problems(&CertificateSpec { restricted: true, ..plan.clone() })), (0, 1));
         let refusals = |old, new| Resource::edit(&Certificate, old, new).len();
         assert_eq!([refusals(&plan, &client), refusals(&client, &plan), refusals(&plan, &plan)], [1, 1, 0]);
-        let stored = Spec::of(&plan).expect("a spec");
-        let too_new = |level| crate::tables::level::unavailable(&key, &stored, seedbed_model::Level(level));
-        assert_eq!((too_new(1), too_new(2).len()), (vec![(vec!["type".to_owned()], seedbed_model::Level(2))], 0));
     }
 }

@@ -6,9 +6,8 @@
 use super::kept::{KeptRecord, KeptStage};
 use super::order::{DataFate, DeletionOrders};
 use super::state::DataState;
-use crate::tables::level::ORDERING;
 use seedbed_host::{DesiredVolume, HostError};
-use seedbed_model::{Assignment, ClusterState, Key, Level, MemberName, Object, Phase, ReasonCode, Revision};
+use seedbed_model::{Assignment, ClusterState, Key, MemberName, Object, Phase, ReasonCode, Revision};
 
 /// The files that an actuator is about to give up.
 #[derive(Clone, Copy, Debug)]
@@ -29,17 +28,12 @@ pub fn destination(
     files: FilesGivenUp<'_>,
     is_here: &dyn Fn(&MemberName) -> bool,
     state: &ClusterState,
-    level: Level,
 ) -> Result<Option<DesiredVolume>, HostError> {
     let FilesGivenUp { key, uid, request } = files;
     let record = KeptRecord::awaiting(key, uid, request, state);
     if let Some(KeptRecord { kept, .. }) = &record {
         // What another member has is a copy of the kept files.
         return Ok(kept.parts.first().filter(|_| is_here(&kept.member)).map(|part| kept.volume(part)));
-    }
-    // Earlier levels have no orders, and destroy what they do not keep.
-    if level < ORDERING {
-        return Ok(None);
     }
     let doing = format!("give up the files of {key}");
     let changed = || HostError::transient(doing.clone(), ReasonCode::Cancelled, "it has changed meanwhile");

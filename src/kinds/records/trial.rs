@@ -9,7 +9,7 @@ use std::time::Duration;
 use seedbed_model::{Code, Condition, Finding, Key, MemberName, Timestamp, read_duration};
 use serde::{Deserialize, Serialize};
 
-use super::confirmation::{AppliedObjects, PendingConfirmation, RemainingChange};
+use super::confirmation::{PendingConfirmation, RemainingChange};
 
 const TIME: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(24 * 3600);
 
@@ -34,8 +34,8 @@ pub struct Trial {
     /// The members that were silent before. Nothing waits for them.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub silent: BTreeSet<MemberName>,
-    /// The conditions that were failing, or of silent members, before their objects were on trial. `None` in a trial of an earlier
-    /// release.
+    /// The conditions that were failing, or of silent members, before their objects were on trial. `None` once it has ended,
+    /// and until the migration of a trial from below level 4.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub known: Option<BTreeSet<KnownCondition>>,
     /// The changes of which the verdict says nothing.
@@ -96,8 +96,8 @@ impl Trial {
 
     /// Whether the condition of an object on a member is still that from before the trial.
     pub fn has_known(&self, key: &Key, member: &MemberName, condition: &Condition) -> bool {
-        let Some(known) = &self.known else { return condition.since < self.begun };
-        known.contains(&KnownCondition { key: key.clone(), member: member.clone(), since: condition.since })
+        let condition = KnownCondition { key: key.clone(), member: member.clone(), since: condition.since };
+        self.known.as_ref().is_some_and(|known| known.contains(&condition))
     }
 
     /// The same trial with its verdict, and without what only an open one needs.
@@ -125,8 +125,8 @@ impl Trial {
 }
 
 impl PendingConfirmation {
-    /// The records that end with the apply. Only one below level 3 has [`AppliedObjects`].
-    pub fn records(&self) -> [Key; 3] {
-        [Self::key(), AppliedObjects::key(), Trial::written_key(&self.apply)]
+    /// The records that end with the apply.
+    pub fn records(&self) -> [Key; 2] {
+        [Self::key(), Trial::written_key(&self.apply)]
     }
 }

@@ -24,9 +24,6 @@ pub struct ServerKind;
 /// password first, and keeps the stored hash when the password matches it.
 pub const TRUST_PASSWORD: &str = "core.trust_password";
 
-/// The key that makes the API refuse some settings without effect, instead of storing them.
-pub const STRICT_API: &str = "core.strict_api";
-
 /// The key that makes plans, drift reports and the history treat every `environment.*` as a secret.
 pub const MASK_ENVIRONMENT: &str = "core.mask_environment";
 
@@ -120,11 +117,6 @@ pub fn value_problem(name: &str, value: &str, path: &[&str]) -> Option<Problem> 
     };
     let shown = if key_table::is_secret_key(name) { "its value" } else { value };
     Some(Problem::in_value(Code::InvalidServerValue, path, format!("cannot set '{name}' to '{shown}': {fault}")))
-}
-
-/// Whether a server configuration has [`STRICT_API`] on.
-pub fn has_strict_api(config: &Config) -> bool {
-    config.value(STRICT_API).and_then(value::read_bool) == Some(true)
 }
 
 /// Whether this server key is member-specific.

@@ -116,11 +116,10 @@ impl SourceStatus {
         Key::new(Self::KIND, source)
     }
 
-    /// The status as the API and the commands show it: with its conditions, and `standing` as the old name of `state`.
+    /// The status as the API and the commands show it: with its conditions.
     pub fn shown(&self) -> serde_json::Value {
         let mut shown = serde_json::json!(self);
         shown["conditions"] = serde_json::json!(self.conditions());
-        shown["standing"] = shown["state"].clone();
         shown
     }
 

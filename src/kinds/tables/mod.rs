@@ -11,7 +11,6 @@ pub mod grant;
 pub mod incus_values;
 pub mod inline_secret;
 pub mod key_table;
-pub mod level;
 pub mod meaning;
 pub mod restricted;
 pub mod shared;

@@ -16,7 +16,6 @@ use crate::status_view::{
     DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, add_merged, add_uncompared, drift_lines,
     merged_objects, say_uncompared, warn_of_merged,
 };
-use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::{DriftItem, DriftRequest, ObjectsReply};
 use seedbed_model::Key;
 use seedbed_sync::target::{Capability, ManualChanges, ProblemList, UncomparedSecret};
@@ -50,7 +49,6 @@ struct Snapshot {
     /// The number of objects, with the converged ones that the view may lack.
     total: usize,
     drift: FoundDrift,
-    unconfirmed: Vec<UnconfirmedAccess>,
     copies: DataCopies,
 }
 
@@ -102,11 +100,10 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
             );
         }
     }
-    let unconfirmed = if keys.is_empty() { unconfirmed_access(&view, session).await } else { Vec::new() };
     let copies = DataCopies::of(if keys.is_empty() { &reply.objects } else { &[] }, session).await;
     let drift = drift(&reply, &view, keys, session).await?;
     let total = view.rows.len();
-    report(&Snapshot { states: states(&reply, &drift), view, total, drift, unconfirmed, copies }, session).await
+    report(&Snapshot { states: states(&reply, &drift), view, total, drift, copies }, session).await
 }
 
 /// The keys with those of their holds, and of the records in which the sources among them have their status.
@@ -136,29 +133,23 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
         let state = states.state(row);
         row.has_problem() || matches!(state, RowState::Drifted | RowState::Source(_)) && !state.is_well()
     });
-    let unconfirmed = unconfirmed_access(&view, session).await;
     let copies = DataCopies::of(&reply.objects, session).await;
-    let snapshot = Snapshot { view, states, total, drift, unconfirmed, copies };
+    let snapshot = Snapshot { view, states, total, drift, copies };
     if snapshot.view.rows.is_empty() && session.screen.list.is_none() && session.screen.format == Format::Table {
         let display_time = session.skew().await.display_time();
         let lines = [snapshot.view.problems(&display_time), snapshot.copies.problem_lines(&display_time)].concat();
         session.screen.write_advice(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())?;
         show_drift(&snapshot.drift, session.screen)?;
-        print_unconfirmed(&snapshot.unconfirmed, session.screen);
         return Ok(conclude(&snapshot, session));
     }
     report(&snapshot, session).await
 }
 
 async fn report(snapshot: &Snapshot, session: &Session) -> Result<Exit, Failure> {
-    let Snapshot { view, states, drift, unconfirmed, copies, .. } = snapshot;
+    let Snapshot { view, states, drift, copies, .. } = snapshot;
     let (screen, display_time) = (session.screen, session.skew().await.display_time());
     if matches!(screen.format, Format::Json | Format::Yaml) && screen.list.is_none() {
         let mut value = as_value(view, drift, &display_time, session);
-        let notice = |it: &UnconfirmedAccess| json!({"about": it.key.to_string(), "state": "PublicUnconfirmed", "message": it.message, "open": it.open});
-        if let Some(notices) = value["notices"].as_array_mut() {
-            notices.extend(unconfirmed.iter().map(notice));
-        }
         copies.add_to(&mut value, &display_time);
         screen.write_value(&value)?;
     } else {
@@ -166,7 +157,6 @@ async fn report(snapshot: &Snapshot, session: &Session) -> Result<Exit, Failure>
         show_drift(drift, screen)?;
         show_lines(&copies.summaries(&display_time), screen)?;
         show_lines(&copies.problem_lines(&display_time), screen)?;
-        print_unconfirmed(unconfirmed, screen);
     }
     Ok(conclude(snapshot, session))
 }
@@ -235,18 +225,6 @@ fn show_lines(lines: &[String], screen: Screen) -> Result<(), Failure> {
         return Ok(());
     }
     screen.write_advice(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())
-}
-
-/// When this cannot be read, the rest of the status is still true.
-async fn unconfirmed_access(view: &StatusView, session: &Session) -> Vec<UnconfirmedAccess> {
-    if !session.can(Capability::ExaminesMembers) || view.outdated.is_some() {
-        return Vec::new();
-    }
-    session.client.unconfirmed_access().await.unwrap_or_default()
-}
-
-fn print_unconfirmed(unconfirmed: &[UnconfirmedAccess], screen: Screen) {
-    unconfirmed.iter().for_each(|it| screen.say(&format!("{}\n  {}", it.message, it.remedies.join("\n  "))));
 }
 
 /// Prints the summary, and returns the exit code.

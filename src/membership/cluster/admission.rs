@@ -12,6 +12,7 @@ use seedbed_model::{Code, Key, Level, MemberId, Object, PartialState, Phase, Rev
 use seedbed_plan::{self as plan, read_set};
 use seedbed_service::access::tokens;
 use seedbed_service::cluster::release::Release;
+use seedbed_service::commit::level_check;
 use seedbed_service::commit::{Changes, commit_changes};
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::records;
@@ -24,6 +25,7 @@ pub const JOIN_TOKEN: &str = "join_token";
 
 /// Refuses a joiner that does not speak the level of the cluster.
 pub fn check_level(server: &ServerCore, request: &JoinRequest) -> Result<(), ApiError> {
+    level_check::require_floor(&server.replica)?;
     // A newer member speaks what the others do; an older one would stop at the first entry that it cannot read.
     // API extensions do not count: during an upgrade the members themselves differ in them.
     let common = server.replica.store().level();

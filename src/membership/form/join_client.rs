@@ -3,7 +3,6 @@
 use seedbed_api::{ApiError, JoinChallenge, JoinHello, JoinOffer, JoinProof, JoinRequest, JoinWelcome, internal};
 use seedbed_client::{Client, ClientError, Identity, der_of, fetch_certificate, fetch_member_certificate, fingerprint};
 use seedbed_model::MemberName;
-use seedbed_service::access::format_0;
 use seedbed_service::access::password::Passwords;
 
 use super::part::{ClusterIdentity, Credential, Endpoints};
@@ -81,10 +80,7 @@ async fn connect(
         }
     };
     let hello = JoinHello { server_name: name.clone(), proof: proof.clone() };
-    let welcome: JoinWelcome = match client.post(internal::JOIN_HELLO, &hello).await {
-        Err(ClientError::Api { status: 404, .. }) => return Err(format_0::cluster_is_old()),
-        answer => answer.map_err(refused)?,
-    };
+    let welcome: JoinWelcome = client.post(internal::JOIN_HELLO, &hello).await.map_err(refused)?;
     if keys.is_some_and(|keys| !keys.is_server_proof(&cluster, &joiner, &welcome.proof)) {
         return Err(ApiError::forbidden_because(
             "the server at that address does not know the trust password, so it is not the cluster; nothing was changed",

@@ -3,7 +3,6 @@
 pub mod evacuation;
 pub mod evacuator;
 pub mod program;
-pub mod public_access;
 pub mod situation;
 pub mod turn;
 pub mod upgrade;

@@ -9,10 +9,11 @@ use super::situation;
 use crate::cluster::shutdown::secure_quorum;
 use seedbed_api::ApiError;
 use seedbed_kinds::member::id_of;
-use seedbed_kinds::records::maintenance::{Evacuation, RollingRestart, TurnStage};
-use seedbed_model::Key;
+use seedbed_kinds::records::maintenance::{Evacuation, Finalization, RollingRestart, TurnStage};
+use seedbed_model::{Key, Level};
 use seedbed_plan::maintenance::{RestartStep, Situation, next_restart_step};
 use seedbed_service::cluster::release::Release;
+use seedbed_service::commit::level_check;
 use seedbed_service::error::store_failed;
 use seedbed_service::{ServerCore, commit_once};
 
@@ -71,7 +72,7 @@ async fn advance(server: &ServerCore, incarnation: &str) -> Result<Next, ApiErro
         return Ok(Next::Restart);
     }
     // It is back once it has caught up, and the others know what it runs.
-    if server.replica.outdated().is_none() && Release::of(&record.spec) == *Release::running() {
+    if server.replica.outdated().is_none() && Release::running().is_in(&record.spec, server.replica.store().level()) {
         let reads = if turn.is_none() { Situation::of_instances } else { Situation::of_members };
         let named = situation::read(&server.replica, reads, &restart.by)?;
         if RollingRestart::of(&named.state).as_ref() == Some(&restart) {
@@ -88,10 +89,24 @@ async fn take_step(
     incarnation: &str,
 ) -> Result<(), ApiError> {
     let Some(mut step) = next_restart_step(now, restart, incarnation) else { return Ok(()) };
+    if let Err(refusal) = level_check::require_floor(&server.replica) {
+        if reaches_floor_by_itself(now) {
+            return Ok(());
+        }
+        // Each further restart would block one more member.
+        step = RestartStep::failed(restart, refusal.message);
+    }
     // Before instances are moved in vain, and again before there is no way back.
-    let leads_to_restart = step.restart.turn.as_ref().is_some_and(|turn| turn.stage != TurnStage::Restoring);
+    let leads_to_restart = step.restart.error.is_none()
+        && step.restart.turn.as_ref().is_some_and(|turn| turn.stage != TurnStage::Restoring);
     if leads_to_restart && let Err(cause) = program::check(server.replica.store().level()).await {
         step = RestartStep::failed(restart, format!("{} was not restarted: {cause}", now.here));
     }
     commit_once(server, &restart.by, situation::of_restart(now, &step)?).await.map(drop)
+}
+
+/// Whether the leader is about to raise the level to the lowest one that runs.
+fn reaches_floor_by_itself(now: &Situation) -> bool {
+    let is_manual = now.state.get(&Key::server()).is_some_and(|server| Finalization::is_manual(&server.spec.config()));
+    !is_manual && now.state.of_kind(Key::MEMBER).all(|member| Release::of(&member.spec).level >= Level::FLOOR)
 }

@@ -12,7 +12,7 @@ use seedbed_kinds::records::maintenance::{Evacuation, Finalization, RollingResta
 use seedbed_model::{Expect, Key, Level, MemberId, MemberName, Object, OrderBy as _};
 use seedbed_plan::maintenance::{RestartStep, Situation, evacuate};
 use seedbed_service::cluster::release::Release;
-use seedbed_service::commit::{Changes, commit_changes};
+use seedbed_service::commit::{Changes, commit_changes, level_check};
 use seedbed_service::replica::Replica;
 use seedbed_service::server::ServerCore;
 
@@ -59,8 +59,10 @@ fn progress(now: &Situation, restart: &RollingRestart, member: &Object) -> Strin
 /// Begins a rolling restart. The members carry it out.
 ///
 /// # Errors
-/// While another one runs, when one of its members does not answer, and when the cluster needs the vote of one.
+/// While another one runs, when one of its members does not answer, when the cluster needs the vote of one, and below
+/// the lowest level that runs.
 pub async fn begin(server: &ServerCore, by: &str, post: &UpgradePost) -> Result<(), ApiError> {
+    level_check::require_floor(&server.replica)?;
     decide(server, by, &|now| {
         refuse_while_restarting(now)?;
         let pending = order(&server.replica, now, &post.members)?;

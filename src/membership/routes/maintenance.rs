@@ -5,7 +5,7 @@ use axum::extract::{Path, State};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 
-use crate::maintenance::{evacuation, public_access, upgrade};
+use crate::maintenance::{evacuation, upgrade};
 use crate::routes::state::MembershipRouteState;
 use seedbed_api::maintenance::{ClusterMemberStatePost, UpgradePost};
 use seedbed_api::paths;
@@ -20,7 +20,6 @@ pub fn routes() -> Router<MembershipRouteState> {
         .route(&format!("{}/{{name}}/state", paths::MEMBERS), post(change_state))
         .route(paths::UPGRADE, get(show).post(begin).delete(cancel))
         .route(paths::FINALIZE, post(finalize))
-        .route(paths::PUBLIC_ACCESS, get(unconfirmed_access).post(decide_access))
 }
 
 async fn change_state(
@@ -54,14 +53,4 @@ async fn finalize((State(server), Extension(caller), _): CollectionRequest) -> A
     caller.trusted()?;
     upgrade::finalize(&server, &caller.audit()).await?;
     ApiResponse::of(&upgrade::status(&server.replica)?)
-}
-
-async fn unconfirmed_access((State(server), Extension(caller), _): CollectionRequest) -> ApiResult {
-    caller.trusted()?;
-    ApiResponse::of(&public_access::unconfirmed(&server.replica)?)
-}
-
-async fn decide_access((State(server), Extension(caller), _): CollectionRequest, body: Bytes) -> ApiResult {
-    caller.trusted()?;
-    ApiResponse::of(&public_access::decide(&server, &caller.audit(), &parse(&body)?).await?)
 }

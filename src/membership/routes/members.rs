@@ -20,12 +20,10 @@ use seedbed_api::{ApiError, paths};
 use seedbed_http::server::query::RequestQuery;
 use seedbed_http::server::requests::CollectionRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult, relayed, url};
-use seedbed_kinds::server::has_strict_api;
 use seedbed_model::MemberName;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::cluster::groups::Groups;
 use seedbed_service::cluster::members::{COLLECTION, MembersView, editable};
-use seedbed_service::configuration;
 use seedbed_service::objects::records;
 use seedbed_service::peers::forward;
 use seedbed_service::server::ServerCore;
@@ -65,12 +63,6 @@ pub async fn replace(
     let is_conditional = method == Method::PUT && headers.contains_key("if-match");
     let fields: serde_json::Value = parse(&body).unwrap_or_default();
     let has_read = is_conditional && fields.get("roles").is_some();
-    // A member without groups is in the default one.
-    if fields["groups"].as_array().is_some_and(Vec::is_empty) && has_strict_api(&configuration(&server.replica, &name)?)
-    {
-        let text = format!("Cluster members need to belong to at least one group: add {name} to another one first");
-        return Err(seedbed_api::ApiError::bad_request(text));
-    }
     member_changes::replace(&server, &caller, &name, has_read, |now| {
         check_match(&headers, now)?;
         if method == Method::PATCH { patched(now, &body) } else { parse(&body) }

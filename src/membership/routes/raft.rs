@@ -16,7 +16,6 @@ use seedbed_api::ApiError;
 use seedbed_http::server::streaming::StreamedBody;
 use seedbed_model::MemberId;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::access::format_0::Format0Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::replica::LocalMember;
 use seedbed_service::server::ServerCore;
@@ -34,12 +33,11 @@ pub const SNAPSHOT: &str = "x-seedbed-snapshot";
 pub async fn call(
     State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
-    old: Option<Extension<Format0Caller>>,
     Path(name): Path<String>,
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, ApiError> {
-    check_caller(&server, &caller, old.is_some())?;
+    caller.member()?;
     let rpc = Rpc::from_path(&name).ok_or_else(|| ApiError::not_found(format!("there is no Raft call `{name}`")))?;
     let node = addressed(&server, &headers)?;
     let answer = node.store.answer(rpc, body).await.map_err(store_failed)?;
@@ -50,11 +48,10 @@ pub async fn call(
 pub async fn snapshot(
     State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
-    old: Option<Extension<Format0Caller>>,
     headers: HeaderMap,
     StreamedBody(body): StreamedBody,
 ) -> Result<Response, ApiError> {
-    check_caller(&server, &caller, old.is_some())?;
+    caller.member()?;
     let node = addressed(&server, &headers)?;
     let header = headers.get(SNAPSHOT).and_then(|value| STANDARD.decode(value).ok());
     let header = header.ok_or_else(|| ApiError::bad_request("a snapshot without its header"))?;
@@ -62,15 +59,6 @@ pub async fn snapshot(
     receive(body, file.path()).await?;
     let answer = node.store.receive_snapshot(Bytes::from(header), file).await.map_err(store_failed)?;
     Ok(answer.into_response())
-}
-
-fn check_caller(server: &ServerCore, caller: &Caller, has_format_0: bool) -> Result<(), ApiError> {
-    match caller {
-        Caller::Member(member) if has_format_0 => {
-            Err(server.strangers.format_0.refuse(member, &server.replica.node().name))
-        }
-        _ => caller.member(),
-    }
 }
 
 async fn receive(body: Body, path: &std::path::Path) -> Result<(), ApiError> {

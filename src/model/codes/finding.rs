@@ -115,7 +115,6 @@ codes! {
     NotAppliedToLxd = "SB085",
     PartlyApplied = "SB086",
     MemberStateUnknown = "SB087",
-    LevelTooLow = "SB088",
     SourceSuspended = "SB089",
     LeftBehind = "SB090",
     PoolTooSmall = "SB091",

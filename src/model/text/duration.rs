@@ -25,12 +25,6 @@ pub fn read_duration(text: &str) -> Option<Duration> {
     }
 }
 
-/// Whether a duration has days or several units, which members below level 3 cannot read.
-pub fn is_compound_duration(text: &str) -> bool {
-    let unit = text.trim_start_matches(|letter: char| letter.is_ascii_digit());
-    read_duration(text).is_some() && UNITS[1..].iter().all(|(name, _)| *name != unit)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -41,13 +35,8 @@ mod tests {
             assert_eq!(read_duration(text), Some(Duration::from_millis(ms)), "{text}");
         }
         for (text, seconds) in [("1d", 86_400), ("1h30m", 5_400), ("1m0s", 60)] {
-            assert_eq!(
-                (read_duration(text), is_compound_duration(text)),
-                (Some(Duration::from_secs(seconds)), true),
-                "{text}"
-            );
+            assert_eq!(read_duration(text), Some(Duration::from_secs(seconds)), "{text}");
         }
-        assert!(!is_compound_duration("500ms"));
         for wrong in ["", "1h30", "30m1h", "1h1h", "30", "s", "-1s", "1.5s", "1 h", "5min", "9999999999999999999h"] {
             assert_eq!(read_duration(wrong), None, "{wrong}");
         }

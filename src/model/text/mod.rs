@@ -22,7 +22,7 @@ pub use address::{
 };
 pub use boolean::read_bool;
 pub use causes::with_causes;
-pub use duration::{is_compound_duration, millis, read_duration};
+pub use duration::{millis, read_duration};
 pub use firewall_block::FirewallBlock;
 pub use json::json_len;
 pub use plural::plural;

@@ -5,8 +5,7 @@ use crate::rollback::history::{record, spec_of};
 use seedbed_kinds::data::{
     DataFate, DataId, DataState, DeletionOrder, DeletionOrders, KeptData, OverwriteOrder, earlier_images,
 };
-use seedbed_kinds::tables::level::{ORDERING, RETIRING};
-use seedbed_model::{Change, ClusterState, Key, Level, Object, Phase, ReadSet, Revision, Write};
+use seedbed_model::{Change, ClusterState, Key, Object, Phase, ReadSet, Revision, Write};
 use sha2::{Digest as _, Sha256};
 
 /// Adds what [`add`] reads: the earlier orders, and their objects.
@@ -18,10 +17,7 @@ pub(super) fn read(reads: &mut ReadSet, changes: &[Change], known: &ClusterState
 }
 
 /// Adds the orders. `retired` has the data that the entry keeps.
-///
-/// Deletions get theirs one level early, because a member may carry one out long after the level was raised. Earlier releases ignore
-/// the record.
-pub(super) fn add(write: &mut Write, retired: &[KeptData], state: &ClusterState, level: Level) {
+pub(super) fn add(write: &mut Write, retired: &[KeptData], state: &ClusterState) {
     let fate = |object: &Object, request: Option<Revision>| {
         let is_kept = retired.iter().any(|kept| {
             kept.object == object.key
@@ -29,27 +25,21 @@ pub(super) fn add(write: &mut Write, retired: &[KeptData], state: &ClusterState,
         });
         if is_kept { DataFate::Keep } else { DataFate::Destroy }
     };
-    if level >= ORDERING {
-        for (object, key, request) in overwrites(&write.changes, state) {
-            for change in &mut write.changes {
-                if let Change::Put(put) = change
-                    && put.key == key
-                {
-                    let earlier_images = earlier_images::before(request, object, &put.spec);
-                    let order = OverwriteOrder {
-                        request,
-                        fate: fate(object, Some(request)),
-                        earlier_images,
-                        is_cancelled: false,
-                    };
-                    DataState::edit(&mut put.spec, |data| data.disposal = Some(order));
-                }
+    for (object, key, request) in overwrites(&write.changes, state) {
+        for change in &mut write.changes {
+            if let Change::Put(put) = change
+                && put.key == key
+            {
+                let earlier_images = earlier_images::before(request, object, &put.spec);
+                let order =
+                    OverwriteOrder { request, fate: fate(object, Some(request)), earlier_images, is_cancelled: false };
+                DataState::edit(&mut put.spec, |data| data.disposal = Some(order));
             }
         }
     }
     let order = |object: &Object| DeletionOrder { key: object.key.clone(), uid: object.uid, fate: fate(object, None) };
     let orders: Vec<DeletionOrder> = deleted(&write.changes, state).map(order).collect();
-    if level >= RETIRING && !orders.is_empty() {
+    if !orders.is_empty() {
         let name =
             data_encoding::HEXLOWER.encode(&Sha256::digest(format!("{} {}", write.request, state.revision))[..8]);
         let done = state.of_kind(DeletionOrders::KIND).filter(|earlier| is_carried_out(earlier, state));

@@ -6,7 +6,6 @@ use crate::AcceptedLosses;
 use crate::Overlay;
 use crate::membership::has_only_copy;
 use crate::rollback::history::record;
-use crate::rollback::unsaved_files;
 use crate::rules::references::add_references;
 use seedbed_kinds::data::{DataId, KeptData, KeptRecord, KeptStage, LossCause, Retirement};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
@@ -15,11 +14,10 @@ use seedbed_kinds::holders;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::replication::ReplicatedPart;
-use seedbed_kinds::tables::level::RETIRING;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{
-    Assignment, Change, ClusterState, Expect, Key, Level, MemberName, PartialState, PlacementPolicy, ReadSet,
-    Timestamp, Write, millis,
+    Assignment, Change, ClusterState, Expect, Key, MemberName, PartialState, PlacementPolicy, ReadSet, Timestamp,
+    Write, millis,
 };
 
 /// Whether [`admit`] has anything to do with these changes.
@@ -51,12 +49,11 @@ pub fn read_set(changes: &[Change], known: &PartialState) -> ReadSet {
     reads
 }
 
-/// Checks the losses of an entry for a cluster at `level`, and completes the entry.
+/// Checks the losses of an entry, and completes the entry.
 ///
 /// # Errors
 /// The first loss that is not accepted, or that protection forbids.
-pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState, level: Level) -> Result<(), String> {
-    unsaved_files::fit_to_level(write, level);
+pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState) -> Result<(), String> {
     // The log refuses such an entry, and its author decides again.
     let is_stale = |it: &Expect| it.version.zip(state.get(&it.key)).is_some_and(|(read, now)| read < now.version());
     if write.expect.iter().any(is_stale) {
@@ -67,9 +64,6 @@ pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState,
     losses::check_ids(&write.changes, state)?;
     check_access(&write.changes, accepted, state)?;
     pass_holds_on(write, state);
-    if level < RETIRING {
-        return Ok(());
-    }
     let is_term =
         |key: &Key| *key == Key::server() || [Trial::KIND, PendingConfirmation::KIND].contains(&key.kind.as_str());
     let after = Overlay::after(state, write.changes.iter().filter(|it| subject(it).is_some_and(is_term)));
@@ -80,7 +74,7 @@ pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState,
     promise_default_time(write, &postponed);
     let remembered: Vec<Change> = retired.iter().chain(&failovers(&write.changes)).map(remember).collect();
     write.changes.extend(retired.iter().map(KeptData::put).chain(remembered));
-    orders::add(write, &retired, state, level);
+    orders::add(write, &retired, state);
     Ok(())
 }
 

@@ -1,15 +1,12 @@
 //! What a request may not newly set, although a stored object may have it. Manifests get a warning at most, because the
-//! same file may be meant for LXD or Incus. Harmless values are refused only with `core.strict_api`.
+//! same file may be meant for LXD or Incus.
 
 use std::collections::{BTreeMap, BTreeSet};
-
-use serde_json::Value;
 
 use super::{ApiRequest, Refusal};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{CLUSTER_GROUP, LAST_POWER};
 use seedbed_kinds::project::Project;
-use seedbed_kinds::server::has_strict_api;
 use seedbed_kinds::tables::restricted::is_restricted;
 use seedbed_model::{Config, Key, MemberName, Spec};
 
@@ -24,17 +21,9 @@ pub fn refuse(request: &ApiRequest<'_>, spec: &Spec, placements: &BTreeMap<Membe
     for (member, own) in placements {
         keys.extend(changed(own, stored.and_then(|stored| stored.placements.get(member)).map(|held| &held.config)));
     }
-    let is_strict = request.state.get(&Key::server()).is_some_and(|server| has_strict_api(&server.spec.config()));
-    if is_strict && spec.text("driver") == "dir" && keys.contains("size") {
-        return Err(Refusal::new(400, "A dir storage pool has no size of its own")
-            .hinting("leave `size` out, or use the driver btrfs, zfs or lvm"));
-    }
-    // The other rules are for what has profiles: instances.
+    // The rule is for what has profiles: instances.
     if !spec.0.contains_key("profiles") {
         return Ok(());
-    }
-    if is_strict {
-        refuse_repeated_profile(spec, stored.map(|stored| &stored.spec))?;
     }
     refuse_volatile(request, &keys)
 }
@@ -43,19 +32,6 @@ pub fn refuse(request: &ApiRequest<'_>, spec: &Spec, placements: &BTreeMap<Membe
 fn changed(new: &Config, old: Option<&Config>) -> BTreeSet<String> {
     let is_new = |key: &&String| new.value(key).is_some_and(|value| old.and_then(|old| old.value(key)) != Some(value));
     new.keys().filter(is_new).cloned().collect()
-}
-
-fn refuse_repeated_profile(spec: &Spec, held: Option<&Spec>) -> Result<(), Refusal> {
-    let count = |spec: &Spec, name: &Value| profiles(spec).iter().filter(|other| *other == name).count();
-    let is_repeated = |name: &&Value| count(spec, name) > held.map_or(0, |held| count(held, name)).max(1);
-    match profiles(spec).iter().find(is_repeated) {
-        Some(name) => Err(Refusal::new(400, "Duplicate profile found in request").hinting(format!("name {name} once"))),
-        None => Ok(()),
-    }
-}
-
-fn profiles(spec: &Spec) -> &[Value] {
-    spec.0.get("profiles").and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default()
 }
 
 /// In a restricted project, the keys `volatile.*` are low-level ones.

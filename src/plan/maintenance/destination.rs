@@ -8,8 +8,7 @@ use seedbed_kinds::instance::{EvacuationPolicy, Instance, switches_over};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::replication::{Replication, Takeover};
 use seedbed_kinds::standby::InstanceFiles;
-use seedbed_kinds::tables::level;
-use seedbed_model::{Key, Level, MemberName, Object, PlacementPolicy};
+use seedbed_model::{MemberName, Object, PlacementPolicy};
 
 /// What becomes of an instance.
 pub enum Destination {
@@ -68,10 +67,8 @@ fn standby(now: &Situation, instance: &Object, mode: &str) -> Option<Result<Dest
         // The leader is about to write the record.
         return instance.is_converged().then_some(Ok(Destination::Undecided));
     };
-    let spoken = || Some(Level(now.state.get(&Key::member(&standby))?.spec.0.get("schema")?.as_u64()?));
     let why = match files.obstacle(&standby, &InstanceFiles::all(&now.state), &now.state) {
         Some(obstacle) => obstacle,
-        None if spoken() < Some(level::RETIRING) => format!("{standby} runs an older release"),
         None if now.is_offline(&standby) => format!("{standby} is offline"),
         None if !now.answers(&standby) => return Some(Ok(Destination::Undecided)),
         None => return Some(Ok(Destination::Standby(standby))),

@@ -4,21 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{Occasion, record, spec_of};
 use super::remainder::Rollback;
-use super::undo::{RecordedApply, Undo, UndoTerms};
 use crate::change::{Action, unchanged};
-use crate::context::Context;
 use crate::kept::losses::ALWAYS;
 use crate::lxd::Stamp;
 use crate::report::Plan;
-use seedbed_kinds::Rng;
 use seedbed_kinds::data::{KeptRecord, Retirement};
 use seedbed_kinds::follow_up::InstanceTurn;
-use seedbed_kinds::records::confirmation::{
-    AppliedObject, AppliedObjects, CLUSTER, Content, IncompleteRollback, PendingConfirmation,
-};
-use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects};
+use seedbed_kinds::records::confirmation::{CLUSTER, IncompleteRollback, PendingConfirmation};
+use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX};
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{Change, ClusterState, Expect, Finding, Key, Object, Phase, PriorObject, Put, Timestamp, Write};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, Phase, PriorObject, Timestamp, Write};
 
 /// The terms of a confirmation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,17 +30,7 @@ pub fn expect_no_pending(write: &mut Write) {
 }
 
 impl Plan {
-    /// Adds the records that a rollback needs to the entry of the plan. `state` and `records` must be the ones given to
-    /// [`Plan::write_remembered`], which made the entry.
-    pub fn add_confirmation(&self, write: &mut Write, confirm: &Confirm, state: &ClusterState, records: &[Object]) {
-        let puts = self.puts();
-        let objects = self.changes.iter().map(|it| Self::wrote(&it.key, puts.get(&it.key).copied(), state));
-        let written = AppliedObjects { objects: objects.collect() };
-        self.add_pending(write, confirm, records);
-        write.changes.push(record(AppliedObjects::key(), spec_of(&written)));
-    }
-
-    /// Stores the objects as the entry of the plan leaves them, for any trigger of a rollback. It needs level 3.
+    /// Stores the objects as the entry of the plan leaves them, for any trigger of a rollback.
     pub fn add_written(&self, write: &mut Write) {
         let objects = self.changes.iter().map(|change| (change.key.clone(), PriorObject::WRITTEN.to_owned())).collect();
         write
@@ -53,8 +38,8 @@ impl Plan {
             .push(Change::Remember { key: Trial::written_key(&ApplyRecord::name(write.at, &write.request)), objects });
     }
 
-    /// Stores the deadline of a confirmation.
-    pub fn add_pending(&self, write: &mut Write, confirm: &Confirm, records: &[Object]) {
+    /// Stores the deadline of a confirmation, and what its rollback needs. `records` are those of earlier applies.
+    pub fn add_confirmation(&self, write: &mut Write, confirm: &Confirm, records: &[Object]) {
         let mut counts = BTreeMap::new();
         self.changes.iter().for_each(|change| *counts.entry(change.action.word()).or_default() += 1);
         let summary = ApplyRecord { counts, ..ApplyRecord::default() }.summary();
@@ -70,37 +55,8 @@ impl Plan {
             given_up_by: String::new(),
         };
         write.changes.push(record(PendingConfirmation::key(), spec_of(&pending)));
+        self.add_written(write);
     }
-
-    fn wrote(key: &Key, put: Option<&Put>, state: &ClusterState) -> AppliedObject {
-        let content = put.map(|Put { spec, management, placements, .. }| {
-            let before = state.get(key);
-            let kept = || before.map(|object| object.management.clone()).unwrap_or_default();
-            Content {
-                spec: spec.clone(),
-                management: management.clone().unwrap_or_else(kept),
-                placements: if before.is_some() { placements.clone() } else { BTreeMap::new() },
-            }
-        });
-        AppliedObject { key: key.clone(), content }
-    }
-}
-
-/// Computes the rollback of an apply, as far as possible: keys that were changed after the apply keep their values, and
-/// objects that cannot be deleted stay.
-///
-/// # Errors
-/// When even an empty plan is invalid, which indicates a problem of the state and not of the apply.
-pub fn roll_back(
-    before: PriorObjects,
-    written: &AppliedObjects,
-    state: &ClusterState,
-    context: &Context<'_>,
-    rng: &mut dyn Rng,
-) -> Result<Rollback, Vec<Finding>> {
-    let undo = Undo::of(vec![RecordedApply { before, after: written.objects.clone() }]);
-    undo.as_far_as_possible(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, state, context, rng)
-        .map(|(rollback, _)| rollback)
 }
 
 impl Rollback {

@@ -18,9 +18,7 @@ use crate::{expect_no_pending, kept, projects};
 use seedbed_kinds::Rng;
 use seedbed_kinds::records::confirmation::{PendingConfirmation, RemainingChange};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_model::{
-    Change, ClusterState, Expect, Finding, Key, Level, Object, PartialState, ReadSet, Timestamp, Write,
-};
+use seedbed_model::{Change, ClusterState, Expect, Finding, Key, Object, PartialState, ReadSet, Timestamp, Write};
 
 /// One or more applies without a verdict.
 pub struct OpenApply {
@@ -29,7 +27,7 @@ pub struct OpenApply {
     trigger: RollbackTrigger,
 }
 
-/// What leads to the rollback, in the stored form that members of earlier releases read too.
+/// What leads to the rollback.
 enum RollbackTrigger {
     Unconfirmed(PendingConfirmation),
     Unhealthy(Trial),
@@ -56,8 +54,6 @@ pub struct RollbackInput<'a> {
     pub state: &'a ClusterState,
     /// The records of all applies.
     pub history: &'a [Object],
-    /// The level of the cluster.
-    pub level: Level,
     /// The stamp of the entry.
     pub stamp: Stamp,
 }
@@ -199,7 +195,7 @@ impl OpenApply {
 
     /// The entry of a rollback, unless the check of losses refuses it.
     fn entry(&self, rollback: &Rollback, input: &RollbackInput<'_>) -> Result<Write, String> {
-        let (&RollbackInput { cause, state, history, level, .. }, stamp) = (input, input.stamp.clone());
+        let (&RollbackInput { cause, state, history, .. }, stamp) = (input, input.stamp.clone());
         let mut write = match &self.trigger {
             RollbackTrigger::Unconfirmed(pending) => rollback.write((&self.record, pending), stamp, state, history),
             RollbackTrigger::Unhealthy(trial) => {
@@ -213,7 +209,7 @@ impl OpenApply {
                 write
             }
         };
-        kept::admit(&mut write, &rollback.plan.losses(state), state, level)?;
+        kept::admit(&mut write, &rollback.plan.losses(state), state)?;
         let changes = Vec::from_iter(&write.changes);
         write.expect.extend(
             effective::preconditions(&changes, state).into_iter().chain(projects::preconditions(&changes, state)),

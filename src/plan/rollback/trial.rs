@@ -229,7 +229,7 @@ fn new_files(change: &PlannedChange) -> Option<Finding> {
         format!("{}: a rollback may not restore what it has at {} now", change.key, printable(&paths.join(", ")));
     (!paths.is_empty()).then(|| {
         Code::NoRollback.warning(text).helping(format!(
-            "a member saves up to {} KiB from level 3 on; for LXD and Incus, the client saves short texts",
+            "a member saves up to {} KiB; for LXD and Incus, the client saves short texts",
             SAVED_BYTES_MAX >> 10
         ))
     })

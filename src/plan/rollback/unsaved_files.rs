@@ -8,12 +8,10 @@ use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::files::{self, DeclaredFile};
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{Change, ClusterState, Key, Level, Object, Write, printable};
+use seedbed_model::{ClusterState, Key, Object, printable};
 
 /// The action of a further row in the history, which says that the members save the files that the apply replaces.
 pub(super) const SAVES_FILES: &str = "saves files";
-/// The first level at which all members do.
-const SAVING: Level = Level(3);
 
 type Files = BTreeMap<String, DeclaredFile>;
 
@@ -32,15 +30,6 @@ pub(super) type UnsavedChanges = BTreeMap<DataId, Vec<UnsavedChange>>;
 pub(super) fn row(rows: &[(Key, String)], state: &ClusterState) -> Option<(Key, String)> {
     let (key, _) = rows.iter().find(|(key, _)| is_instance(key) && state.get(key).is_some())?;
     Some((key.clone(), SAVES_FILES.to_owned()))
-}
-
-/// Removes that row from an entry if a member may run that release, now or after a downgrade, which drops the saved files.
-pub(crate) fn fit_to_level(write: &mut Write, level: Level) {
-    for change in write.changes.iter_mut().filter(|_| level < SAVING) {
-        if let Change::Remember { objects, .. } = change {
-            objects.retain(|(_, action)| action != SAVES_FILES);
-        }
-    }
 }
 
 /// The unsaved changes of these applies, which are in chronological order.
@@ -73,7 +62,7 @@ pub(super) fn remaining(was: &Object, now: Option<&Object>, all: &UnsavedChanges
     paths.retain(|path| target.get(*path).is_none_or(DeclaredFile::is_written_once));
     let names = some_of(paths.iter().map(|path| printable(path).to_string()));
     let why = format!(
-        "the earlier content of {names} may not be restored, because it was replaced before the upgrade to level 3; \
+        "the earlier content of {names} may not be restored, because it was replaced by version 0.3.0; \
          check each path, and correct it with `seedbed file push` or `seedbed file delete`"
     );
     (!paths.is_empty()).then(|| RemainingChange { key: was.key.clone(), why })

@@ -69,15 +69,16 @@ struct DriverLinks {
     leadership: watch::Receiver<Leadership>,
     statuses: LoopStatuses,
     cancellation: CancellationToken,
+    /// The first round waits until this is true.
+    may_begin: watch::Receiver<bool>,
 }
 
 impl LoopDriver {
     /// A driver without loops.
     pub fn new(leadership: watch::Receiver<Leadership>, statuses: LoopStatuses) -> Self {
-        Self {
-            shared: DriverLinks { leadership, statuses, cancellation: CancellationToken::new() },
-            tasks: JoinSet::new(),
-        }
+        let may_begin = watch::Sender::new(true).subscribe();
+        let shared = DriverLinks { leadership, statuses, cancellation: CancellationToken::new(), may_begin };
+        Self { shared, tasks: JoinSet::new() }
     }
 
     /// A driver for loops that outlive a store. They never count as running on the leader.
@@ -85,6 +86,11 @@ impl LoopDriver {
         let nobody =
             Leadership { leader: None, term: Default::default(), is_me: false, since: tokio::time::Instant::now() };
         Self::new(watch::Sender::new(nobody).subscribe(), statuses)
+    }
+
+    /// Lets the loops that are started from now on wait until `may_begin` is true.
+    pub fn hold_until(&mut self, may_begin: watch::Receiver<bool>) {
+        self.shared.may_begin = may_begin;
     }
 
     /// Starts a loop.
@@ -132,6 +138,7 @@ impl DriverLinks {
         mut changes: Option<TopicSubscription>,
         work: &mut dyn ErasedLoop,
     ) -> Option<()> {
+        self.cancellation.run_until_cancelled(self.may_begin.wait_for(|may_begin| *may_begin)).await?.ok()?;
         self.pause(schedule.delay).await?;
         loop {
             if let Some(changes) = &mut changes {
@@ -245,6 +252,18 @@ mod tests {
         }
         driver.end().await;
         assert_eq!((seen.recv().await, start.elapsed().as_secs(), statuses.all()["probe"].failed), (None, 191, 7));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_held_loop_has_no_round_before_it_may_begin() {
+        let (_leadership, _, mut driver) = driver();
+        let (rounds, mut seen) = mpsc::unbounded_channel();
+        let may_begin = watch::Sender::new(false);
+        driver.hold_until(may_begin.subscribe());
+        driver.start(Probe::<false> { rounds, failures: 0 });
+        assert!(timeout(Duration::from_secs(500), seen.recv()).await.is_err());
+        may_begin.send_replace(true);
+        assert_eq!(timeout(Duration::from_secs(1), seen.recv()).await, Ok(Some(Instant::now())));
     }
 
     #[tokio::test(start_paused = true)]

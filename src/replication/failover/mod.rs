@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use seedbed_api::{ApiError, internal};
 use seedbed_kinds::replication::{Replication, ReplicationPhase, SwitchoverCause};
-use seedbed_kinds::tables::level;
 use seedbed_service::commit::{self, commit_changes};
 use seedbed_service::{Channel, ServerCore};
 use serde_json::json;
@@ -57,11 +56,6 @@ pub enum FailoverManner {
     AfterLoss,
     /// From the replica, although the member answers.
     Forced,
-}
-
-/// Refuses [`FailoverManner::Forced`] while a member may run a release that would withdraw the claim.
-pub fn must_allow_force(server: &ServerCore) -> Result<(), ApiError> {
-    commit::level_check::require(&server.replica, "`failover --force`", level::RETIRING)
 }
 
 /// The failover that an operator has asked for. It ends when the instance runs here.

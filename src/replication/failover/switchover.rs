@@ -25,7 +25,6 @@ use seedbed_model::{Change, ClusterState, Expect, Key, Object, Revision, Timesta
 use seedbed_service::commit::{self, Changes, commit_changes};
 use seedbed_service::machine::failed;
 use seedbed_service::objects::records::revised;
-use seedbed_service::objects::retirements::retires;
 use seedbed_service::{ServerCore, offline_after_ms, store_failed};
 use serde_json::json;
 use std::time::Duration;
@@ -124,7 +123,7 @@ async fn must_be_able(service: &ReplicationService, record: &Replication) -> Res
     }
 }
 
-/// `record` gets the earlier state too, because a member of an older release drops that from the stored one.
+/// `record` gets the earlier power state, with which the caller abandons a switchover that has failed.
 async fn switch(
     service: &ReplicationService,
     record: &mut Replication,
@@ -169,13 +168,9 @@ async fn finish(service: &ReplicationService, record: &Replication, by: &str) ->
     // The entry expects the instance as it is in this state, so it has not run since.
     rounds::round(service, record, RoundPurpose::Switchover).await?;
     must_be_able(service, record).await?;
-    let mut stored = StoredReplication::named(key, &records::read_current(&server.replica, &ALL_KINDS).await?)?;
+    let stored = StoredReplication::named(key, &records::read_current(&server.replica, &ALL_KINDS).await?)?;
     if (stored.it.uid, &stored.it.standby) != (record.uid, &me) {
         return Err(ApiError::conflict("its standby was changed meanwhile"));
-    }
-    // Below that level, a member may have dropped the field.
-    if !retires(&server.replica) {
-        stored.it.resumes_as = record.resumes_as;
     }
     promote(service, &stored, &state, (by, true)).await
 }
@@ -272,7 +267,7 @@ pub async fn promote(
     };
     let decide = |now: &StoredReplication| {
         // Clients may have written to its files since.
-        if is_planned && now.it.resumes_as.is_none() && retires(&server.replica) {
+        if is_planned && now.it.resumes_as.is_none() {
             return Err(ApiError::conflict("the leader has cancelled it, because the standby did not answer"));
         }
         Ok(([&expect[..], &[now.unchanged()]].concat(), changes.clone()))

@@ -17,7 +17,6 @@ use seedbed_kinds::standby::InstanceFiles;
 use seedbed_model::{ClusterState, Expect, Key, Liveness, Object, Revision};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::commit::read_kinds;
-use seedbed_service::objects::retirements::retires;
 use seedbed_service::store_failed;
 use seedbed_store::{TopicSubscription, block_in_place};
 
@@ -88,11 +87,8 @@ impl BackgroundLoop for RecordLoop {
         // A forward comes first and as a pair, so that the limit of an entry does not part it.
         let forwards =
             state.of_kind(NetworkForward::KIND).map(|it| wanted::follow(it, &state)).find(|it| !it.is_empty());
-        records::commit(
-            server,
-            forwards.into_iter().flatten().chain(changes(&state, &server.replica.liveness(), retires(&server.replica))),
-        )
-        .await?;
+        records::commit(server, forwards.into_iter().flatten().chain(changes(&state, &server.replica.liveness())))
+            .await?;
         for StoredReplication { it, .. } in StoredReplication::all(&state) {
             if it.resumes_as.is_some() && !server.replica.liveness().is_reachable(&it.standby) {
                 switchover::abandon(server, &it, records::AUTHOR).await?;
@@ -102,10 +98,10 @@ impl BackgroundLoop for RecordLoop {
     }
 }
 
-/// The changes of the records. Members below level 3 do not `replicate_moves`.
-fn changes(state: &ClusterState, liveness: &Liveness, replicate_moves: bool) -> Vec<CheckedChange> {
+/// The changes of the records.
+fn changes(state: &ClusterState, liveness: &Liveness) -> Vec<CheckedChange> {
     let (all, mut changes, mut needed) = (InstanceFiles::all(state), Vec::new(), BTreeSet::new());
-    for files in all.iter().filter(|it| replicate_moves || !it.instance.is_moving()) {
+    for files in &all {
         let key = Replication::key(&files.instance.key);
         let stored = state.get(&key).and_then(StoredReplication::of);
         let Some(record) = wanted::record(files, stored.as_ref().map(|it| &it.it), (&all, state), liveness) else {

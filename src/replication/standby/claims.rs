@@ -13,7 +13,6 @@ use crate::standby::readiness;
 use crate::state::ReplicationService;
 use seedbed_api::ApiError;
 use seedbed_kinds::replication::{Replication, ReplicationPhase};
-use seedbed_kinds::tables::level;
 use seedbed_model::{Key, Revision};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_store::TopicSubscription;
@@ -47,8 +46,7 @@ impl ClaimLoop {
         let (server, now) = (&self.0.server, self.0.server.host.guard.now());
         let clock =
             *self.0.clocks.lock().entry((it.instance.clone(), it.uid)).or_insert_with(|| StandbyClock::new(now));
-        // A member of an earlier level would withdraw the claim again and again, and renew nothing meanwhile.
-        let is_broken = clock.silence(now) >= BROKEN_AFTER && server.replica.store().level() >= level::RETIRING;
+        let is_broken = clock.silence(now) >= BROKEN_AFTER;
         let is_gone = is_broken || !server.replica.liveness().is_reachable(&it.active);
         clock.step(*view, is_gone && readiness::examined(&self.0, it).await.hindrance().is_none(), now)
     }

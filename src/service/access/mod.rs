@@ -1,12 +1,12 @@
 //! Access: authentication of callers, and limits for those that are not trusted.
 
+pub mod anonymous;
 pub mod caller;
 pub mod certificate_changes;
 pub mod certificate_names;
 pub mod certificates;
 pub mod client_tokens;
 pub mod credentials;
-pub mod format_0;
 pub mod image_secrets;
 pub mod key_derivation;
 pub mod misdirected_calls;

@@ -9,7 +9,6 @@ use hyper::Method;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::format_0::Format0Members;
 use super::image_secrets::ImageSecrets;
 use super::misdirected_calls::MisdirectedCalls;
 use super::permission::segments;
@@ -36,8 +35,6 @@ const GUESSES_OF_ALL: Rate = Rate { burst: 60.0, per_second: 1.0 };
 pub struct Strangers {
     /// Those that took this server for a member of their cluster.
     pub misdirected: MisdirectedCalls,
-    /// Members that still run bc97785.
-    pub format_0: Format0Members,
     /// What lets one of them have a private image.
     pub image_secrets: ImageSecrets,
     requests: RateLimit,
@@ -50,7 +47,6 @@ impl Default for Strangers {
     fn default() -> Self {
         Self {
             misdirected: MisdirectedCalls::default(),
-            format_0: Format0Members::default(),
             image_secrets: ImageSecrets::default(),
             requests: RateLimit::new(REQUESTS_OF_ADDRESS, REQUESTS_OF_ALL),
             guesses: RateLimit::new(GUESSES_OF_ADDRESS, GUESSES_OF_ALL),

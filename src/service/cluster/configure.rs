@@ -97,9 +97,6 @@ async fn edited(
     if shared == object.spec.config() && new_own == own {
         return Ok(None);
     }
-    if kinds::server::has_strict_api(&shared) {
-        refuse_daemon_volumes(&object.spec.config().overlaid(&own), &shared.overlaid(&new_own))?;
-    }
     check_cluster_address(server, &own, &new_own)?;
     if listen_keys(&new_own) != listen_keys(&own) {
         check_listen_address(&server.replica, member, new_own.value(HTTPS_ADDRESS))?;
@@ -110,16 +107,6 @@ async fn edited(
         }
     }
     Ok(Some((shared, new_own)))
-}
-
-/// Refuses a new volume for images or backups: they would still fill the disk of the state directory.
-fn refuse_daemon_volumes(old: &Config, new: &Config) -> Result<(), ApiError> {
-    let is_newly_set = |key: &&str| new.value(key).is_some_and(|value| old.value(key) != Some(value));
-    let Some(key) = ["storage.backups_volume", "storage.images_volume"].into_iter().find(is_newly_set) else {
-        return Ok(());
-    };
-    let remedy = "images and backups are in the state directory, so mount a larger file system there";
-    Err(ApiError::bad_request(format!("`{key}` is not supported: {remedy}")))
 }
 
 /// Replaces the `true` that clients see for a secret by the stored value, and refuses every other new placeholder.

@@ -8,6 +8,5 @@ pub mod listen;
 pub mod maintenance_status;
 pub mod member_records;
 pub mod members;
-pub mod public_access;
 pub mod release;
 pub mod roles;

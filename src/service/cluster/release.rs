@@ -23,7 +23,7 @@ pub struct Release {
 impl Release {
     /// The release of this process.
     pub fn running() -> &'static Self {
-        RUNNING.get_or_init(|| Self::serving_from(Level::OLDEST))
+        RUNNING.get_or_init(|| Self::serving_from(Level::FLOOR))
     }
 
     /// This program, blocked while its cluster is below `level_min`.
@@ -45,13 +45,18 @@ impl Release {
         Self { version: record.text("version").to_owned(), level: level("schema"), level_min: level("schema_min") }
     }
 
+    /// Whether the record of a member says all about this release that matters in a cluster at the level `common`.
+    pub fn is_in(&self, record: &Spec, common: Level) -> bool {
+        let recorded = Self::of(record);
+        recorded.version == self.version
+            && recorded.level == self.level
+            && recorded.level_min.max(common) == self.level_min.max(common)
+    }
+
     /// Writes it into a member's record.
     pub fn write(&self, record: &mut Spec) {
         record.0.insert("version".to_owned(), self.version.clone().into());
         record.0.insert("schema".to_owned(), self.level.0.into());
-        record.0.remove("schema_min");
-        if self.level_min > Level::OLDEST {
-            record.0.insert("schema_min".to_owned(), self.level_min.0.into());
-        }
+        record.0.insert("schema_min".to_owned(), self.level_min.0.into());
     }
 }

@@ -1,65 +1,50 @@
-//! Refuses settings that need a higher level than the cluster has.
+//! Refuses what a member cannot do at the level of its cluster.
 
+use crate::cluster::maintenance_status::Maintenance;
+use crate::cluster::member_records::MemberRecords;
 use crate::cluster::release::Release;
 use crate::replica::Replica;
 use seedbed_api::ApiError;
-use seedbed_kinds::tables::level::unavailable;
-use seedbed_model::{Change, Code, Desired, Finding, Key, Level, Object, Write};
+use seedbed_kinds::records::maintenance::{Evacuation, Finalization, RollingRestart};
+use seedbed_model::{Change, Level, Write};
+
+/// The records with which an administrator finalizes an upgrade, or cancels its rolling restart.
+const OF_UPGRADE: [&str; 3] = [Finalization::KIND, RollingRestart::KIND, Evacuation::KIND];
 
 /// Checks an entry. Every entry passes here, whichever request has made it.
-pub fn admit(replica: &Replica, write: &Write) -> Result<(), ApiError> {
-    let level = replica.store().level();
-    for change in &write.changes {
-        if let Change::Put(put) = change
-            && let Some((path, needed)) = unavailable(&put.key, &put.spec, level).first()
-        {
-            require(replica, &setting(&put.key, path), *needed)?;
-        }
-    }
-    Ok(())
-}
-
-/// The same refusals for a manifest, with their places, so that its plan shows them.
-pub fn findings(replica: &Replica, desired: &Desired) -> Result<Vec<Finding>, ApiError> {
-    let (level, mut findings) = (replica.store().level(), Vec::new());
-    for (key, declared) in &desired.objects {
-        for (path, needed) in unavailable(key, &declared.spec, level) {
-            findings.push(refusal(&setting(key, &path), needed, &replica.members()?).at(declared.place(&path)));
-        }
-    }
-    Ok(findings)
-}
-
-fn setting(key: &Key, path: &[String]) -> String {
-    format!("`{}` of {key}", path.last().map_or("", String::as_str))
-}
-
-/// The refusal of a feature that needs a level.
-fn refusal(feature: &str, needed: Level, members: &[Object]) -> Finding {
-    let lagging = members.iter().filter(|member| Release::of(&member.spec).level < needed);
-    let lagging: Vec<&str> = lagging.map(|member| member.key.name.as_str()).collect();
-    let (cause, help) = match lagging.is_empty() {
-        true => ("the upgrade is not finalized".to_owned(), "seedbed cluster upgrade --finalize".to_owned()),
-        false => (
-            format!("an older release runs on {}", lagging.join(", ")),
-            format!(
-                "install {} there, then: seedbed cluster upgrade {}",
-                Release::running().version,
-                lagging.join(" ")
-            ),
-        ),
-    };
-    Code::LevelTooLow.error(format!("{feature} needs level {needed}, but {cause}")).helping(help)
-}
-
-/// Refuses a feature below its level.
 ///
-/// # Errors
-/// 400, with the members that lag.
-pub fn require(replica: &Replica, feature: &str, needed: Level) -> Result<(), ApiError> {
-    if replica.store().level() >= needed {
+/// Below [`Level::FLOOR`], other members would ignore a part of it, such as the order to keep data. So only entries that bring the
+/// upgrade to its end are admitted there. One of them is the removal of a member, which may be dead.
+pub fn admit(replica: &Replica, write: &Write) -> Result<(), ApiError> {
+    let is_of_upgrade =
+        |change: &Change| matches!(change, Change::Put(put) if OF_UPGRADE.contains(&put.key.kind.as_str()));
+    let removes_member = |change: &Change| matches!(change, Change::ForgetMember { .. });
+    if write.changes.iter().all(is_of_upgrade) || write.changes.iter().any(removes_member) {
         return Ok(());
     }
-    let finding = refusal(feature, needed, &replica.members()?);
-    Err(ApiError::bad_request(&finding.message).with_findings(vec![finding]))
+    require_floor(replica)
+}
+
+/// Refuses to go on below [`Level::FLOOR`].
+///
+/// # Errors
+/// 503, with what this member waits for.
+pub fn require_floor(replica: &Replica) -> Result<(), ApiError> {
+    if replica.store().level() >= Level::FLOOR {
+        return Ok(());
+    }
+    require_unblocked(replica)
+}
+
+/// Refuses to go on below the level that this program needs to serve its clients.
+///
+/// # Errors
+/// 503, with what this member waits for.
+pub fn require_unblocked(replica: &Replica) -> Result<(), ApiError> {
+    let name = replica.node().name.clone();
+    let maintenance = Maintenance::new(&MemberRecords::read(replica)?, replica.store().level());
+    let Some(reason) = maintenance.blocked(name.as_str(), Release::running()) else { return Ok(()) };
+    Err(ApiError::unavailable(format!(
+        "{name} is blocked, {reason}; its instances keep running; see seedbed cluster upgrade"
+    )))
 }

@@ -88,7 +88,6 @@ fn completed(server: &ServerCore, mut reply: ObjectsReply) -> Result<ObjectsRepl
     let hidden = hidden.filter(|(_, keys)| !keys.is_empty()).collect_map();
     Ok(ObjectsReply {
         last_log_index: server.replica.store().last_log_index(),
-        objects: reply.objects.into_iter().map(kinds::format_0::with_old_fields).collect(),
         liveness,
         offline: server.replica.offline_members().into_iter().filter(is_member).collect(),
         outdated: server.replica.outdated(),

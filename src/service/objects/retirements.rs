@@ -3,14 +3,8 @@
 use crate::replica::Replica;
 use seedbed_host::{DesiredVolume, HostError, Retirements};
 use seedbed_kinds::data::{DeletionOrders, FilesGivenUp, KeptData, OPEN_APPLY_KINDS, destination, open_applies};
-use seedbed_kinds::tables::level::RETIRING;
 use seedbed_model::{Key, MemberName, Phase, ReadSet, ReasonCode, Revision};
 use seedbed_store::StoreError;
-
-/// Whether all members of the cluster retire data.
-pub fn retires(replica: &Replica) -> bool {
-    replica.store().level() >= RETIRING
-}
 
 /// Whether the cluster may still roll back an apply by itself; with a key, one that has changed that object. In doubt it may.
 pub fn has_open_apply(replica: &Replica, changed: Option<&Key>) -> bool {
@@ -20,7 +14,7 @@ pub fn has_open_apply(replica: &Replica, changed: Option<&Key>) -> bool {
 
 impl Retirements for Replica {
     fn is_on_trial(&self, key: &Key) -> bool {
-        retires(self) && has_open_apply(self, Some(key))
+        has_open_apply(self, Some(key))
     }
 
     /// Every observation of a running instance asks, so the records are read only for one that is being deleted.
@@ -38,7 +32,7 @@ impl Retirements for Replica {
         let (state, node) = (self.store().part(&|_| reads.clone()).map_err(unreadable)?, self.node());
         // A member that is being renamed still has its earlier name.
         let is_here = |member: &MemberName| *member == node.name || self.member(&node.name).is_err();
-        destination(FilesGivenUp { key, uid, request }, &is_here, &state, self.store().level())
+        destination(FilesGivenUp { key, uid, request }, &is_here, &state)
     }
 }
 

@@ -14,7 +14,6 @@ use crate::cluster::listen::MovedPorts;
 use crate::commit::default_retention;
 use crate::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
 use crate::error::store_failed;
-use crate::objects::retirements::retires;
 use crate::peers::request_origin;
 use crate::server::ServerCore;
 use crate::telemetry::traces::TracedApply;
@@ -161,8 +160,7 @@ impl Decide for PlanCommit<'_> {
             self.parts = parts;
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
-        let early = if retires(&self.server.replica) { TrialLosses::Nothing } else { TrialLosses::AsPlanned };
-        let mut warnings = self.options.trial.map(|_| plan.rollback_warnings(early)).unwrap_or_default();
+        let mut warnings = self.options.trial.map(|_| plan.rollback_warnings(TrialLosses::Nothing)).unwrap_or_default();
         warnings.extend(trial::interruptions(&self.server.replica, &plan, self.options.trial.map(|it| it.source)));
         let losses = plan.losses(&state);
         plan.move_changes_into(&mut write);
@@ -187,10 +185,9 @@ pub(super) async fn plan_envelope(
     let reason = history::checked_reason(options.reason).map_err(ApiError::bad_request)?;
     let occasion = Occasion { why: options.why, reason };
     confirm::check_free(&server.replica)?;
-    let is_final = |it: &&PlannedChange| it.is_rebuild() && !retires(&server.replica) || it.earlier_key().is_some();
+    let is_final = |change: &&PlannedChange| change.earlier_key().is_some();
     if let Some(change) = plan.changes.iter().filter(|_| options.confirm.is_some()).find(is_final) {
-        let text =
-            format!("--confirm cannot roll back the rename, move or rebuild of {}: apply that without it", change.key);
+        let text = format!("--confirm cannot roll back the rename or move of {}: apply that without it", change.key);
         return Err(ApiError::bad_request(text));
     }
     default_retention::give_up_in_plan(server, options.by, plan, state).await?;
@@ -204,7 +201,7 @@ pub(super) async fn plan_envelope(
     let records = server.replica.store().list(history::ApplyRecord::KIND).map_err(store_failed)?;
     let history = blocking::bulk(|| plan.remembered(&stamp, occasion, state, &records));
     let mut write = plan.envelope(stamp, history);
-    let confirm_until = confirm::add(&server.replica, plan, &mut write, options.confirm, (state, &records))?;
+    let confirm_until = confirm::add(plan, &mut write, options.confirm, &records)?;
     manual_apply::add(&server.replica, plan, state, &mut write)?;
     Ok((write, confirm_until))
 }

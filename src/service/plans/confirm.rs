@@ -7,14 +7,13 @@ use crate::commit::{commit_changes, commit_once};
 use crate::error::store_failed;
 use crate::events::rfc3339;
 use crate::objects::records;
-use crate::objects::retirements::retires;
 use crate::peers::request_origin;
 use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, ConfirmState, LeftApply, LeftObject, PendingApply};
 use seedbed_kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN, IncompleteRollback, PendingConfirmation};
 use seedbed_kinds::records::history::ApplyRecord;
-use seedbed_model::{Change, ClusterState, Object, Revision, Timestamp, Write};
+use seedbed_model::{Change, Object, Revision, Timestamp, Write};
 use seedbed_plan::{Confirm, Plan, expect_no_pending};
 
 /// Validates the time limit for a confirmation.
@@ -49,23 +48,17 @@ fn seconds(at: Timestamp) -> String {
 /// Adds the precondition that no other apply waits, and with a time limit also the record for the confirmation. Returns
 /// the deadline.
 pub fn add(
-    replica: &Replica,
     plan: &Plan,
     write: &mut Write,
     limit: Option<Duration>,
-    (state, records): (&ClusterState, &[Object]),
+    records: &[Object],
 ) -> Result<Option<Timestamp>, ApiError> {
     expect_no_pending(write);
     let Some(limit) = limit else { return Ok(None) };
     let ms = i64::try_from(limit.as_millis()).map_err(|_| ApiError::bad_request("the time to confirm is too long"))?;
     let until = Timestamp(write.at.0.saturating_add(ms));
     let from = request_origin::now().map(|origin| origin.address).unwrap_or_default();
-    if retires(replica) {
-        plan.add_pending(write, &Confirm { until, from }, records);
-        plan.add_written(write);
-    } else {
-        plan.add_confirmation(write, &Confirm { until, from }, state, records);
-    }
+    plan.add_confirmation(write, &Confirm { until, from }, records);
     Ok(Some(until))
 }
 

@@ -1,7 +1,6 @@
 //! Plans on the stored state: what applying a desired state would do.
 
 use crate::cluster::configure;
-use crate::commit::level_check;
 use crate::error::store_failed;
 use crate::objects::sight::Sight;
 use crate::replica::Replica;
@@ -69,8 +68,7 @@ pub fn planned(
     let context =
         Context { here: &node.name, liveness: &liveness, mode: options.mode, sync_policy: Some(options.sync_policy) };
     let plan = plan(desired, &state, &context, &mut rng_of(seen)).map_err(barred)?;
-    let too_new = level_check::findings(replica, desired)?;
-    if too_new.is_empty() { Ok((plan, state)) } else { Err(barred(too_new)) }
+    Ok((plan, state))
 }
 
 /// The same, but findings that prevent the plan are part of it. Such a plan cannot be committed.
@@ -84,8 +82,7 @@ pub fn whole(
     let (node, liveness) = (replica.node(), replica.liveness());
     let context =
         Context { here: &node.name, liveness: &liveness, mode: options.mode, sync_policy: Some(options.sync_policy) };
-    let mut plan = plan::preview(desired, &state, &context, &mut rng_of(None));
-    plan.barred.extend(level_check::findings(replica, desired)?);
+    let plan = plan::preview(desired, &state, &context, &mut rng_of(None));
     Ok((plan, state))
 }
 

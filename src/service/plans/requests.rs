@@ -11,7 +11,6 @@ use super::{adoption, confirm, history, large, moves, sizes, trial};
 use crate::blocking;
 use crate::commit::{settle_applied, stamp};
 use crate::error::store_failed;
-use crate::objects::retirements::retires;
 use crate::objects::sight::Sight;
 use crate::peers::request_origin;
 use crate::replica::Replica;
@@ -78,9 +77,7 @@ async fn previewed(
     }
     let mut plan = blocking::plan(|| with_users(&server.replica, plan, &mut state, sight)).await?;
     sizes::add(server, &mut plan).await;
-    if retires(&server.replica) {
-        plan.show_retention(&state);
-    }
+    plan.show_retention(&state);
     Ok((plan, (bare, state)))
 }
 

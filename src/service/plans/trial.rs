@@ -3,15 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::commit::level_check;
 use crate::error::store_failed;
 use crate::objects::records;
-use crate::objects::retirements::retires;
 use crate::replica::Replica;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_kinds::tables::level;
 use seedbed_model::{Code, Finding, Key, Object, Write};
 use seedbed_plan::{Plan, add_known, add_witnesses, of_known, of_witnesses, some_of};
 
@@ -67,7 +64,7 @@ pub fn interruptions(replica: &Replica, plan: &Plan, own: Option<&str>) -> Vec<F
 /// to the last revision that was healthy.
 ///
 /// # Errors
-/// 400 below level 2; 423 while the trial of another user's apply is open.
+/// 423 while the trial of another user's apply is open.
 pub fn add(
     replica: &Replica,
     plan: &Plan,
@@ -75,7 +72,6 @@ pub fn add(
     terms: TrialTerms<'_>,
     reason: &str,
 ) -> Result<(), ApiError> {
-    level_check::require(replica, "an automatic rollback", level::NEEDED)?;
     let (key, last) = (Trial::key(terms.source), last(replica, terms.source)?);
     write.expect.push(last.as_ref().map_or_else(|| records::absent(&key), |(record, _)| records::unchanged(record)));
     let open = last.map(|(_, trial)| trial).filter(|trial| trial.verdict.is_none());
@@ -98,9 +94,7 @@ pub fn add(
     add_witnesses(&mut trial, plan, &replica.store().part(&of_witnesses).map_err(store_failed)?);
     let keys: BTreeSet<Key> = plan.changes.iter().map(|change| change.key.clone()).chain(trial.keys).collect();
     let name = ApplyRecord::name(write.at, &write.request);
-    if retires(replica) {
-        plan.add_written(write);
-    }
+    plan.add_written(write);
     trial.applies.push(name);
     let mut trial = Trial {
         keys: keys.into_iter().collect(),

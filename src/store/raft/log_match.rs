@@ -20,7 +20,7 @@ use openraft::raft::AppendEntriesRequest;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
-use super::released_wire::{AppendReply, last_entry};
+use super::messages::{AppendReply, last_entry};
 use super::types::{Config, Vote};
 use seedbed_model::{LogFault, MemberId, millis};
 

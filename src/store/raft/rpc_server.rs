@@ -8,7 +8,7 @@ use openraft::error::{Infallible, RaftError};
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 
 use super::epoch::Epoch;
-use super::released_wire::{AppendReply, Candidacy, last_entry};
+use super::messages::{AppendReply, Candidacy, last_entry};
 use super::transport::Rpc;
 use super::types::{Config, LogId, RaftSnapshot, SnapshotMeta, Vote};
 use super::wire::{self, SnapshotHead};
@@ -53,10 +53,7 @@ pub async fn answer(store: &Inner, rpc: Rpc, body: &Bytes) -> Result<Bytes, Stor
             wire::answer(&report_batches::propose(store, proposals).await)
         }
         Rpc::ReadIndex => {
-            // The members of earlier releases do not name themselves.
-            if let Some(reader) = wire::read(&rest)? {
-                store.network.pacing.expedite(reader);
-            }
+            store.network.pacing.expedite(wire::read(&rest)?);
             wire::answer(&read_index::lead(store).await)
         }
         Rpc::Snapshot => Err(wire::message("a snapshot comes with a file")),
@@ -66,7 +63,7 @@ pub async fn answer(store: &Inner, rpc: Rpc, body: &Bytes) -> Result<Bytes, Stor
 fn vote_request(store: &Inner, body: &[u8]) -> Result<VoteRequest<Config>, StoreError> {
     let candidacy: Candidacy = wire::read(body)?;
     check_epoch(store, candidacy.vote)?;
-    Ok(candidacy.into_request(store.log.vote()))
+    Ok(candidacy.into_request())
 }
 
 /// Refuses a caller of another epoch.

@@ -19,9 +19,9 @@ use seedbed_model::{Declared, Desired};
 use seedbed_plan::{Action, Impact, Plan, PlannedChange, is_kept_by_hold};
 
 /// Findings on work that a later round may finish without a change of the set.
-const OPEN: [Code; 5] = [Code::NotPruned, Code::Held, Code::NotAdopted, Code::LevelTooLow, Code::MemberStateUnknown];
+const OPEN: [Code; 4] = [Code::NotPruned, Code::Held, Code::NotAdopted, Code::MemberStateUnknown];
 /// Those among them that keep a declared change from being made.
-const DEFERRING: [Code; 3] = [Code::Held, Code::LevelTooLow, Code::MemberStateUnknown];
+const DEFERRING: [Code; 2] = [Code::Held, Code::MemberStateUnknown];
 
 /// Whether a round with these findings has left work that a later one may finish.
 pub fn is_open(findings: &[Finding]) -> bool {

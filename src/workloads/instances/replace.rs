@@ -6,9 +6,7 @@
 
 use seedbed_kinds::data::DataState;
 use seedbed_kinds::follow_up::{FollowUp, ReplacementTerms};
-use seedbed_kinds::tables::level;
 use seedbed_model::{Command, Config, Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Spec};
-use seedbed_service::objects::retirements::retires;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -64,7 +62,7 @@ impl Replacement {
         let part = if post.instance_only { CopiedPart::Alone } else { CopiedPart::WithSnapshots };
         let or = |given: &str, usual: &str| if given.is_empty() { usual } else { given }.to_owned();
         let place = (ProjectName(or(&post.project, old.key.project.as_str())), or(&post.name, &old.key.name));
-        let carried = carried(server, InstanceIdentity::of(&old, &now), (&old, &now), &place.1);
+        let carried = carried(InstanceIdentity::of(&old, &now), (&old, &now), &place.1);
         let copy = NewCopy { of: old.clone(), part, spec: settings_of(&now)?, carried, target };
         Self::begin(server, caller, old, &copy, place).await
     }
@@ -94,7 +92,7 @@ impl Replacement {
             return Err(ApiError::bad_request(text));
         }
         let identity = InstanceIdentity { trigger: Some("copy".to_owned()), ..InstanceIdentity::of(&old, &now) };
-        let carried = carried(server, identity, (&old, &now), &key.name);
+        let carried = carried(identity, (&old, &now), &key.name);
         let (image, architecture) = (copy.spec.text("image").to_owned(), copy.spec.text("architecture").to_owned());
         let copy = NewCopy { spec: settings_of(&InstanceSpec { image, architecture, ..now })?, carried, ..copy };
         Self::begin(server, caller, old, &copy, (project, key.name)).await.map(Some)
@@ -175,12 +173,6 @@ impl Replacement {
                 self.check_step(server, original.as_ref(), (&copy.key, &replaced.terms.name)).await?;
                 let begun = Instant::now();
                 while !has_advanced() && begun.elapsed() < STEP_MAX {
-                    // Below level 2, its member may run a release that takes no steps.
-                    if server.replica.store().level() < level::NEEDED
-                        && let Ok(Some(copy)) = server.replica.store().get(&copy.key)
-                    {
-                        advance(server, &copy).await?;
-                    }
                     sleep(POLL_INTERVAL).await;
                 }
                 Err::<(), _>(ApiError::new(
@@ -327,20 +319,10 @@ fn settings_of(instance: &InstanceSpec) -> Result<Spec, ApiError> {
 }
 
 /// The other fields that a copy takes over.
-fn carried(
-    server: &ServerCore,
-    mut identity: InstanceIdentity,
-    (old, instance): (&Object, &InstanceSpec),
-    name: &str,
-) -> Spec {
-    let (mut fields, terms) = (
-        Spec::default(),
-        ReplacementTerms { generation: old.generation, name: name.to_owned(), lineage: data::through(old) },
-    );
-    match retires(&server.replica) {
-        true => FollowUp::Replaces { key: old.key.clone(), uid: old.uid, terms: Some(terms) }.write(&mut fields),
-        false => identity.replaces = Some(ReplacedInstance { original: predecessor(old), terms }),
-    }
+fn carried(identity: InstanceIdentity, (old, instance): (&Object, &InstanceSpec), name: &str) -> Spec {
+    let mut fields = Spec::default();
+    let terms = ReplacementTerms { generation: old.generation, name: name.to_owned(), lineage: data::through(old) };
+    FollowUp::Replaces { key: old.key.clone(), uid: old.uid, terms: Some(terms) }.write(&mut fields);
     DataState::edit(&mut fields, |data| {
         data.identity = Some(InstanceIdentity { is_waiting: true, ..identity });
         data.from_backup.clone_from(&instance.data.from_backup);

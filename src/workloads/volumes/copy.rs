@@ -1,12 +1,8 @@
 //! Copies of custom volumes, other names, and moves to other pools and members.
 
-use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::tables::level;
-use seedbed_service::error::store_failed;
 use serde_json::json;
 
 use super::VolumeRequest;
-use crate::follow_ups::delete_replaced;
 use crate::instances::progress::follow;
 use seedbed_api::{ApiError, StorageVolumeSource, StorageVolumesPost};
 use seedbed_kinds::snapshots::WithSnapshots;
@@ -106,12 +102,6 @@ pub async fn relocate(
             false => "its members continue automatically: see seedbed status".to_owned(),
         };
         return Err(ApiError { message: format!("{}; {left}", error.message), ..error });
-    }
-    // A member of release a5b9871b does not end a move.
-    if let Some(copy) =
-        store.get(&key).map_err(store_failed)?.filter(|it| store.level() < level::NEEDED && FollowUp::is_open(&it.spec))
-    {
-        let _its_member_may_be_first = delete_replaced(server, &copy, (&of.key, of.uid)).await;
     }
     change::wait_until_gone(server, &(of.key.clone(), Some(of.uid))).await?;
     change::wait_until_done(server, &key, None).await?;

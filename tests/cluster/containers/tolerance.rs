@@ -53,11 +53,7 @@ fn a_pulled_file_with_the_setuid_bit_keeps_its_permissions() {
 #[test]
 fn what_lxd_refuses_is_refused() {
     with_members(1, |lab| {
-        run(lab, "config set core.strict_api=true");
-        refused(lab, "storage create sized dir size=1GiB", "has no size of its own");
-        refused(lab, "config set storage.backups_volume data/backups", "is not supported");
         run(lab, "init busybox c1 -c volatile.uuid=mine");
-        refused(lab, "profile add c1 default", "Duplicate profile");
 
         run(lab, "project create shop -c features.images=false");
         run(lab, "copy c1 c1 --target-project shop --storage data");

@@ -37,7 +37,7 @@ impl Program {
         };
         let run = match self {
             Self::Current => format!("exec -a \"$0\" '{}' $LATER_ARGUMENTS", env!("CARGO_BIN_EXE_seedbed")),
-            Self::Next => later(Level::OLDEST),
+            Self::Next => later(Level::FLOOR),
             Self::Demanding => later(NEXT),
             Self::Broken => "exit 127".to_owned(),
         };

@@ -1,20 +1,27 @@
 //! What a5b9871b stored without effect does not begin to act after an upgrade: see tests/fixtures/record-dormant.
 
-use super::fixtures::{fixture, start_on, unpack};
-use crate::book::Page;
-use crate::lab::{Lab, with, with_simulated};
+use super::fixtures::{TIMEOUT, fixture, start_on, stored, unpack};
+use crate::lab::{Lab, wait_for, with, with_simulated};
 use crate::maintenance::wait_instances;
 
 fn upgraded_from(release: &str, test: impl FnOnce(&Lab)) {
     with(&["10.93.0.1"], |lab| {
         let recorded = unpack(lab, &fixture(release, "dormant.tar.xz"));
+        let is_open = release == "47866fb4";
         // The second start has only what the first one has stored.
         for is_first in [true, false] {
             start_on("fake", &mut lab.nodes[0], &recorded);
             lab.nodes[0].wait_ready();
-            assert_eq!(public(lab), (release == "47866fb4", false));
-            lab.until("seedbed cluster upgrade -f csv | grep -q ',4,up to date'");
+            assert_eq!(public(lab), (is_open, false));
             if is_first {
+                wait_for("the migration", TIMEOUT, || {
+                    stored(&lab.nodes[0]).iter().all(|object| object["key"]["kind"] != "public-access")
+                });
+                if !is_open {
+                    let named = ["image/shop:", "config set core.metrics_authentication=false", "source resume site"];
+                    lab.until("grep -q 'source resume' node1.log");
+                    lab.sh(0, "cat node1.log", &named);
+                }
                 lab.nodes[0].stop();
             }
         }
@@ -36,44 +43,32 @@ fn wait_withheld(lab: &Lab, instance: &str) {
 }
 
 #[test]
-fn after_a5b9871b_nothing_is_opened_or_started_until_the_documented_steps_are_taken() {
-    upgraded_from("a5b9871b", |lab| {
-        ["own", "borrowed", "modules"].iter().for_each(|name| wait_withheld(lab, name));
-        lab.sh(0, "seedbed list -f csv | grep RUNNING | cut -d, -f1 | xargs | grep -x modules", &[]);
-        lab.sh(0, "seedbed source sync site --timeout 20s || true", &["Ready", "`card` of profile/unused is stored"]);
-        lab.sh(5, "seedbed source remove site", &["seedbed adopt", "profile/root"]);
-        let named = ["image/shop:", "core.metrics_authentication=false"];
-        for command in
-            ["seedbed status", "seedbed status --problems", "seedbed status -f json", "seedbed doctor", "cat node1.log"]
-        {
-            lab.sh(0, &format!("{command} || true"), &named);
-        }
-        lab.sh(0, "seedbed apply export.yaml; seedbed profile get app environment.DB_PASSWORD", &["hidden"]);
+fn what_a5b9871b_has_stored_is_neither_opened_nor_started_until_a_person_decides() {
+    for release in ["a5b9871b", "de69ab36"] {
+        upgraded_from(release, |lab| {
+            for instance in ["own", "borrowed", "modules"] {
+                wait_withheld(lab, instance);
+            }
+            lab.sh(0, "seedbed list -f csv | grep RUNNING | cut -d, -f1 | xargs | grep -x modules", &[]);
+            lab.sh(0, "seedbed source list || true", &["Suspended"]);
+            lab.sh(5, "seedbed source remove site", &["seedbed adopt", "profile/root"]);
+            if release == "a5b9871b" {
+                lab.sh(0, "seedbed apply export.yaml; seedbed profile get app environment.DB_PASSWORD", &["hidden"]);
+            }
 
-        let mut page = Page::section("docs/compatibility.md", "After the upgrade");
-        page.run_until(lab, "seedbed cluster upgrade --confirm-public");
-        wait_instances(&lab.nodes[0], "borrowed Running none, modules Running none, own Running none");
-        assert_eq!(public(lab), (false, false));
-        page.run_rest(lab);
-        assert_eq!(public(lab), (false, true));
-        lab.sh(1, "seedbed status 2>&1 | grep 'before the upgrade'", &[]);
-    });
+            lab.sh(0, "seedbed source set site --allow-raw", &[]);
+            wait_instances(&lab.nodes[0], "borrowed Running none, modules Running none, own Running none");
+            assert_eq!(public(lab), (false, false));
+            lab.sh(0, "seedbed source resume site; seedbed source sync site", &[]);
+            assert_eq!(public(lab), (false, true));
+        });
+    }
 }
 
 #[test]
-fn a_confirmation_opens_the_images_and_does_not_replace_the_grant() {
-    upgraded_from("a5b9871b", |lab| {
-        lab.sh(1, "seedbed cluster upgrade --confirm-public profile/app", &["does not wait for a confirmation"]);
-        lab.sh(0, "seedbed cluster upgrade --confirm-public", &["image/shop:"]);
-        assert_eq!(public(lab), (true, false));
-    });
-}
-
-#[test]
-fn after_47866fb4_images_stay_open_and_are_named_and_ungranted_instances_do_not_start_again() {
+fn after_47866fb4_images_stay_open_and_ungranted_instances_do_not_start_again() {
     upgraded_from("47866fb4", |lab| {
         wait_withheld(lab, "own");
-        lab.sh(4, "seedbed status", &["anyone can read the image"]);
         lab.sh(0, "seedbed source suspend site --for 1h; seedbed stop own", &[]);
         lab.sh(1, "seedbed start own", &["--allow-raw"]);
         lab.sh(0, "seedbed adopt profile/root instance/own --release", &[]);

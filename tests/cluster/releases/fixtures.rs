@@ -4,14 +4,13 @@ use std::fs;
 use std::time::Duration;
 
 use seedbed_kinds::hold;
-use seedbed_kinds::tables::level::ORDERING;
 use seedbed_model::Key;
 use serde_json::{Value, json};
 
 use crate::lab::{Lab, Node, wait_for, with};
 use crate::maintenance::upgrade;
 
-const RELEASES: [&str; 5] = [FORMAT_0, "a5b9871b", "47866fb4", "6b3c8e9a", "0e951351"];
+const RELEASES: [&str; 6] = [FORMAT_0, "a5b9871b", "47866fb4", "6b3c8e9a", "0e951351", "de69ab36"];
 /// The release without instances, volumes and backups.
 const FORMAT_0: &str = "bc97785";
 const SECRET_VARIABLE: &str = "environment.DB_PASSWORD";
@@ -72,10 +71,12 @@ fn lasting(object: &Value) -> Value {
     }
     match object["key"]["kind"].as_str() {
         Some("source-status" | "webhook-status") => return json!({"key": object["key"], "uid": object["uid"]}),
-        Some("member") => remove(&mut object["spec"], &["api_extensions", "extensions_digest", "version", "schema"]),
+        Some("member") => {
+            remove(&mut object["spec"], &["api_extensions", "extensions_digest", "version", "schema", "schema_min"])
+        }
         _ => {}
     }
-    remove(&mut object, &["generation", "updated_at", "referred", "phase"]);
+    remove(&mut object, &["generation", "updated_at", "referred", "phase", "rollout"]);
     for placement in object["placements"].as_object_mut().into_iter().flat_map(|all| all.values_mut()) {
         *placement = json!({"config": placement["config"]});
     }
@@ -142,9 +143,8 @@ fn opens_release(release: &str, (kind, end): (&str, &str), before: fn(&Lab), mor
             wait_for("the bridge", TIMEOUT, || node.shell("ip -o addr show dev br7").contains("10.77.0.1/24"));
         }
         assert_eq!(one.run_ok(&["profile", "get", "web", SECRET_VARIABLE, "--project", "shop"]), "hidden\n");
+        assert_eq!(upgrade(one)["level"], 4);
         if release != FORMAT_0 {
-            // A restore that is under way when the level rises has no order, and is refused.
-            wait_for("the level of orders", TIMEOUT, || upgrade(one)["level"].as_u64() >= Some(ORDERING.0));
             assert_eq!(one.run_ok(&["file", "pull", "c1/notes", "-"]), "after the snapshot");
             one.run_ok(&["restore", "c1", "first"]);
             assert_eq!(one.run_ok(&["file", "pull", "c1/notes", "-"]), "before the snapshot");
@@ -258,6 +258,30 @@ fn three_members_open_after_a_clean_stop() {
 #[test]
 fn three_members_open_after_a_power_cut() {
     opens("cluster", "power-cut", |lab, _| assert!(lab.nodes[2].get("/1.0/profiles/late4").is_some()));
+}
+
+/// Restores a compressed backup of the cluster as `node1` into an empty state directory, and starts that. Returns the report.
+pub fn restore_onto_new_machine(lab: &mut Lab, backup: &str, recorded: &Value) -> String {
+    let restore = "seedbed restore --database database.tar --as node1 --yes";
+    let report = lab.sh(0, &format!("rm -r node1; mkdir node1; xz -dc {backup} >database.tar; {restore}"), &[]);
+    start_on("fake", &mut lab.nodes[0], recorded);
+    lab.nodes[0].wait_ready();
+    report
+}
+
+#[test]
+fn a_backup_of_the_database_runs_at_level_4_on_a_new_machine() {
+    for release in &RELEASES[1..] {
+        with(&["10.93.0.1"], |lab| {
+            let recorded = unpack(lab, &fixture(release, "cluster-clean.tar.xz"));
+            restore_onto_new_machine(lab, &fixture(release, "database.tar.xz"), &recorded);
+            lab.until("seedbed profile set web user.restored=true --project shop");
+            assert_eq!(upgrade(&lab.nodes[0])["level"], 4);
+            let secret = format!("seedbed profile get web {SECRET_VARIABLE} --project shop");
+            assert_eq!(lab.sh(0, &secret, &[]), "hidden\n");
+            assert_eq!(lab.sh(0, "seedbed config get c1 user.note", &[]), "two\nlines\n");
+        });
+    }
 }
 
 #[test]

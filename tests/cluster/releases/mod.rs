@@ -5,3 +5,4 @@ mod fixtures;
 mod inputs;
 mod programs;
 mod services;
+mod unfinished;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::fixtures::{TIMEOUT, assert_has_objects, assert_has_past, fixture, keeps, start_on, stored, unpack};
 use crate::lab::{Lab, wait_for, with};
 
-const RELEASES: [&str; 2] = ["6b3c8e9a", "0e951351"];
+const RELEASES: [&str; 3] = ["6b3c8e9a", "0e951351", "de69ab36"];
 
 /// Runs a test on the unpacked archive of each release, with what was recorded in it and the name of the release.
 fn with_each_release(addresses: &[&str], archive: &str, test: impl Fn(&mut Lab, Value)) {
@@ -22,6 +22,11 @@ fn with_each_release(addresses: &[&str], archive: &str, test: impl Fn(&mut Lab, 
 /// Starts the first member, which is the only voter, and compares all that it has stored.
 fn open(lab: &mut Lab, host: &str, recorded: &Value) {
     start_on(host, &mut lab.nodes[0], recorded);
+    assert_is_whole(lab, recorded);
+}
+
+fn assert_is_whole(lab: &Lab, recorded: &Value) {
+    lab.nodes[0].wait_ready();
     lab.until("seedbed audit verify | grep -w whole");
     assert_has_objects(&lab.nodes[0], recorded, |_| true);
     assert_has_past(&lab.nodes[0], recorded);
@@ -66,15 +71,28 @@ fn with_replicas(test: impl Fn(&mut Lab, &Value)) {
     with_each_release(&["10.93.0.1", "10.93.0.2"], "replicas.tar.xz", |lab, recorded| {
         // A kernel mounts only one btrfs with a given UUID, and another test may have its copy mounted.
         lab.sh(0, "for disk in node?/disks/data.img; do btrfstune -f -u $disk; done", &[]);
-        open(lab, "linux", &recorded);
-        lab.until("seedbed file pull web/etc/motd -");
+        start_on("linux", &mut lab.nodes[0], &recorded);
         test(lab, &recorded);
     });
+}
+
+/// Runs the second member until the level is raised. It lacks its pool meanwhile, so it sends no newer replica.
+fn raise_level(lab: &mut Lab, recorded: &Value) {
+    lab.sh(0, "mv node2/disks/data.img unplugged.img", &[]);
+    start_on("linux", &mut lab.nodes[1], recorded);
+    lab.nodes[0].wait_ready();
+    lab.nodes[1].kill9();
+    lab.sh(0, "mv unplugged.img node2/disks/data.img", &[]);
 }
 
 #[test]
 fn a_replica_is_promoted_as_the_release_has_left_it() {
     with_replicas(|lab, recorded| {
+        if recorded["release"] != "de69ab36" {
+            raise_level(lab, recorded);
+        }
+        assert_is_whole(lab, recorded);
+        lab.until("seedbed file pull web/etc/motd -");
         // node2 is off, so no round can replace the replica first.
         lab.until("seedbed failover list -f csv | grep 'instance/db.* old'");
         lab.sh(0, "seedbed failover db --yes", &["node2 keeps its data aside"]);
@@ -94,6 +112,7 @@ fn a_replica_is_promoted_as_the_release_has_left_it() {
 fn replication_goes_on_and_kept_data_is_read_and_deleted() {
     with_replicas(|lab, recorded| {
         start_on("linux", &mut lab.nodes[1], recorded);
+        assert_is_whole(lab, recorded);
         lab.until("seedbed failover list && seedbed file pull db/notes -");
         assert_has_objects(&lab.nodes[1], recorded, |_| true);
         assert_prints(lab, recorded, "failover list", &["age_ms"]);
@@ -170,13 +189,15 @@ fn an_open_trial_passes_with_a_healthy_instance_and_is_rolled_back_at_its_deadli
 
 #[test]
 fn pruned_data_returns_by_a_command_and_by_the_rollback_of_an_unconfirmed_apply() {
-    with(&["10.93.0.1"], |lab| {
-        let recorded = unpack(lab, &fixture("0e951351", "kept.tar.xz"));
-        open(lab, "linux", &recorded);
-        assert_eq!(assert_prints(lab, &recorded, "kept list", &[]).len(), 2);
-        lab.sh(0, "seedbed confirm --revert", &[]);
-        lab.until("seedbed file pull db/notes -");
-        lab.sh(0, "seedbed kept restore $(seedbed kept list -f csv | grep custom/home | cut -d, -f1)", &[]);
-        assert_db_has(lab, "pruned");
-    });
+    for release in &RELEASES[1..] {
+        with(&["10.93.0.1"], |lab| {
+            let recorded = unpack(lab, &fixture(release, "kept.tar.xz"));
+            open(lab, "linux", &recorded);
+            assert_eq!(assert_prints(lab, &recorded, "kept list", &[]).len(), 2);
+            lab.sh(0, "seedbed confirm --revert", &[]);
+            lab.until("seedbed file pull db/notes -");
+            lab.sh(0, "seedbed kept restore $(seedbed kept list -f csv | grep custom/home | cut -d, -f1)", &[]);
+            assert_db_has(lab, "pruned");
+        });
+    }
 }

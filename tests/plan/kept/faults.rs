@@ -2,7 +2,7 @@
 
 use seedbed_kinds::data::{DataId, DeletionOrders, KeptData, KeptRecord};
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{Change, Command, Key, Level, PlacementPolicy, Write};
+use seedbed_model::{Change, Command, Key, PlacementPolicy, Write};
 use seedbed_plan::{AcceptedLosses, kept, with_management};
 use serde_json::json;
 
@@ -29,7 +29,7 @@ fn entry(site: &mut Site, sections: &str) -> Write {
     let plan = site.plan(sections).expect("a plan");
     let mut write = site.entry(plan.write_parts());
     let state = site.world.state();
-    kept::admit(&mut write, &plan.losses(state), state, Level::NEWEST).expect("it is admitted");
+    kept::admit(&mut write, &plan.losses(state), state).expect("it is admitted");
     write
 }
 

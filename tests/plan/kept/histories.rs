@@ -9,7 +9,7 @@ use seedbed_kinds::data::{self, DataId, KeptRecord, KeptStage};
 use seedbed_kinds::holders;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_model::{Change, Command, Level, Object, PriorObject, Spec};
+use seedbed_model::{Change, Command, Object, PriorObject, Spec};
 use seedbed_plan::{AcceptedLosses, Mode, Occasion, OpenApply, RecordedApply, RollbackInput};
 use seedbed_service::objects::records::record;
 
@@ -74,13 +74,7 @@ impl Tried {
             let recorded = self.applies.iter().cloned().map(|[before, written]| RecordedApply::open(before, written));
             let undo = open.undo(recorded.collect(), BTreeSet::new());
             let state = site.world.state().part(&|known| undo.0.read_set(known));
-            let input = RollbackInput {
-                cause: "",
-                state: &state,
-                history: &[],
-                level: Level::NEWEST,
-                stamp: stamp(&site.world),
-            };
+            let input = RollbackInput { cause: "", state: &state, history: &[], stamp: stamp(&site.world) };
             let entry =
                 open.roll_back(undo, &input, &site.world.context(Mode::Declarative), &mut Lcg(0)).expect("a rollback");
             if !entry.is_early || attempts_left == 0 {

@@ -1,7 +1,7 @@
 //! Entries as a faulty planner would make them.
 
 use seedbed_kinds::data::{DataId, KeptRecord, KeptStage, disposal};
-use seedbed_model::{Change, Level, Management, PlacementPolicy};
+use seedbed_model::{Change, Management, PlacementPolicy};
 use seedbed_plan::{AcceptedLosses, Mode, kept, with_management};
 use serde_json::json;
 
@@ -77,17 +77,6 @@ fn an_id_outlasts_a_rename_and_a_prune_and_a_new_object_of_the_name_has_another(
     site.apply("instances: [{name: b, renamed_from: ''}]");
     assert_ne!(id(&site, "instance/b"), before[0]);
     assert_eq!(KeptRecord::all(site.world.state()).count(), 1);
-}
-
-#[test]
-fn an_entry_for_members_of_level_2_has_no_record_of_kept_data() {
-    let mut site = site();
-    let (plan, state) = (site.plan("").expect("a plan"), site.world.state());
-    for (level, records) in [(2, 0), (3, 3)] {
-        let mut write = site.entry(plan.write_parts());
-        kept::admit(&mut write, &plan.losses(state), state, Level(level)).expect("it is listed");
-        assert_eq!(write.changes.len(), 1 + records);
-    }
 }
 
 fn with_image(site: &Site, index: usize) -> String {

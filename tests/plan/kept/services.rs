@@ -9,7 +9,7 @@ use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, Host, HostError, HostFuture, Retirements, StepContext};
 use seedbed_kinds::data::{self, FilesGivenUp};
 use seedbed_kinds::holders;
-use seedbed_model::{Assignment, ClusterState, Key, Level, MemberName, Revision};
+use seedbed_model::{Assignment, ClusterState, Key, MemberName, Revision};
 
 pub struct Services {
     pub state: Mutex<ClusterState>,
@@ -34,7 +34,7 @@ pub async fn replicate(volume: &DesiredVolume, from: &Host, to: &Host) -> Result
 
 impl Retirements for Services {
     fn place(&self, key: &Key, uid: Revision, request: Option<Revision>) -> Result<Option<DesiredVolume>, HostError> {
-        data::destination(FilesGivenUp { key, uid, request }, &|_| true, &self.state.lock(), Level::NEWEST)
+        data::destination(FilesGivenUp { key, uid, request }, &|_| true, &self.state.lock())
     }
 }
 

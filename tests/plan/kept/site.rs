@@ -11,8 +11,8 @@ use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::holders;
 use seedbed_kinds::{self as kinds, ActOutcome, Intent, Rng, Work};
 use seedbed_model::{
-    Assignment, Change, ClusterState, Command, Condition, Expect, Key, Level, MemberName, Object, Phase,
-    PlacementPhase, PlacementPolicy, PlacementReport, Report, SyncPolicy, Write,
+    Assignment, Change, ClusterState, Command, Condition, Expect, Key, MemberName, Object, Phase, PlacementPhase,
+    PlacementPolicy, PlacementReport, Report, SyncPolicy, Write,
 };
 use seedbed_plan::lxd::{self, ApiRequest, Refusal};
 use seedbed_plan::{AcceptedLosses, Mode, Plan, kept, turns};
@@ -94,7 +94,7 @@ impl Site {
     pub fn commit(&mut self, changes: (Vec<Expect>, Vec<Change>), losses: &AcceptedLosses) -> Result<(), String> {
         let mut write = self.entry(changes);
         let state = self.world.state().part(&|known| kept::read_set(&write.changes, known));
-        kept::admit(&mut write, losses, &state, Level::NEWEST)?;
+        kept::admit(&mut write, losses, &state)?;
         self.world.commit(&Command::Write(write));
         Ok(())
     }

@@ -7,10 +7,9 @@ use serde_json::json;
 
 use crate::duration;
 use crate::session::{Session, failure};
-use seedbed_api::maintenance::{PublicAccessPost, RestartStatus, UpgradePost, UpgradeStatus};
+use seedbed_api::maintenance::{RestartStatus, UpgradePost, UpgradeStatus};
 use seedbed_api::paths;
 use seedbed_kinds::instance::EvacuationPolicy;
-use seedbed_model::Key;
 use seedbed_status::upgrade::{downgrade_hint, rank, state};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -49,12 +48,6 @@ pub struct UpgradeArgs {
     /// Raise the level now, with cluster.upgrade=manual; older versions cannot run afterwards
     #[arg(long)]
     finalize: bool,
-    /// Serve the public images and open metrics of an earlier release without a certificate: these, or all that `seedbed status` lists
-    #[arg(long, value_name = "KEY", num_args = 0.., conflicts_with_all = ["members", "all", "cancel", "finalize", "make_private"])]
-    confirm_public: Option<Vec<Key>>,
-    /// Require a certificate for them instead: these, or all that `seedbed status` lists
-    #[arg(long, value_name = "KEY", num_args = 0.., conflicts_with_all = ["members", "all", "cancel", "finalize"])]
-    make_private: Option<Vec<Key>>,
 }
 
 /// Runs it.
@@ -62,10 +55,6 @@ pub struct UpgradeArgs {
 /// # Errors
 /// An error of the daemon, and why a rolling restart has not come to its end.
 pub async fn run(args: &UpgradeArgs, session: &Session) -> Result<Exit, Failure> {
-    if let Some(keys) = args.confirm_public.as_ref().or(args.make_private.as_ref()) {
-        return decide_access(&PublicAccessPost { keys: keys.clone(), public: args.confirm_public.is_some() }, session)
-            .await;
-    }
     let status: UpgradeStatus = if args.cancel {
         let status = session.client.delete(paths::UPGRADE).await.map_err(failure)?;
         session.screen.say("The rolling restart is cancelled. A member that it has evacuated is being restored.");
@@ -82,16 +71,6 @@ pub async fn run(args: &UpgradeArgs, session: &Session) -> Result<Exit, Failure>
         session.client.get(paths::UPGRADE).await.map_err(failure)?
     };
     show(&status, session).map(|()| Exit::Done)
-}
-
-async fn decide_access(post: &PublicAccessPost, session: &Session) -> Result<Exit, Failure> {
-    let decided: Vec<Key> = session.client.post(paths::PUBLIC_ACCESS, post).await.map_err(failure)?;
-    if decided.is_empty() {
-        session.screen.say("No public access waits for a confirmation.");
-    }
-    let outcome = if post.public { "public access is confirmed" } else { "a certificate is required" };
-    decided.iter().for_each(|key| session.screen.say(&format!("{key}: {outcome}")));
-    Ok(Exit::Done)
 }
 
 /// Prints the progress until the end, also across the restart of the daemon that is asked.

@@ -55,10 +55,6 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
         let problems = replicas::problems(&client.get(paths::FAILOVER).await?);
         all.extend(problems.iter().map(|(problem, advice)| CheckSeverity::Warning.of("replicas", problem, advice)));
     }
-    let unconfirmed = client.unconfirmed_access().await?;
-    all.extend(
-        unconfirmed.iter().map(|it| CheckSeverity::Warning.of("public access", &it.message, &it.remedies.join("\n"))),
-    );
     let converged = format!("{} of {} converged", view.converged(), view.rows.len());
     all.push(match view.is_converged() {
         true => CheckSeverity::Ok.of("objects", &converged, ""),

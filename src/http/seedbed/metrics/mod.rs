@@ -28,10 +28,10 @@ use crate::server::query::RequestQuery;
 use seedbed_api::{ApiError, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
+use seedbed_service::access::anonymous::has_open_metrics;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::scope::AccessScope;
 use seedbed_service::blocking;
-use seedbed_service::cluster::public_access::has_open_metrics;
 use seedbed_service::error::store_failed;
 use seedbed_store::Epoch;
 

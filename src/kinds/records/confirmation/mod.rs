@@ -76,14 +76,6 @@ pub struct RemainingChange {
     pub why: String,
 }
 
-/// The objects as an unconfirmed apply wrote them. Contains values, secrets included.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct AppliedObjects {
-    /// The changed objects.
-    pub objects: Vec<AppliedObject>,
-}
-
 /// One object as an apply wrote it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppliedObject {
@@ -103,13 +95,6 @@ pub struct Content {
     pub management: Management,
     /// The member-specific keys. Empty for a new object, because members determine them.
     pub placements: BTreeMap<MemberName, Config>,
-}
-
-// Values may be secrets.
-impl std::fmt::Debug for AppliedObjects {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "AppliedObjects({} objects)", self.objects.len())
-    }
 }
 
 impl PendingConfirmation {
@@ -164,16 +149,6 @@ impl IncompleteRollback {
             Some(RemainingChange { key: key.clone(), why })
         });
         self.left.iter().cloned().chain(going).collect()
-    }
-}
-
-impl AppliedObjects {
-    /// The kind of this record.
-    pub const KIND: &'static str = "confirmation-written";
-
-    /// The key of the single record.
-    pub fn key() -> Key {
-        Key::new(Self::KIND, "pending")
     }
 }
 

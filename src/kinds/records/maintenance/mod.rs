@@ -2,10 +2,8 @@
 
 mod evacuation;
 mod finalization;
-mod public_access;
 mod rolling_restart;
 
 pub use evacuation::{Displaced, Evacuation, EvacuationPhase, Relocation, RelocationStage};
 pub use finalization::Finalization;
-pub use public_access::{PublicAccessReview, UnconfirmedObject};
 pub use rolling_restart::{RollingRestart, Turn, TurnStage};

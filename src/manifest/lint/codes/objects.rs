@@ -353,11 +353,6 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "LXD and Incus cannot tell the keys and the instances of a member that is offline, and show them as empty. A plan leaves out what needs that member. An apply makes the other changes, waits for the member until its --timeout, and otherwise exits with 4.",
     ).mandatory(),
     rule(
-        Code::LevelTooLow,
-        "a setting that needs an upgrade of all members",
-        "Members of an older release would ignore or reject this setting, so the cluster accepts it only after its level is raised. seedbed cluster upgrade shows which members are left. A source applies the set by itself afterwards.",
-    ).mandatory(),
-    rule(
         Code::SourceSuspended,
         "a source that a rollback suspends",
         "A rollback changes objects of this source, whose next round would undo that. The source stays suspended until seedbed source resume.",

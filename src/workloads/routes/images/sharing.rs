@@ -13,8 +13,8 @@ use seedbed_http::server::requests::ObjectRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_kinds::image::{NoImage, by_fingerprint};
 use seedbed_model::{Key, Object};
+use seedbed_service::access::anonymous;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::cluster::public_access;
 use seedbed_service::error::store_failed;
 use seedbed_service::operations::Subject;
 use seedbed_service::server::ServerCore;
@@ -34,7 +34,7 @@ pub async fn secret((State(server), Extension(caller), Path(digits), query): Obj
 pub fn public_images(server: &ServerCore, query: &RequestQuery) -> Result<Vec<Object>, ApiError> {
     let store = server.replica.store();
     let Ok(project) = project_of(&store, query.project()) else { return Ok(Vec::new()) };
-    let mut images = public_access::images(&server.replica)?;
+    let mut images = anonymous::images(&server.replica)?;
     images.retain(|image| image.key.project == project);
     Ok(images)
 }

@@ -1,6 +1,6 @@
 //! The wire forms of votes and of the answers to appends.
 //!
-//! openraft has changed both types, and members of earlier releases read and write these forms during a rolling upgrade.
+//! They are types of our own, so that a new version of openraft does not change what members send each other.
 
 use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest};
 use serde::{Deserialize, Serialize};
@@ -52,7 +52,7 @@ pub fn last_entry(request: &AppendEntriesRequest<Config>) -> Option<LogId> {
 pub struct Candidacy {
     pub vote: Vote,
     last_log_id: Option<LogId>,
-    /// Whether a leader has handed its leadership over to the candidate. Earlier releases know only this field.
+    /// Whether a leader has handed its leadership over to the candidate.
     #[serde(default)]
     leadership_transfer: bool,
     /// The vote of that leader.
@@ -66,10 +66,9 @@ impl Candidacy {
         Self { vote, last_log_id, leadership_transfer: leadership_transfer_from.is_some(), leadership_transfer_from }
     }
 
-    /// The request for openraft. A handover that names no leader counts as one of the leader with the voter's `own` vote.
-    pub fn into_request(self, own: Option<Vote>) -> VoteRequest<Config> {
-        let leadership_transfer_from =
-            if self.leadership_transfer { self.leadership_transfer_from.or(own) } else { None };
+    /// The request for openraft.
+    pub fn into_request(self) -> VoteRequest<Config> {
+        let leadership_transfer_from = self.leadership_transfer_from.filter(|_| self.leadership_transfer);
         VoteRequest { vote: self.vote, last_log_id: self.last_log_id, leadership_transfer_from }
     }
 }
@@ -82,22 +81,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_handover_is_understood_by_and_from_earlier_releases() {
+    fn a_handover_is_sent_with_its_flag_and_its_leader() {
         let leader = Vote::new_committed(1, 2);
         let request =
             VoteRequest::<Config> { vote: Vote::new(2, 3), last_log_id: None, leadership_transfer_from: Some(leader) };
         let mut sent = json!(Candidacy::of(&request));
         assert_eq!(sent["leadership_transfer"], true);
-        let read = |sent: &serde_json::Value, own| Candidacy::deserialize(sent).expect("it reads").into_request(own);
-        assert_eq!(read(&sent, Some(Vote::new_committed(1, 5))), request);
-        sent.as_object_mut().expect("a map").remove("leadership_transfer_from");
-        assert_eq!(read(&sent, Some(leader)), request);
+        let read = |sent: &serde_json::Value| Candidacy::deserialize(sent).expect("it reads").into_request();
+        assert_eq!(read(&sent), request);
         sent["leadership_transfer"] = json!(false);
-        assert_eq!(read(&sent, Some(leader)).leadership_transfer_from, None);
+        assert_eq!(read(&sent).leadership_transfer_from, None);
     }
 
     #[test]
-    fn the_answers_to_appends_keep_their_released_form() {
+    fn the_answers_to_appends_keep_their_form() {
         let previous = log_id(1, 2, 7);
         let vote = Vote::new_committed(1, 2);
         let request = AppendEntriesRequest::<Config> {
@@ -107,13 +104,13 @@ mod tests {
             leader_commit: None,
         };
         let higher = json!({"HigherVote": {"leader_id": {"term": 1, "node_id": 2}, "committed": true}});
-        for (result, released) in [
+        for (result, sent) in [
             (Ok(Some(previous)), json!("Success")),
             (Err(AppendError::Conflict { log_id: previous, hint: None }), json!("Conflict")),
             (Err(AppendError::HigherVote(vote)), higher),
         ] {
-            assert_eq!(json!(AppendReply::of(result.clone(), Some(previous))), released);
-            assert_eq!(AppendReply::deserialize(released).expect("it reads").into_result(&request), Some(result));
+            assert_eq!(json!(AppendReply::of(result.clone(), Some(previous))), sent);
+            assert_eq!(AppendReply::deserialize(sent).expect("it reads").into_result(&request), Some(result));
         }
     }
 }
