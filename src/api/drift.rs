@@ -1,11 +1,12 @@
 //! The types of drift reports: differences from the declared state.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use seedbed_model::{Desired, Generation, Key, MemberName, Revision, Timestamp};
+use seedbed_model::{Desired, FieldPath, Generation, Key, MemberName, Revision, Timestamp};
 
 /// The version of the report's JSON. The first number grows with incompatible changes.
 pub const DRIFT_FORMAT: &str = "1.0";
@@ -54,7 +55,8 @@ pub struct DriftItem {
     pub key: Key,
     /// The field: a path such as `config.ipv4.address`, `host@MEMBER` for a member's host, or `object` when the whole
     /// object is missing.
-    pub field: String,
+    #[schemars(with = "String")]
+    pub field: DriftField,
     /// The declared value; `None` for no value and for secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub declared: Option<String>,
@@ -81,6 +83,44 @@ pub struct DriftItem {
     pub expected: Option<String>,
 }
 
+/// What differs in an object.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "String", into = "String")]
+pub enum DriftField {
+    /// A stored value.
+    Value(FieldPath),
+    /// What the host of a member has.
+    Host(MemberName),
+    /// The whole object is missing.
+    Object,
+}
+
+impl fmt::Display for DriftField {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Value(path) => path.fmt(f),
+            Self::Host(member) => write!(f, "host@{member}"),
+            Self::Object => f.write_str("object"),
+        }
+    }
+}
+
+impl From<DriftField> for String {
+    fn from(field: DriftField) -> Self {
+        field.to_string()
+    }
+}
+
+impl From<String> for DriftField {
+    fn from(text: String) -> Self {
+        match text.strip_prefix("host@") {
+            Some(member) => Self::Host(member.into()),
+            None if text == "object" => Self::Object,
+            None => Self::Value(FieldPath::parse(&text)),
+        }
+    }
+}
+
 /// Pending work.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingItem {
@@ -98,6 +138,9 @@ pub struct PendingItem {
 pub struct UnknownMember {
     /// The member.
     pub member: MemberName,
+    /// The object, if the member has answered and could not compare only this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<Key>,
     /// The reason.
     pub why: String,
 }
@@ -119,18 +162,20 @@ pub struct HostFinding {
     pub error: Option<String>,
 }
 
-/// How the reason begins when the member has answered, and only one object could not be compared.
-const UNCOMPARED: &str = "cannot compare ";
-
 impl UnknownMember {
+    /// The entry for a member that has not answered.
+    pub fn of_host(member: MemberName, why: String) -> Self {
+        Self { member, key: None, why }
+    }
+
     /// The entry for an object that `member` could not compare with its declaration.
     pub fn of_object(member: MemberName, key: &Key, cause: &str) -> Self {
-        Self { member, why: format!("{UNCOMPARED}{key} with its declaration: {cause}") }
+        Self { member, key: Some(key.clone()), why: format!("cannot compare {key} with its declaration: {cause}") }
     }
 
     /// Whether it is [such an entry](Self::of_object), which says nothing about the member's host.
     pub fn is_of_object(&self) -> bool {
-        self.why.starts_with(UNCOMPARED)
+        self.key.is_some()
     }
 }
 
@@ -152,7 +197,7 @@ impl DriftItem {
         match &self.declared {
             _ if self.secret => "(secret)".to_owned(),
             Some(value) => value.clone(),
-            None if self.field.starts_with("host@") => "as created".to_owned(),
+            None if matches!(self.field, DriftField::Host(_)) => "as created".to_owned(),
             None => "(none)".to_owned(),
         }
     }

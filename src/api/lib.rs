@@ -37,7 +37,8 @@ pub use cluster::{
     ClusterMember, ClusterMemberPut, ClusterPut, JoinToken, MemberConfigKey,
 };
 pub use drift::{
-    DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, DriftResolution, HostFinding, PendingItem, UnknownMember,
+    DRIFT_FORMAT, DriftField, DriftItem, DriftReport, DriftRequest, DriftResolution, HostFinding, PendingItem,
+    UnknownMember,
 };
 pub use envelope::{ApiError, Envelope, ResponseKind};
 pub use event::{Event, EventPosition, Lifecycle, MemberEvent, Requestor};

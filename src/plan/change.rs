@@ -7,7 +7,7 @@ use super::masked_text::MASK;
 use seedbed_kinds::directives::{REBUILD, RENAMED_FROM};
 use seedbed_kinds::instance::{PowerState, power};
 use seedbed_kinds::{self as kinds, variant};
-use seedbed_model::{Change, Generation, Key, MemberName, Object, Phase, Place, Put, Stage};
+use seedbed_model::{Change, FieldPath, Generation, Key, MemberName, Object, Phase, Place, Put, Stage};
 
 /// The path of the field that names the wave in which an instance gets its files.
 pub const WAVE: &str = "wave";
@@ -194,7 +194,7 @@ pub enum Impact {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FieldChange {
     /// The path within the object: `config.ipv4.address`.
-    pub path: String,
+    pub path: FieldPath,
     /// The previous value; `null` when there was none. Omitted for secrets, unless they were asked for; `(secret)` for one that is removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
@@ -210,8 +210,13 @@ pub struct FieldChange {
 }
 
 impl FieldChange {
-    pub(super) fn new(path: &str, before: Option<String>, after: Option<String>) -> Self {
-        Self { path: path.to_owned(), before, after, secret: false, computed: false }
+    /// The change of a field of the object itself.
+    pub(super) fn new(field: &str, before: Option<String>, after: Option<String>) -> Self {
+        Self::at(FieldPath::new(&[field]), before, after)
+    }
+
+    pub(super) fn at(path: FieldPath, before: Option<String>, after: Option<String>) -> Self {
+        Self { path, before, after, secret: false, computed: false }
     }
 
     /// Leaves the values out. A removal keeps a placeholder, so that it does not read as a change.

@@ -68,7 +68,7 @@ fn fields(text: &mut String, fields: &[FieldChange], is_repeatable: bool) {
     for FieldChange { path, before, after, secret, computed } in fields {
         let hidden = *secret || (*computed && !is_repeatable);
         let shown = |value: &Option<String>| value.clone().filter(|_| !hidden).unwrap_or_default();
-        line(text, &["field", path, &shown(before), &shown(after)]);
+        line(text, &["field", path.as_str(), &shown(before), &shown(after)]);
     }
 }
 

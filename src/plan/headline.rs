@@ -1,7 +1,6 @@
 //! The summary line of a plan.
 
-use super::impact::consequence::ConsequenceKind;
-use super::impact::lost_files::AWAITS_RESTORE;
+use super::impact::consequence::{ConsequenceDetail, ConsequenceKind};
 use super::report::Plan;
 use seedbed_kinds::directives;
 use seedbed_model::{Code, Severity};
@@ -25,7 +24,11 @@ impl Plan {
             changed().filter(|it| !it.restarts.is_empty() && directives::has(&it.key, directives::RESTART));
         let rebuilt = changed().filter(|it| it.is_rebuild()).count();
         let replaced = self.consequences.iter().filter(|it| it.kind == ConsequenceKind::RootReplaced).count();
-        let waiting = self.consequences.iter().filter(|it| it.message == AWAITS_RESTORE).count();
+        let waiting = self
+            .consequences
+            .iter()
+            .filter(|consequence| consequence.detail == Some(ConsequenceDetail::AwaitsRestore))
+            .count();
         let effects = [
             (rebuilt, "rebuilt"),
             (replaced.saturating_sub(rebuilt + waiting), "recreated without data"),

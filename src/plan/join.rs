@@ -14,7 +14,7 @@ use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, effective_key};
 use seedbed_model::{
-    Change, ClusterState, Config, Declared, Desired, Expect, Finding, Key, MemberName, Object, Phase, Place,
+    Change, ClusterState, Config, Declared, Desired, Expect, FieldPath, Finding, Key, MemberName, Object, Phase, Place,
     PlacementPolicy, Put, Severity, Spec, Stage,
 };
 
@@ -58,17 +58,17 @@ pub fn compare(desired: &Desired, state: &ClusterState) -> Vec<Difference> {
 fn compare_one(key: &Key, declared: &Declared, desired: &Desired, state: &ClusterState) -> Vec<Difference> {
     let key =
         effective_key(key, |project| super::diff::implied::features(project, &desired.objects, state, Mode::Merge));
-    let differs = |path: &str, file: String, cluster: String| Difference {
+    let differs = |path: &FieldPath, file: String, cluster: String| Difference {
         key: key.clone(),
-        path: path.strip_prefix("config.").unwrap_or(path).to_owned(),
+        path: path.short().to_owned(),
         file,
         cluster,
-        place: declared.place(&fields::steps(&declared.spec, path)),
+        place: declared.place(&path.steps()),
     };
     let Some(stored) = state.get(&key).filter(|object| object.phase != Phase::Deleting) else {
         // The server's configuration is stored only once a key is set.
         let is_there = key == Key::server() && declared.spec.config().is_empty();
-        let missing = || differs("", "declared".to_owned(), "does not exist".to_owned());
+        let missing = || differs(&FieldPath::default(), "declared".to_owned(), "does not exist".to_owned());
         return if is_there { Vec::new() } else { vec![missing()] };
     };
     // Joining proves the password. The cluster stores only its hash, which no value in a file can equal.
@@ -76,7 +76,7 @@ fn compare_one(key: &Key, declared: &Declared, desired: &Desired, state: &Cluste
     let spec = super::diff::spelling::spec_as_stored(&declared.spec, stored).into_owned();
     let mut fields = fields::of_object(stored, &kinds::directives::without(&key, spec));
     super::secrets::mask(&mut fields, [&declared.spec]);
-    let counts = |field: &&FieldChange| !field.path.ends_with(TRUST_PASSWORD) && !is_chosen(field);
+    let counts = |field: &&FieldChange| field.path.config_key() != Some(TRUST_PASSWORD) && !is_chosen(field);
     let shown = |text: Option<&String>| text.cloned().unwrap_or_else(|| "(none)".to_owned());
     let is_declared = |field: &&FieldChange| is_set(field) && declares(&declared.spec, &field.path);
     let differing = fields.iter().filter(is_declared).filter(counts);
@@ -96,9 +96,9 @@ fn is_chosen(field: &FieldChange) -> bool {
     field.after.as_deref() == Some("auto") && chosen
 }
 
-fn declares(spec: &Spec, path: &str) -> bool {
+fn declares(spec: &Spec, path: &FieldPath) -> bool {
     let nothing = Spec::default();
-    fields::between(&Key::server(), Some(&nothing), spec, &[]).iter().any(|field| field.path == path)
+    fields::between(&Key::server(), Some(&nothing), spec, &[]).iter().any(|field| field.path == *path)
 }
 
 /// Places every object that all members have on a joining member.

@@ -83,7 +83,7 @@ pub use drift::last_desired;
 pub use drift::{DriftComparison, compare_with_declarations, drift, last_desired_of};
 pub use export::{ExportedManifest, export};
 pub use headline::some_of;
-pub use impact::consequence::{Consequence, ConsequenceKind};
+pub use impact::consequence::{Consequence, ConsequenceDetail, ConsequenceKind};
 pub use impact::left_behind::{left_by_move, left_by_volume_move, of_left_by_move, of_left_by_volume_move};
 pub use impact::moves::DataMove;
 pub use kept::losses::AcceptedLosses;

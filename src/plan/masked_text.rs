@@ -5,6 +5,7 @@ use similar::{ChangeTag, TextDiff};
 use seedbed_kinds::instance::service::files;
 use seedbed_kinds::tables::inline_secret;
 use seedbed_kinds::tables::key_table::SECRET_WORDS;
+use seedbed_model::FieldPath;
 
 /// Larger values are not compared, because the time for that grows with the square of their lines.
 pub const COMPARED_LINES_MAX: usize = 5_000;
@@ -31,7 +32,7 @@ const DIRECTORIES: [&str; 6] = ["/etc/", "/run/", "/var/", "/usr/", "/srv/", "/o
 
 /// Whether a key has data for cloud-init, or the text of a file.
 pub fn is_user_data(path: &str) -> bool {
-    path.ends_with("-data") || files::is_content(path)
+    path.ends_with("-data") || files::path_of_text(&FieldPath::parse(path)).is_some()
 }
 
 /// Two versions of a value. Those of several lines and user data are masked, and a masked line that has changed says so.

@@ -102,7 +102,8 @@ impl FieldChange {
 
     /// Whether the field is part of a request to a member, such as how to stop. No manifest declares it.
     pub fn is_request(&self) -> bool {
-        self.path.split('.').next().is_some_and(|field| field == "stop" || seedbed_kinds::data::is_request_field(field))
+        let field = self.path.field();
+        field == "stop" || seedbed_kinds::data::is_request_field(field)
     }
 
     /// Whether a consequence of the change tells of the field.
@@ -205,7 +206,7 @@ fn goes_with_its_project(key: &Key) -> bool {
 
 // Chosen values share one line, however many there are.
 fn chosen(fields: &[FieldChange]) -> Option<Detail> {
-    let word = |field: &FieldChange| match field.path.strip_prefix("config.") {
+    let word = |field: &FieldChange| match field.path.config_key() {
         Some(key) if key.starts_with(IMAGE_KEYS) => format!("{IMAGE_KEYS}* from the image"),
         Some(_) | None => new_value(field),
     };
@@ -247,7 +248,7 @@ fn members(mut rows: Vec<&MemberRow>, is_new: bool) -> Vec<Detail> {
 }
 
 fn new_value(field: &FieldChange) -> String {
-    let path = field.path.strip_prefix("config.").unwrap_or(&field.path);
+    let path = field.path.short();
     let value = if field.is_masked() { "(secret)".to_owned() } else { value(&field.path, field.after.as_deref()) };
     format!("{path}={value}")
 }

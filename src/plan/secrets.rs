@@ -48,7 +48,7 @@ pub fn unresolved(spec: &Spec) -> Vec<Problem> {
 /// Masks the fields that any of the declarations marks.
 pub fn mask<'a>(fields: &mut [FieldChange], declarations: impl IntoIterator<Item = &'a Spec>) {
     let paths = paths(declarations);
-    fields.iter_mut().filter(|field| paths.contains(&field.path)).for_each(FieldChange::mask);
+    fields.iter_mut().filter(|field| paths.contains(field.path.as_str())).for_each(FieldChange::mask);
 }
 
 /// A warning for each secret that has left its declaration and stays.

@@ -3,9 +3,10 @@
 use similar::{ChangeTag, TextDiff};
 
 use super::change::{FieldChange, PlannedChange};
-use super::diff::fields::is_list_of_entries;
+use super::diff::fields::{is_list_of_entries, is_variable};
 use super::headline::count_of;
 use super::masked_text::{COMPARED_LINES_MAX, MASK, is_user_data, masked};
+use seedbed_model::FieldPath;
 
 /// More lines of one diff are only counted.
 const LINES_MAX: usize = 40;
@@ -17,9 +18,8 @@ pub fn of(change: &PlannedChange) -> Vec<(ChangeTag, String)> {
 
 /// The same for the fields of an object, which is new unless it `exists`.
 pub fn of_fields(fields: &[FieldChange], exists: bool) -> Vec<(ChangeTag, String)> {
-    let is_shown = |field: &&FieldChange| {
-        is_list_of_entries(&field.path) || exists && (field.secret || !field.path.starts_with("config.environment."))
-    };
+    let is_shown =
+        |field: &&FieldChange| is_list_of_entries(&field.path) || exists && (field.secret || !is_variable(&field.path));
     let mut shown = Vec::new();
     for field in fields.iter().filter(is_shown) {
         let [before, after] = [&field.before, &field.after].map(|text| text.as_deref().unwrap_or_default());
@@ -28,7 +28,7 @@ pub fn of_fields(fields: &[FieldChange], exists: bool) -> Vec<(ChangeTag, String
         } else {
             lines(before, after, field.secret)
         };
-        shown.extend(lines.first().map(|_| (ChangeTag::Equal, format!("{}:", visible(&field.path)))));
+        shown.extend(lines.first().map(|_| (ChangeTag::Equal, format!("{}:", visible(field.path.as_str())))));
         shown.extend(lines.iter().take(LINES_MAX).map(|(tag, line)| (*tag, format!("  {}", visible(line).trim_end()))));
         if lines.len() > LINES_MAX {
             shown.push((
@@ -67,7 +67,7 @@ fn diff(before: &str, after: &str, shows_secrets: bool) -> Vec<(ChangeTag, Strin
 }
 
 /// A value in one line. Long values and values with several lines are shown by their size, because a plan is read line by line.
-pub fn value(path: &str, text: Option<&str>) -> String {
+pub fn value(path: &FieldPath, text: Option<&str>) -> String {
     const CHARACTERS_MAX: usize = 60;
     let Some(text) = text else { return "(none)".to_owned() };
     let text = &visible(text);
@@ -78,7 +78,8 @@ pub fn value(path: &str, text: Option<&str>) -> String {
     if lines > 1 {
         return format!("({lines} lines)");
     }
-    let text = &if is_user_data(path) && !text.contains(MASK) { masked(&[text]).concat() } else { text.clone() };
+    let text =
+        &if is_user_data(path.as_str()) && !text.contains(MASK) { masked(&[text]).concat() } else { text.clone() };
     // As in the lists of images.
     if path == seedbed_kinds::directives::IMAGE && seedbed_kinds::instance::is_fingerprint(text) {
         return text[..12].to_owned();

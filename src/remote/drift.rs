@@ -18,13 +18,13 @@ use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::state::server_keys::default_of;
 use crate::state::service::{CHANGED, is_written_once, known_text};
 use crate::{mapping, state};
-use seedbed_api::{DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, PendingItem, UnknownMember};
+use seedbed_api::{DRIFT_FORMAT, DriftField, DriftItem, DriftReport, DriftRequest, PendingItem, UnknownMember};
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::service::{FILES, files::CONTENT};
 use seedbed_kinds::{self as kinds, Resource as _, exclusive, secrets};
 use seedbed_model::{
-    ApplyMode, ClusterState, CollectMap as _, Config, Declared, Key, MemberName, Object, Phase, Spec, decode, own_of,
-    printable,
+    ApplyMode, ClusterState, CollectMap as _, Config, Declared, FieldPath, Key, MemberName, Object, Phase, Spec,
+    decode, own_of, printable,
 };
 use seedbed_plan::as_stored;
 use seedbed_plan::masked_text;
@@ -41,8 +41,7 @@ pub fn report(
 ) -> ServerDrift {
     let (state, desired) =
         (state::of(snapshot), request.desired.clone().map(|it| state::declared::fitted(it, snapshot)));
-    let unknown =
-        snapshot.unknown.iter().map(|(member, why)| UnknownMember { member: member.clone(), why: why.clone() });
+    let unknown = snapshot.unknown.iter().map(|(member, why)| UnknownMember::of_host(member.clone(), why.clone()));
     let (format_version, revision) = (DRIFT_FORMAT.to_owned(), inventory.revision);
     let mut report = DriftReport { format_version, revision, unknown: unknown.collect(), ..DriftReport::default() };
     let mut uncompared_secrets = Vec::new();
@@ -62,7 +61,7 @@ pub fn report(
             continue;
         }
         if let Some(list) = snapshot.unread_list(key) {
-            let unknown = UnknownMember { member: snapshot.here(), why: list.to_string() };
+            let unknown = UnknownMember::of_host(snapshot.here(), list.to_string());
             report.unknown.extend((!report.unknown.contains(&unknown)).then_some(unknown));
             continue;
         }
@@ -73,7 +72,7 @@ pub fn report(
         };
         match state.get(key) {
             None if entry.is_none() => pending("it was not applied yet"),
-            None => report.drift.push(item(key, "object".to_owned(), [Some("there".to_owned()), None], false)),
+            None => report.drift.push(missing(key)),
             Some(object) if is_unknown(object) => {}
             Some(object) if object.phase != Phase::Created => pending(&format!("it is {}", object.phase.status())),
             Some(object) => {
@@ -90,13 +89,13 @@ pub fn report(
                 let secrets =
                     SecretComparison { object, declaration: &compared.digests, declared: *declared, inventory };
                 let SecretFindings { changed, uncompared } = secrets.findings(files);
-                items.extend(changed.into_iter().map(|field| changed_secret(key, field)));
+                items.extend(changed.iter().map(|path| changed_secret(key, path)));
                 uncompared_secrets.extend(uncompared);
                 items.extend(compared.own(snapshot));
                 items.extend(compared.member(*declared, evacuation::origin(key, snapshot)));
                 items.extend(compared.undeclared(&state));
                 if evacuation::awaits_restore(key, snapshot) {
-                    items.retain(|item| item.field != STATE);
+                    items.retain(|item| item.field != DriftField::Value(FieldPath::new(&[STATE])));
                 }
                 report.drift.extend(items);
                 report.drift.extend(compared.files(files));
@@ -110,8 +109,12 @@ pub fn report(
     ServerDrift { report, uncompared_secrets }
 }
 
-fn changed_secret(key: &Key, field: String) -> DriftItem {
-    DriftItem { secret: true, ..item(key, field, [None, None], false) }
+fn missing(key: &Key) -> DriftItem {
+    DriftItem { field: DriftField::Object, ..item(key, &[], [Some("there".to_owned()), None], false) }
+}
+
+fn changed_secret(key: &Key, path: &FieldPath) -> DriftItem {
+    DriftItem { secret: true, ..item(key, &path.steps(), [None, None], false) }
 }
 
 /// A declaration without a member stands for its namesakes on all members.
@@ -171,12 +174,7 @@ impl DriftComparison<'_> {
         let drifted = |(path, _): (&Vec<&str>, _)| {
             let [declared, found] =
                 [&values, &found].map(|all| all.get(path).filter(|value| !value.is_null()).map(|value| shown(value)));
-            item(
-                key,
-                path.join("."),
-                [declared, found],
-                is_private(path) || digests::is_secret(key, &self.digests, path),
-            )
+            item(key, path, [declared, found], is_private(path) || digests::is_secret(key, &self.digests, path))
         };
         changed.chain(added).map(drifted).collect()
     }
@@ -193,7 +191,7 @@ impl DriftComparison<'_> {
                     |config: &Config| self.differs(name, wanted, config.value(name).map(Value::from).as_ref());
                 if differs(&placement.config) && differs(&as_declared) {
                     let texts = [&values, &placement.config].map(|config| config.get(name).cloned());
-                    items.push(item(key, format!("members.{member}.config.{name}"), texts, false));
+                    items.push(item(key, &["members", member.as_str(), "config", name], texts, false));
                 }
             }
         }
@@ -213,12 +211,7 @@ impl DriftComparison<'_> {
         for (path, value) in leaves(&stored.0) {
             if kept.get(&path) != Some(&value) && !declared.contains_key(&path) {
                 let secret = is_private(&path) || digests::is_secret(key, &self.digests, &path);
-                items.push(item(
-                    key,
-                    path.join("."),
-                    [kept.get(&path).map(|usual| shown(usual)), Some(shown(value))],
-                    secret,
-                ));
+                items.push(item(key, &path, [kept.get(&path).map(|usual| shown(usual)), Some(shown(value))], secret));
             }
         }
         for (member, placement) in &self.object.placements {
@@ -227,7 +220,7 @@ impl DriftComparison<'_> {
                 if !own.contains_key(name) {
                     items.push(item(
                         key,
-                        format!("members.{member}.config.{name}"),
+                        &["members", member.as_str(), "config", name],
                         [None, Some(value.clone())],
                         false,
                     ));
@@ -248,7 +241,7 @@ impl DriftComparison<'_> {
                 GuestFile::Symlink(_) | GuestFile::Directory if is_compared => Some(CHANGED),
                 _ => return None,
             };
-            Some(item(key, format!("{FILES}.{path}"), [Some("as applied"), now].map(|it| it.map(str::to_owned)), false))
+            Some(item(key, &[FILES, path], [Some("as applied"), now].map(|it| it.map(str::to_owned)), false))
         };
         self.digests.0.get(FILES).and_then(Value::as_object).into_iter().flatten().filter_map(drifted).collect()
     }
@@ -267,7 +260,7 @@ impl DriftComparison<'_> {
         let found = self.object.placements.keys().next().filter(|_| seedbed_plan::effective::is_instance(key))?;
         let is_named = named.contains_key(found) || origin.is_some_and(|origin| named.contains_key(&origin));
         let name = named.keys().find(|it| !it.is_every()).filter(|_| !is_named)?;
-        Some(item(key, "members".to_owned(), [Some(name.to_string()), Some(found.to_string())], false))
+        Some(item(key, &["members"], [Some(name.to_string()), Some(found.to_string())], false))
     }
 
     fn differs(&self, name: &str, wanted: &str, found: Option<&Value>) -> bool {
@@ -303,15 +296,17 @@ fn shown(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-fn item(key: &Key, field: String, texts: [Option<String>; 2], secret: bool) -> DriftItem {
+fn item(key: &Key, steps: &[&str], texts: [Option<String>; 2], secret: bool) -> DriftItem {
+    let path = FieldPath::new(steps);
     let secret = secret || texts.iter().flatten().any(|value| masked_text::has_inline_secret(value));
     // The report words every secret item as another secret, which one that is missing or added is not.
     let (texts, secret) = match texts {
         [_, None] if secret => ([Some(SECRET.to_owned()), None], false),
         [None, _] if secret => ([None, Some(SECRET.to_owned())], false),
-        [declared, found] => (masked_text::pair(&field, declared.as_ref(), found.as_ref()).into(), secret),
+        [declared, found] => (masked_text::pair(path.as_str(), declared.as_ref(), found.as_ref()).into(), secret),
     };
     let [declared, found] = texts.map(|text| text.filter(|_| !secret));
     let (since, by, revision, expected) = (None, None, None, None);
+    let field = DriftField::Value(path);
     DriftItem { key: key.clone(), field, declared, found, steps: Vec::new(), secret, since, by, revision, expected }
 }

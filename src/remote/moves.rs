@@ -3,7 +3,7 @@
 use crate::info::Info;
 use crate::paths;
 use seedbed_kinds::instance::Expanded;
-use seedbed_model::{Key, MemberName, Object};
+use seedbed_model::{FieldPath, Key, MemberName, Object};
 use seedbed_plan::{PlannedChange, effective};
 
 /// Where a change takes the files of its object. What stays the same is `None`.
@@ -55,6 +55,6 @@ impl MoveTarget {
 fn new_root_pool(change: &PlannedChange, stored: &Object) -> Option<String> {
     let own: Expanded = stored.spec.read().ok()?;
     let (name, _) = own.devices.iter().find(|(_, device)| own.roots().any(|root| root == *device))?;
-    let path = format!("devices.{name}.pool");
+    let path = FieldPath::new(&["devices", name, "pool"]);
     change.fields.iter().find(|field| field.path == path)?.after.clone()
 }

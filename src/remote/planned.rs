@@ -33,6 +33,6 @@ pub fn virtual_feature(key: &Key, info: &Info) -> Option<&'static str> {
 
 /// The key and value that make the server choose, for a subnet that the planner has chosen.
 pub fn chosen_subnet<'a>(key: &Key, field: &'a FieldChange) -> Option<(&'a str, &'static str)> {
-    let name = field.path.strip_prefix("config.").filter(|_| field.computed)?;
+    let name = field.path.config_key().filter(|_| field.computed)?;
     (kinds::of(key)?.handling().subnets.contains(&name) || name == kinds::network::FAN_UNDERLAY).then_some((name, AUTO))
 }

@@ -319,7 +319,7 @@ fn order_networks(plan: &mut Plan) {
 
 fn add_effects(change: &mut PlannedChange, snapshot: &ServerSnapshot) {
     let feature = virtual_feature(&change.key, &snapshot.info);
-    change.fields.retain(|field| feature.is_none() || field.path.strip_prefix("config.") != feature);
+    change.fields.retain(|field| feature.is_none() || field.path.config_key() != feature);
     // Only the server knows the routes of its hosts.
     for field in change.fields.iter_mut().filter(|field| chosen_subnet(&change.key, field).is_some()) {
         field.after = Some(AUTO.to_owned());
@@ -332,7 +332,7 @@ fn add_effects(change: &mut PlannedChange, snapshot: &ServerSnapshot) {
     }
     let mut fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
     let is_bridge = change.key.kind.as_str() == Network::KIND && answers.shared["type"] == "bridge";
-    let is_setting = |field: &FieldChange| field.path.starts_with("config.") && !field.path.starts_with("config.user.");
+    let is_setting = |field: &FieldChange| field.path.config_key().is_some_and(|key| !key.starts_with("user."));
     if is_bridge && change.action == Action::Update && fields.any(is_setting) {
         (change.restarts, change.impact) = ("its DHCP and DNS server".to_owned(), Impact::Restart);
     }

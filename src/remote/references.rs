@@ -7,7 +7,7 @@ use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{Key, Spec};
+use seedbed_model::{FieldPath, Key, Spec};
 
 /// The objects that a spec names, without their members.
 pub fn needs(key: &Key, spec: &Spec) -> Vec<Key> {
@@ -17,7 +17,7 @@ pub fn needs(key: &Key, spec: &Spec) -> Vec<Key> {
     let image = InstanceTurn::of(spec).and_then(|turn| turn.rebuild);
     keys.push(Key::in_project(DeclaredImage::KIND, project, image.as_deref().unwrap_or(spec.text(IMAGE))));
     for (path, value) in crate::records::digests::leaves(&spec.0) {
-        let Some((kind, list)) = kind_named_in(&path.join(".")).zip(value.as_str()) else { continue };
+        let Some((kind, list)) = kind_named_in(&FieldPath::new(&path)).zip(value.as_str()) else { continue };
         keys.extend(list.split(',').map(|name| Key::in_project(kind, project, name.trim())));
     }
     keys.retain(|needed| !needed.name.is_empty());
@@ -25,9 +25,10 @@ pub fn needs(key: &Key, spec: &Spec) -> Vec<Key> {
 }
 
 /// The kind of the objects that the value at a path lists, where only a server follows the reference.
-pub fn kind_named_in(path: &str) -> Option<&'static str> {
-    match path {
-        _ if path.ends_with(".security.acls") => Some(NetworkAcl::KIND),
-        _ => path.starts_with("config.dns.zone.").then_some(NetworkZone::KIND),
+pub fn kind_named_in(path: &FieldPath) -> Option<&'static str> {
+    match path.steps()[..] {
+        [_, .., "security.acls"] => Some(NetworkAcl::KIND),
+        ["config", key] if key.starts_with("dns.zone.") => Some(NetworkZone::KIND),
+        _ => None,
     }
 }

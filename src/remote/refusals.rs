@@ -216,11 +216,11 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
     let stored = state.get(&old)?;
     if let Some(field) = change.fields.iter().find(|field| field.path == mapping::CONTENT_TYPE) {
         let [old, new] = [&field.before, &field.after].map(|value| value.as_deref().unwrap_or(mapping::FILESYSTEM));
-        return Some(fixed(key, &field.path, old, new));
+        return Some(fixed(key, field.path.as_str(), old, new));
     }
     if let Some(field) = change.fields.iter().find(|it| it.path == "type" && it.before.is_some()) {
         let [old, new] = [&field.before, &field.after].map(|value| value.as_deref().unwrap_or_default());
-        return Some(fixed(key, &field.path, old, new));
+        return Some(fixed(key, field.path.as_str(), old, new));
     }
     if let Some(field) = change.fields.iter().find(|field| field.path == "driver" && field.before.is_some()) {
         let text = format!(

@@ -38,13 +38,13 @@ pub fn name_needed(plan: &mut Plan, state: &ClusterState) {
     let stops = plan.changes.iter().filter(|change| change.fields.iter().any(is_stop));
     let stopped: BTreeSet<Key> = stops.map(PlannedChange::stored_key).collect();
     for change in plan.changes.iter_mut().filter(|change| change.action == Action::Update) {
-        let paths: Vec<&str> = change.fields.iter().map(|field| field.path.as_str()).collect();
+        let config_keys: Vec<&str> = change.fields.iter().filter_map(|field| field.path.config_key()).collect();
         let heirs = change.used_by.iter().filter(|_| is_heritable(&change.key));
         let running = heirs
             .chain([&change.key])
             .filter(|key| !restarted.contains(key) && !stopped.contains(key))
             .filter_map(|key| state.get(key));
-        let needing = running.filter(|it| needs_restart(it, (&change.key, &paths), is_read_at_start_on_lxd));
+        let needing = running.filter(|it| needs_restart(it, &change.key, &config_keys, is_read_at_start_on_lxd));
         change.restart_needed = needing.map(|instance| instance.key.clone()).collect();
     }
     name_outdated_leases(plan, &restarted, state);
@@ -73,10 +73,9 @@ fn name_other_profiles(plan: &mut Plan, restarted: &BTreeSet<Key>, state: &Clust
         let afterwards = config_of(new, &after);
         let names = before.iter().chain(afterwards.iter()).map(|(name, _)| name);
         let changed = names.filter(|name| before.value(name) != afterwards.value(name));
-        let paths: Vec<String> = changed.map(|name| format!("config.{name}")).collect();
-        let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
+        let config_keys: Vec<&str> = changed.map(String::as_str).collect();
         if new.spec.text(STATE) != PowerState::Stopped.word()
-            && needs_restart(old, (&change.key, &paths), is_read_at_start_on_lxd)
+            && needs_restart(old, &change.key, &config_keys, is_read_at_start_on_lxd)
             && !change.restart_needed.contains(&change.key)
         {
             change.restart_needed.push(change.key.clone());

@@ -85,7 +85,7 @@ async fn the_digest_of_a_plan_commits_the_values_that_were_chosen_for_it() {
         let chosen: Vec<&FieldChange> = plan.changes[0].fields.iter().filter(|field| field.computed).collect();
         assert!(!chosen.is_empty(), "{plan:?}");
         for FieldChange { path, after, .. } in chosen {
-            let name = path.strip_prefix("config.").expect("a key");
+            let name = path.config_key().expect("a key");
             assert_eq!(stored["config"][name].as_str(), after.as_deref(), "{name}");
         }
     }

@@ -329,8 +329,8 @@ impl Resource for Instance {
         }
     }
 
-    fn needs_restart(&self, instance: &Object, changed: &Key, paths: &[&str]) -> bool {
-        needs_restart(instance, (changed, paths), is_read_at_start)
+    fn needs_restart(&self, instance: &Object, changed: &Key, config_keys: &[&str]) -> bool {
+        needs_restart(instance, changed, config_keys, is_read_at_start)
     }
 
     fn snapshot(&self, spec: &InstanceSpec) -> Option<Spec> {

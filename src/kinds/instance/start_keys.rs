@@ -42,12 +42,12 @@ pub fn is_read_at_start_on_lxd(key: &str) -> bool {
         || ON_LXD.iter().any(|start| key.starts_with(start))
 }
 
-/// Whether an instance needs a restart after these paths of itself, or of one of its profiles, have changed.
-pub fn needs_restart(instance: &Object, (changed, paths): (&Key, &[&str]), is_start_key: fn(&str) -> bool) -> bool {
+/// Whether an instance needs a restart after these keys of itself, or of one of its profiles, have changed.
+pub fn needs_restart(instance: &Object, changed: &Key, config_keys: &[&str], is_start_key: fn(&str) -> bool) -> bool {
     let own = instance.spec.config();
     // Its own keys win over those of its profiles.
     let counts = |key: &&str| *changed == instance.key || !own.contains_key(*key);
-    let mut keys = paths.iter().filter_map(|path| path.strip_prefix("config.")).filter(counts);
+    let mut keys = config_keys.iter().copied().filter(counts);
     power::is_up(instance)
         && keys.any(|key| is_start_key(key) || OF_CLOUD_INIT.iter().any(|start| key.starts_with(start)))
 }

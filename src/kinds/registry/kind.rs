@@ -105,7 +105,7 @@ pub trait Kind: Send + Sync {
     /// See [`Resource::restarts`].
     fn restarts(&self, keys: &[&str]) -> Option<&'static str>;
     /// See [`Resource::needs_restart`].
-    fn needs_restart(&self, object: &Object, changed: &Key, paths: &[&str]) -> bool;
+    fn needs_restart(&self, object: &Object, changed: &Key, config_keys: &[&str]) -> bool;
     /// See [`Resource::cuts_off`].
     fn cuts_off(&self, change: &ObjectChange<'_>, members: &[MemberAddress<'_>]) -> Vec<String>;
     /// See [`Resource::needs_preflight`].
@@ -335,8 +335,8 @@ impl<R: Resource> Kind for R {
         Resource::restarts(self, keys)
     }
 
-    fn needs_restart(&self, object: &Object, changed: &Key, paths: &[&str]) -> bool {
-        Resource::needs_restart(self, object, changed, paths)
+    fn needs_restart(&self, object: &Object, changed: &Key, config_keys: &[&str]) -> bool {
+        Resource::needs_restart(self, object, changed, config_keys)
     }
 
     fn cuts_off(&self, change: &ObjectChange<'_>, members: &[MemberAddress<'_>]) -> Vec<String> {

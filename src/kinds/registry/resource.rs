@@ -201,9 +201,9 @@ pub trait Resource: Send + Sync + 'static {
     }
 
     /// Whether a stored object takes up a change only when it is restarted. The change is that of `changed`, which is the object
-    /// itself or one that it uses; `paths` are those of a plan: `config.security.nesting`.
-    fn needs_restart(&self, object: &Object, changed: &Key, paths: &[&str]) -> bool {
-        let _ = (object, changed, paths);
+    /// itself or one that it uses; `config_keys` are its changed keys, such as `security.nesting`.
+    fn needs_restart(&self, object: &Object, changed: &Key, config_keys: &[&str]) -> bool {
+        let _ = (object, changed, config_keys);
         false
     }
 

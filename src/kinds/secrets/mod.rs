@@ -49,7 +49,7 @@ pub fn of_file(path: &str) -> String {
     format!("{FILES}.{path}.{SECRET}")
 }
 
-/// Whether a name, or a path of a plan, is that of a field of a file.
+/// Whether the name of a secret is that of a field of a file.
 pub fn is_of_file(name: &str) -> bool {
     name.strip_prefix(FILES).is_some_and(|rest| rest.starts_with("./"))
 }

@@ -181,7 +181,7 @@ fn show(report: &DriftReport, uncompared: &Uncompared, screen: Screen) -> Result
             (None, None) => String::new(),
         };
         let (declared, found) = (item.declared_text(), item.found_text());
-        table.push([item.key.to_string(), item.field.clone(), declared, found, since, by]);
+        table.push([item.key.to_string(), item.field.to_string(), declared, found, since, by]);
     }
     screen.write_table(&table, &value)
 }

@@ -274,7 +274,7 @@ fn rows(plan: &Plan) -> Vec<[String; 6]> {
                 if field.is_masked() { "***".to_owned() } else { value.clone().unwrap_or_default() }
             };
             let (before, after) = (shown(&field.before), shown(&field.after));
-            table.push([action.clone(), key.clone(), member, field.path.clone(), before, after]);
+            table.push([action.clone(), key.clone(), member, field.path.to_string(), before, after]);
             has_fields = true;
         }
         if !has_fields {

@@ -8,7 +8,7 @@ use seedbed_kinds::instance::service::files::{self, DeclaredFile};
 use seedbed_kinds::tables::key_table::SECRET_WORDS;
 use seedbed_kinds::{self as kinds, directives, secrets};
 use seedbed_manifest::included::EncryptedValue;
-use seedbed_model::{Declared, Key, SecretReference};
+use seedbed_model::{Declared, FieldPath, Key, SecretReference};
 use seedbed_plan::masked_text::{self, MASK};
 
 /// Whether secrets in plain text are printed.
@@ -133,8 +133,9 @@ impl MaskingWalk<'_> {
 
 /// The output may become an artifact of a pipeline, so this masks more than a plan, which has to show its changes.
 fn may_be_secret(path: &str, text: &str) -> bool {
-    let variable = path.strip_prefix("config.environment.");
-    let file = files::path_of_text(path);
+    let path = FieldPath::parse(path);
+    let variable = path.config_key().and_then(|key| key.strip_prefix("environment."));
+    let file = files::path_of_text(&path);
     let name = variable.or(file).unwrap_or_default().to_ascii_lowercase();
     let has_secret_name = SECRET_WORDS.iter().any(|word| name.contains(word)) && !name.ends_with("authorized_keys");
     // In an environment variable, the user of a URL and the path of a webhook often are tokens.

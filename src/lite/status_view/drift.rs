@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use seedbed_api::DriftItem;
+use seedbed_api::{DriftField, DriftItem};
 use seedbed_model::{Key, plural, printable};
 use seedbed_sync::target::{UncomparedReason, UncomparedSecret};
 use seedbed_terminal::screen::Screen;
@@ -13,17 +13,19 @@ use seedbed_terminal::screen::Screen;
 const OBJECTS_MAX: usize = 20;
 const FIELDS_MAX: usize = 5;
 
-/// The field of an item for an object that is gone.
-const WHOLE_OBJECT: &str = "object";
-
 /// One line for each object that differs from its last apply, and a hint. Values are left to `seedbed drift`.
 pub fn drift_lines(drift: &[DriftItem]) -> Vec<String> {
-    let mut objects: BTreeMap<&Key, Vec<&str>> = BTreeMap::new();
-    drift.iter().for_each(|item| objects.entry(&item.key).or_default().push(&item.field));
-    let line = |(key, fields): (&&Key, &Vec<&str>)| match fields.as_slice() {
-        [WHOLE_OBJECT] => format!("{key} has drifted: it was deleted"),
-        _ if fields.len() > FIELDS_MAX => format!("{key} has drifted: {}, …", fields[..FIELDS_MAX].join(", ")),
-        _ => format!("{key} has drifted: {}", fields.join(", ")),
+    let mut objects: BTreeMap<&Key, Vec<&DriftField>> = BTreeMap::new();
+    for item in drift {
+        objects.entry(&item.key).or_default().push(&item.field);
+    }
+    let line = |(key, fields): (&&Key, &Vec<&DriftField>)| {
+        let names: Vec<String> = fields.iter().take(FIELDS_MAX).map(ToString::to_string).collect();
+        match fields.as_slice() {
+            [DriftField::Object] => format!("{key} has drifted: it was deleted"),
+            _ if fields.len() > FIELDS_MAX => format!("{key} has drifted: {}, …", names.join(", ")),
+            _ => format!("{key} has drifted: {}", names.join(", ")),
+        }
     };
     let mut lines: Vec<String> = objects.iter().take(OBJECTS_MAX).map(line).collect();
     let more = objects.len().saturating_sub(OBJECTS_MAX);

@@ -7,14 +7,15 @@ use sha2::{Digest as _, Sha256};
 
 use crate::change::{Action, FieldChange};
 use crate::context::WantedObjects;
+use crate::impact::consequence::lost_files_text;
 use crate::report::Plan;
 use crate::rules::effective::is_instance;
 use seedbed_kinds as kinds;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{LAST_POWER, PowerState, is_fingerprint};
 use seedbed_model::{
-    Assignment, Change, ClusterState, Code, CollectMap as _, Condition, Config, Generation, Key, Object, Phase,
-    Placement, PlacementPhase, Revision, Timestamp,
+    Assignment, Change, ClusterState, Code, CollectMap as _, Condition, Config, FieldPath, Generation, Key, Object,
+    Phase, Placement, PlacementPhase, Revision, Timestamp,
 };
 
 /// What a manifest writes for a subnet that the cluster chooses.
@@ -24,7 +25,7 @@ const AUTO: &str = "auto";
 #[derive(Default)]
 pub struct InventedValues {
     /// The objects and paths of chosen subnets.
-    subnets: BTreeSet<(Key, String)>,
+    subnets: BTreeSet<(Key, FieldPath)>,
     /// The names of images by their made-up fingerprints.
     images: BTreeMap<String, String>,
 }
@@ -80,7 +81,7 @@ fn ready(config: Config) -> Placement {
 }
 
 fn is_chosen_subnet(key: &Key, field: &FieldChange) -> bool {
-    let name = field.path.trim_start_matches("config.");
+    let name = field.path.short();
     field.computed
         && field.after.as_ref().is_some_and(|value| value.contains('/'))
         && kinds::of(key).is_some_and(|kind| kind.handling().subnets.contains(&name))
@@ -116,10 +117,11 @@ impl InventedValues {
             if change.action == Action::Create {
                 change.members.retain(|row| !row.fields.is_empty());
             }
-            let Some((member, _)) = state.get(&stored).and_then(|it| it.assigned().next()) else { continue };
-            for consequence in plan.consequences.iter_mut().filter(|it| it.key == change.key) {
-                if let Some(text) = consequence.message.strip_suffix(&format!(" on {member}")) {
-                    consequence.message = text.to_owned();
+            // Its member is invented too.
+            let Some((_, cause)) = change.loss(state) else { continue };
+            for consequence in &mut plan.consequences {
+                if consequence.key == change.key && consequence.loses_files() {
+                    consequence.message = lost_files_text(change, cause);
                 }
             }
         }

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use seedbed_model::{Config, Spec};
+use seedbed_model::{Config, FieldPath, Spec};
 
 /// The completed spec, with the paths where it differs from the merged one.
-pub fn with_paths(merged: &Spec, chosen: Spec) -> (Spec, Vec<String>) {
+pub fn with_paths(merged: &Spec, chosen: Spec) -> (Spec, Vec<FieldPath>) {
     if merged.config_entries().eq(chosen.config_entries()) {
         return (chosen, Vec::new());
     }
     let requested = merged.config();
     let computed = chosen.config();
     let differs = |(name, value): &(&String, &String)| requested.get(*name) != Some(*value);
-    let paths = computed.iter().filter(differs).map(|(name, _)| format!("config.{name}")).collect();
+    let paths = computed.iter().filter(differs).map(|(name, _)| FieldPath::of_config(name)).collect();
     (chosen, paths)
 }
 

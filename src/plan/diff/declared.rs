@@ -11,13 +11,13 @@ use super::placement::DeclaredConfigs;
 use crate::change::{FieldChange, PlannedChange};
 use crate::secrets;
 use seedbed_kinds::directives;
-use seedbed_model::{MemberName, Object, Spec, own_of};
+use seedbed_model::{FieldPath, MemberName, Object, Spec, own_of};
 
 /// One field, without its values if they are secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct ComparedField {
     /// Its path, such as `config.ipv4.address`.
-    pub path: String,
+    pub path: FieldPath,
     /// What the last applied manifest said.
     pub declared: Option<String>,
     /// What is stored.
@@ -46,7 +46,7 @@ pub fn compared_fields(object: &Object, member: Option<&MemberName>) -> Vec<Comp
         }
     };
     let shown = |field: &FieldChange| if field.secret { Some("(secret)".to_owned()) } else { field.after.clone() };
-    let mut fields: BTreeMap<String, ComparedField> = BTreeMap::new();
+    let mut fields: BTreeMap<FieldPath, ComparedField> = BTreeMap::new();
     for field in &declared {
         fields.entry(field.path.clone()).or_default().declared = shown(field);
     }
@@ -60,7 +60,7 @@ pub fn compared_fields(object: &Object, member: Option<&MemberName>) -> Vec<Comp
 pub fn adopted(object: &Object, drift: &PlannedChange) -> Spec {
     let mut declared = object.applied.clone().unwrap_or_default();
     for field in &drift.fields {
-        take(&mut declared.0, &object.spec.0, &field.path);
+        take(&mut declared.0, &object.spec.0, &field.path.steps());
     }
     for row in &drift.members {
         let (member, stored) = (row.member.as_str(), object.placements.get(&row.member));
@@ -75,21 +75,21 @@ pub fn adopted(object: &Object, drift: &PlannedChange) -> Spec {
     declared
 }
 
-/// Makes the value at a path the stored one. Keys may contain dots.
-fn take(declared: &mut Map<String, Value>, stored: &Map<String, Value>, path: &str) {
-    match stored.get(path) {
-        Some(value) => declared.insert(path.to_owned(), value.clone()),
-        None => declared.remove(path),
-    };
-    // With exclusive ownership, the declaration may lack the whole map.
-    for (key, _) in stored.iter().filter(|(key, value)| value.is_object() && path.starts_with(&format!("{key}."))) {
-        declared.entry(key).or_insert_with(|| Map::new().into());
+/// Makes the value at a path the stored one. A map on the way that is not stored is removed.
+fn take(declared: &mut Map<String, Value>, stored: &Map<String, Value>, steps: &[&str]) {
+    let Some((step, below)) = steps.split_first() else { return };
+    match stored.get(*step) {
+        Some(value) if below.is_empty() => {
+            declared.insert((*step).to_owned(), value.clone());
+        }
+        Some(Value::Object(held)) => {
+            // With exclusive ownership, the declaration may lack the whole map.
+            if let Value::Object(inner) = declared.entry(*step).or_insert_with(|| Map::new().into()) {
+                take(inner, held, below);
+            }
+        }
+        _ => {
+            declared.remove(*step);
+        }
     }
-    declared.retain(|key, value| {
-        let rest = path.strip_prefix(key.as_str()).and_then(|rest| rest.strip_prefix('.'));
-        let (Some(rest), Some(inner)) = (rest, value.as_object_mut()) else { return true };
-        let Some(held) = stored.get(key.as_str()).and_then(Value::as_object) else { return false };
-        take(inner, held, rest);
-        true
-    });
 }

@@ -12,7 +12,9 @@ use seedbed_kinds::server::MASK_ENVIRONMENT;
 use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_kinds::tables::value::read_bool;
 use seedbed_kinds::{self as kinds, directives};
-use seedbed_model::{ApplyMode, ClusterState, CollectMap as _, Config, Key, Management, Object, Policy, Spec};
+use seedbed_model::{
+    ApplyMode, ClusterState, CollectMap as _, Config, FieldPath, Key, Management, Object, Policy, Spec,
+};
 
 /// The path of a change of the owner.
 pub const OWNER: &str = "source";
@@ -20,10 +22,8 @@ pub const OWNER: &str = "source";
 /// Stored fields that are never compared. A snapshot has a copy of the configuration, with its secrets.
 const UNDECLARABLE: [&str; 3] = [file_history::UNDONE_FILES, FOLLOW_UP, "snapshots"];
 
-const ENVIRONMENT: &str = "config.environment.";
-
 /// The differences between two specs. `computed` lists the paths whose values the system has chosen.
-pub fn between(key: &Key, before: Option<&Spec>, after: &Spec, computed: &[String]) -> Vec<FieldChange> {
+pub fn between(key: &Key, before: Option<&Spec>, after: &Spec, computed: &[FieldPath]) -> Vec<FieldChange> {
     let before = before.map(flat).unwrap_or_default();
     changes(key, &before, &flat(after), computed)
 }
@@ -42,9 +42,7 @@ pub fn reveal(key: &Key, fields: &mut [FieldChange], before: Option<&Spec>, afte
         return;
     }
     let (before, after) = (before.map(flat).unwrap_or_default(), flat(after));
-    for field in
-        fields.iter_mut().filter(|it| ["config.", "devices.", "files."].iter().any(|start| it.path.starts_with(start)))
-    {
+    for field in fields.iter_mut().filter(|field| ["config", "devices", "files"].contains(&field.path.field())) {
         let values = (before.get(&field.path).cloned(), after.get(&field.path).cloned());
         field.secret |= (&values.0, &values.1) != (&field.before, &field.after);
         (field.before, field.after) = values;
@@ -59,8 +57,8 @@ pub fn show_environment(fields: &mut [FieldChange], before: Option<&Spec>, after
     if state.get(&Key::server()).and_then(|it| read_bool(&value(&it.spec, MASK_ENVIRONMENT)?)) == Some(true) {
         return;
     }
-    for field in fields.iter_mut().filter(|it| it.path.starts_with(ENVIRONMENT) && !is_secret_key(&it.path)) {
-        let key = field.path.trim_start_matches("config.");
+    for field in fields.iter_mut().filter(|field| is_variable(&field.path) && !is_secret_key(field.path.as_str())) {
+        let key = field.path.short();
         let (old, new) = (before.and_then(|before| value(before, key)), value(after, key));
         let may_be_secret = |text: &String| {
             masked_text::has_credentials(text) || masked_text::has_inline_secret(text) || text.contains('\n')
@@ -73,7 +71,8 @@ pub fn show_environment(fields: &mut [FieldChange], before: Option<&Spec>, after
 
 /// The differences between two member-specific configurations.
 pub fn between_configs(key: &Key, before: Option<&Config>, after: &Config) -> Vec<FieldChange> {
-    let flat = |config: &Config| config.iter().map(|(key, value)| (key.clone(), value.clone())).collect_map();
+    let flat =
+        |config: &Config| config.iter().map(|(key, value)| (FieldPath::new(&[key]), value.clone())).collect_map();
     changes(key, &before.map(flat).unwrap_or_default(), &flat(after), &[])
 }
 
@@ -110,23 +109,24 @@ pub fn of_directives(before: Option<&Spec>, after: Option<&Spec>) -> Vec<FieldCh
 
 fn changes(
     key: &Key,
-    before: &BTreeMap<String, String>,
-    after: &BTreeMap<String, String>,
-    computed: &[String],
+    before: &BTreeMap<FieldPath, String>,
+    after: &BTreeMap<FieldPath, String>,
+    computed: &[FieldPath],
 ) -> Vec<FieldChange> {
-    let mut paths: Vec<&String> = before.keys().chain(after.keys()).collect();
+    let mut paths: Vec<&FieldPath> = before.keys().chain(after.keys()).collect();
     paths.sort_unstable();
     paths.dedup();
     let differing = paths.into_iter().filter(|path| before.get(*path) != after.get(*path));
-    let change = |path: &String| {
+    let change = |path: &FieldPath| {
         let is_own = directives::has(key, directives::SECRETS);
         let (before, after) = match (before.get(path), after.get(path)) {
-            (before, after) if is_own => masked_text::pair(path, before, after),
+            (before, after) if is_own => masked_text::pair(path.as_str(), before, after),
             (before, after) => (before.cloned(), after.cloned()),
         };
-        let mut field = FieldChange { computed: computed.contains(path), ..FieldChange::new(path, before, after) };
+        let mut field =
+            FieldChange { computed: computed.contains(path), ..FieldChange::at(path.clone(), before, after) };
         let has_secret = field.before.iter().chain(&field.after).any(|value| masked_text::has_inline_secret(value));
-        if has_secret || kinds::is_secret(key.kind.as_str(), path) || is_own && path.starts_with(ENVIRONMENT) {
+        if has_secret || kinds::is_secret(key.kind.as_str(), path.as_str()) || is_own && is_variable(path) {
             field.mask();
         }
         field
@@ -134,36 +134,25 @@ fn changes(
     differing.map(change).collect()
 }
 
-/// Splits a path into its steps. The spec is needed because keys may contain dots.
-pub fn steps(spec: &Spec, path: &str) -> Vec<String> {
-    descend(&spec.0, path).unwrap_or_default()
+/// Whether a path is that of an environment variable.
+pub fn is_variable(path: &FieldPath) -> bool {
+    path.config_key().is_some_and(|key| key.starts_with("environment."))
 }
 
-fn descend(map: &Map<String, Value>, path: &str) -> Option<Vec<String>> {
-    if map.contains_key(path) {
-        return Some(vec![path.to_owned()]);
-    }
-    map.iter().find_map(|(key, value)| {
-        let rest = path.strip_prefix(key.as_str())?.strip_prefix('.')?;
-        let below = descend(value.as_object()?, rest)?;
-        Some([key.clone()].into_iter().chain(below).collect())
-    })
-}
-
-fn flat(spec: &Spec) -> BTreeMap<String, String> {
+fn flat(spec: &Spec) -> BTreeMap<FieldPath, String> {
     let mut paths = BTreeMap::new();
-    flatten("", &spec.0, &mut paths);
+    flatten(&FieldPath::default(), &spec.0, &mut paths);
     let is_undeclarable = |field: &str| UNDECLARABLE.contains(&field) || kinds::data::is_hidden_field(field);
-    paths.retain(|path, _| !is_undeclarable(path.split('.').next().unwrap_or_default()));
+    paths.retain(|path, _| !is_undeclarable(path.field()));
     paths
 }
 
-fn flatten(prefix: &str, map: &Map<String, Value>, into: &mut BTreeMap<String, String>) {
+fn flatten(parent: &FieldPath, map: &Map<String, Value>, into: &mut BTreeMap<FieldPath, String>) {
     for (key, value) in map {
-        let path = if prefix.is_empty() { key.clone() } else { format!("{prefix}.{key}") };
+        let path = parent.child(key);
         match value {
             Value::Object(inner) => flatten(&path, inner, into),
-            Value::String(text) if text.is_empty() && !files::is_content(&path) => {}
+            Value::String(text) if text.is_empty() && files::path_of_text(&path).is_none() => {}
             Value::String(text) => {
                 into.insert(path, text.clone());
             }
@@ -187,8 +176,8 @@ fn word(value: &Value) -> String {
 }
 
 /// Whether a field lists rules, ports or the like. Its value has a line for each.
-pub fn is_list_of_entries(path: &str) -> bool {
-    ["ingress", "egress", "entries", "ports", "backends"].contains(&path)
+pub fn is_list_of_entries(path: &FieldPath) -> bool {
+    ["ingress", "egress", "entries", "ports", "backends"].contains(&path.as_str())
 }
 
 /// `action=allow protocol=tcp`, with a line end. A value with blanks is quoted.

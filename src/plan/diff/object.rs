@@ -23,8 +23,8 @@ use crate::succession::failover::forget_earlier_members;
 use seedbed_kinds::instance::{LAST_POWER, power};
 use seedbed_kinds::{self as kinds, Kind, Problem, Rng, variant};
 use seedbed_model::{
-    Assignment, Change, Code, Config, Declared, Finding, Generation, Key, Management, MemberName, Object, Phase,
-    PlacementPolicy, Put, Severity, Spec, Stage,
+    Assignment, Change, Code, Config, Declared, FieldPath, Finding, Generation, Key, Management, MemberName, Object,
+    Phase, PlacementPolicy, Put, Severity, Spec, Stage,
 };
 
 /// Compares one declared object with the stored one.
@@ -260,7 +260,7 @@ impl ObjectDiff<'_> {
         placed.placements.keys().filter(|member| self.is_offline(member)).cloned().collect()
     }
 
-    fn planned(&self, action: Action, spec: &Spec, computed: &[String], placed: &Placed) -> PlannedChange {
+    fn planned(&self, action: Action, spec: &Spec, computed: &[FieldPath], placed: &Placed) -> PlannedChange {
         PlannedChange {
             precondition: self.stored.map(|object| object.generation),
             fields: self.fields(spec, computed),
@@ -275,7 +275,7 @@ impl ObjectDiff<'_> {
         &self,
         action: Action,
         spec: Spec,
-        computed: &[String],
+        computed: &[FieldPath],
         placed: Placed,
         applied: Option<Spec>,
     ) -> DiffOutcome {
@@ -304,7 +304,7 @@ impl ObjectDiff<'_> {
         DiffOutcome::Changed(Box::new(planned), Box::new(Change::Put(put)))
     }
 
-    fn fields(&self, spec: &Spec, computed: &[String]) -> Vec<FieldChange> {
+    fn fields(&self, spec: &Spec, computed: &[FieldPath]) -> Vec<FieldChange> {
         let before = self.stored.map(|object| &object.spec);
         let mut all = fields::between(self.key, before, spec, computed);
         // The history of an LXD or Incus is stored where its other clients can read it.

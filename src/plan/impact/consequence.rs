@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::lost_files::{AWAITS_RESTORE, awaits_restore};
-use super::retention::{self, DELETES_BACKUPS};
+use super::retention;
 use crate::change::{Action, FieldChange, PlannedChange};
 use crate::overlay::Overlay;
 use seedbed_kinds::Resource as _;
@@ -29,6 +29,9 @@ pub struct Consequence {
     pub key: Key,
     /// The kind of consequence.
     pub kind: ConsequenceKind,
+    /// What sets it apart from the others of its kind.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<ConsequenceDetail>,
     /// The consequence in words.
     pub message: String,
     /// The bytes that the volume or the root holds now, where its member has measured them.
@@ -66,11 +69,22 @@ pub enum ConsequenceKind {
     HostPower,
 }
 
+/// The special cases of a kind of consequence.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ConsequenceDetail {
+    /// Of `data_deleted`: retention deletes backups, and the object keeps its files.
+    Backups,
+    /// Of `root_replaced`: the files were lost before, and the object waits for a restore.
+    AwaitsRestore,
+}
+
 impl Consequence {
     fn new(change: &PlannedChange, kind: ConsequenceKind, message: String) -> Self {
         Self {
             key: change.key.clone(),
             kind,
+            detail: None,
             message,
             used_bytes: None,
             quota_bytes: None,
@@ -88,9 +102,14 @@ impl Consequence {
         !is_of_settings && !self.deletes_backups()
     }
 
-    /// Whether retention deletes backups because of the change. Released clients could not read another kind.
+    /// Whether retention deletes backups because of the change.
     pub(crate) fn deletes_backups(&self) -> bool {
-        self.message.starts_with(DELETES_BACKUPS)
+        self.detail == Some(ConsequenceDetail::Backups)
+    }
+
+    /// Whether an instance or a volume is left without the files that it had.
+    pub(crate) fn loses_files(&self) -> bool {
+        matches!(self.kind, ConsequenceKind::DataDeleted | ConsequenceKind::RootReplaced) && !self.deletes_backups()
     }
 
     /// Adds how much the object holds.
@@ -131,13 +150,15 @@ pub fn of(
 fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) -> Vec<Consequence> {
     let new = |kind, message| Consequence::new(change, kind, message);
     if awaits_restore(change, state) {
-        return vec![new(ConsequenceKind::RootReplaced, AWAITS_RESTORE.to_owned())];
+        let replaced = new(ConsequenceKind::RootReplaced, AWAITS_RESTORE.to_owned());
+        return vec![Consequence { detail: Some(ConsequenceDetail::AwaitsRestore), ..replaced }];
     }
     let Some(stored) = state.get(&change.stored_key()) else { return Vec::new() };
     let members = stored.assigned().map(|(member, _)| member.as_str()).collect::<Vec<_>>().join(", ");
     let loss = change.loss(state).map(|(_, cause)| cause);
     if loss == Some(LossCause::Deleted) {
-        return vec![new(ConsequenceKind::DataDeleted, format!("deletes its files and snapshots on {members}"))];
+        let text = lost_files_text(change, LossCause::Deleted);
+        return vec![new(ConsequenceKind::DataDeleted, format!("{text} on {members}"))];
     }
     if change.action == Action::Delete {
         let in_pool = KeptRecord::available(state).filter(|record| record.kept.is_in_pool(&change.key));
@@ -162,8 +183,8 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) 
         }
     }));
     if loss == Some(LossCause::Rebuilt) {
-        let how = if change.kept_data().is_some() { "gets its earlier root back" } else { "is rebuilt" };
-        found.push(new(ConsequenceKind::RootReplaced, format!("{how}: deletes the files of its root on {members}")));
+        let text = lost_files_text(change, LossCause::Rebuilt);
+        found.push(new(ConsequenceKind::RootReplaced, format!("{text} on {members}")));
     }
     if let Some(to) = destination(change, stored) {
         found.push(new(ConsequenceKind::Moved, format!("moves from {members} to {to}, with its files")));
@@ -172,8 +193,9 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) 
             found.push(new(ConsequenceKind::InterfaceReplaced, text));
         }
     }
-    let shortened = retention::shortened(change, stored, state, after);
-    found.extend(shortened.into_iter().map(|text| new(ConsequenceKind::DataDeleted, text)));
+    for text in retention::shortened(change, stored, state, after) {
+        found.push(Consequence { detail: Some(ConsequenceDetail::Backups), ..new(ConsequenceKind::DataDeleted, text) });
+    }
     let interfaces = replaced_interfaces(change, stored, state, after);
     found.extend(interfaces.into_iter().map(|text| new(ConsequenceKind::InterfaceReplaced, text)));
     let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
@@ -184,6 +206,15 @@ fn of_stored(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>) 
         found.push(Consequence { quota_bytes: Some(bytes), ..new(ConsequenceKind::QuotaLowered, text) });
     }
     found
+}
+
+/// The loss of an object's files in words, without its members.
+pub fn lost_files_text(change: &PlannedChange, cause: LossCause) -> String {
+    if cause == LossCause::Deleted {
+        return "deletes its files and snapshots".to_owned();
+    }
+    let how = if change.kept_data().is_some() { "gets its earlier root back" } else { "is rebuilt" };
+    format!("{how}: deletes the files of its root")
 }
 
 /// The member that an instance moves to.
@@ -216,11 +247,9 @@ fn replaced_interfaces(
     state: &ClusterState,
     after: &Overlay<'_>,
 ) -> Vec<String> {
-    let is_reached = |name: &str| {
-        let device = format!("devices.{name}.");
-        change.fields.iter().any(|field| field.path == "profiles" || field.path.starts_with(&device))
-    };
-    if !change.fields.iter().any(|field| field.path == "profiles" || field.path.starts_with("devices.")) {
+    let is_reached =
+        |name: &str| change.fields.iter().any(|field| field.path == "profiles" || field.path.device() == Some(name));
+    if !change.fields.iter().any(|field| field.path == "profiles" || field.path.device().is_some()) {
         return Vec::new();
     }
     let planned = devices(&change.key, stored.placement_policy, after);
@@ -250,8 +279,8 @@ fn devices(key: &Key, policy: PlacementPolicy, state: &Overlay<'_>) -> BTreeMap<
 }
 
 fn lowered_quota(field: &FieldChange) -> Option<(&str, u64)> {
-    let after = field.after.as_deref().filter(|_| field.path.rsplit('.').next() == Some("size"))?;
-    let is_quota = ["size", "config.size"].contains(&field.path.as_str()) || field.path.starts_with("devices.");
+    let after = field.after.as_deref()?;
+    let is_quota = matches!(field.path.steps()[..], ["size"] | ["config", "size"] | ["devices", _, "size"]);
     let bytes = read_size(after).filter(|_| is_quota)?;
     let is_lower = field.before.as_deref().and_then(read_size).is_none_or(|before| bytes < before);
     is_lower.then_some((after, bytes))

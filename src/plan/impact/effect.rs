@@ -21,12 +21,7 @@ impl PlannedChange {
             return String::new();
         }
         let own = self.members.iter().flat_map(|row| &row.fields);
-        let keys: Vec<&str> = self
-            .fields
-            .iter()
-            .chain(own)
-            .map(|field| field.path.strip_prefix("config.").unwrap_or(&field.path))
-            .collect();
+        let keys: Vec<&str> = self.fields.iter().chain(own).map(|field| field.path.short()).collect();
         let kind = kinds::of(&self.key);
         kind.and_then(|kind| kind.restarts(&keys)).unwrap_or_default().to_owned()
     }
@@ -87,9 +82,11 @@ impl Plan {
             let direct = direct.remove(&change.stored_key()).unwrap_or_default();
             let all: BTreeSet<&Key> =
                 direct.iter().filter_map(|user| indirect.get(user)).flatten().chain(&direct).collect();
-            let paths: Vec<&str> = change.fields.iter().map(|field| field.path.as_str()).collect();
+            let config_keys: Vec<&str> = change.fields.iter().filter_map(|field| field.path.config_key()).collect();
             let needs_restart = |key: &&Key| {
-                kinds::of(key).zip(state.get(key)).is_some_and(|(kind, it)| kind.needs_restart(it, &change.key, &paths))
+                kinds::of(key)
+                    .zip(state.get(key))
+                    .is_some_and(|(kind, it)| kind.needs_restart(it, &change.key, &config_keys))
             };
             change.restart_needed = direct
                 .iter()

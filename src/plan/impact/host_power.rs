@@ -28,13 +28,12 @@ pub fn gained(change: &PlannedChange, state: &ClusterState, after: &Overlay<'_>)
 
 fn of_field(field: &FieldChange) -> Option<String> {
     let after = field.after.as_deref()?;
-    let of_device = field.path.strip_prefix("devices.");
-    match of_device.and_then(|path| path.strip_suffix(".type").or(path.strip_suffix(".nictype"))) {
-        Some(device) => grant::host_power_of_type(after).map(|why| format!("the device `{device}` {why}")),
-        None => field
-            .path
-            .strip_prefix("config.")
-            .and_then(|key| Some(format!("`{key}` {}", grant::host_power(key, after)?))),
+    match field.path.steps()[..] {
+        ["devices", device, "type" | "nictype"] => {
+            grant::host_power_of_type(after).map(|why| format!("the device `{device}` {why}"))
+        }
+        ["config", key] => Some(format!("`{key}` {}", grant::host_power(key, after)?)),
+        _ => None,
     }
 }
 

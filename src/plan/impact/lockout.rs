@@ -43,7 +43,7 @@ fn cuts_off(change: &PlannedChange, members: &[MemberAddress<'_>], state: &Clust
 fn value_changes(fields: &[FieldChange]) -> Vec<ValueChange<'_>> {
     let mut value_changes = Vec::with_capacity(fields.len());
     for FieldChange { path, before, after, .. } in fields {
-        let name = path.strip_prefix("config.").unwrap_or(path);
+        let name = path.short();
         value_changes.push(ValueChange { name, before: before.as_deref(), after: after.as_deref() });
     }
     value_changes

@@ -7,14 +7,11 @@ use seedbed_kinds::data::DataId;
 use seedbed_kinds::holders::guards::{DATABASE_KEEP, PROTECTED_BACKUPS, effective_config, protected_backups};
 use seedbed_model::{ClusterState, Object, Spec};
 
-/// How each such message begins.
-pub const DELETES_BACKUPS: &str = "deletes backups";
-
 /// The messages for an update of the `stored` object.
 pub fn shortened(change: &PlannedChange, stored: &Object, state: &ClusterState, after: &Overlay<'_>) -> Vec<String> {
     let changes = |path: &str| change.fields.iter().any(|field| field.path == path);
     let mut messages = Vec::new();
-    if changes(&format!("config.{KEEP}")) || changes("profiles") {
+    if change.fields.iter().any(|field| field.path.config_key() == Some(KEEP)) || changes("profiles") {
         let heirs = change.used_by.iter().filter(|_| !DataId::applies_to(&change.key)).filter_map(|key| state.get(key));
         let mut concerned = heirs.chain([stored]).filter(|object| DataId::applies_to(&object.key));
         let loses = |object: &Object| {
@@ -24,15 +21,15 @@ pub fn shortened(change: &PlannedChange, stored: &Object, state: &ClusterState, 
             before.value(TARGET).is_some() && is_shorter(before.value(KEEP), later.value(KEEP))
         };
         if concerned.any(loses) {
-            messages.push(format!("{DELETES_BACKUPS} that the shorter `{KEEP}` no longer keeps"));
+            messages.push(format!("deletes backups that the shorter `{KEEP}` no longer keeps"));
         }
     }
     let Some(planned) = after.spec(&change.key) else { return messages };
     if changes(DATABASE_KEEP) && is_shorter(database_rules(&stored.spec), database_rules(planned)) {
-        messages.push(format!("{DELETES_BACKUPS} of the database that the shorter `{DATABASE_KEEP}` no longer keeps"));
+        messages.push(format!("deletes backups of the database that the shorter `{DATABASE_KEEP}` no longer keeps"));
     }
     if protected_backups(&stored.spec).iter().any(|id| !protected_backups(planned).contains(id)) {
-        messages.push(format!("{DELETES_BACKUPS} that only `{PROTECTED_BACKUPS}` has kept"));
+        messages.push(format!("deletes backups that only `{PROTECTED_BACKUPS}` has kept"));
     }
     messages
 }

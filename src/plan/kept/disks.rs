@@ -15,12 +15,12 @@ use seedbed_kinds::effective_key;
 use seedbed_kinds::instance::{Expanded, expanded};
 use seedbed_kinds::profile::is_heritable;
 use seedbed_model::{
-    Change, ClusterState, Code, CollectMap as _, Config, Finding, Key, Object, PartialState, Put, ReadSet, Severity,
-    Spec,
+    Change, ClusterState, Code, CollectMap as _, Config, FieldPath, Finding, Key, Object, PartialState, Put, ReadSet,
+    Severity, Spec,
 };
 
-/// The prefix of the field that lists such a disk, if the plan changes neither a device nor a profile of its user.
-const FILES_AT: &str = "files_at.";
+/// The field that lists such disks, if the plan changes neither a device nor a profile of its user.
+const FILES_AT: &str = "files_at";
 
 /// A path at which an instance, or the instances of a profile, get another volume.
 pub struct ExchangedDisk {
@@ -139,7 +139,7 @@ pub(super) fn attached_while_moving(changes: &[Change], state: &ClusterState) ->
 impl PlannedChange {
     /// Whether its fields show that a disk may change.
     pub(super) fn lists_disks(&self) -> bool {
-        self.fields.iter().any(|field| ["devices.", "profiles", FILES_AT].iter().any(|it| field.path.starts_with(it)))
+        self.fields.iter().any(|field| ["devices", "profiles", FILES_AT].contains(&field.path.field()))
     }
 }
 
@@ -149,7 +149,7 @@ impl Plan {
         for disk in exchanged_disks(&self.planned_write.changes, state) {
             if let Some(change) = self.changes.iter_mut().find(|it| it.key == disk.user && !it.lists_disks()) {
                 let [old, new] = [&disk.old, &disk.new].map(|key| Some(key.to_string()));
-                change.fields.push(FieldChange::new(format!("{FILES_AT}{}", disk.path).as_str(), old, new));
+                change.fields.push(FieldChange::at(FieldPath::new(&[FILES_AT, &disk.path]), old, new));
             }
             self.notes.push(Finding { severity: Severity::Note, ..Code::LeftBehind.warning(disk.to_string()) });
         }

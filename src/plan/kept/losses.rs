@@ -9,7 +9,6 @@ use seedbed_kinds::data::{DataId, LossCause};
 use seedbed_kinds::snapshots::RestoreRequest;
 use seedbed_model::{Change, ClusterState, Key, MemberName, Object, Phase, Put, Revision, Spec, millis};
 
-use crate::impact::consequence::{Consequence, ConsequenceKind};
 use crate::membership::has_member_in_id;
 use seedbed_kinds::data;
 use seedbed_kinds::data::DELETE_PROTECTION;
@@ -135,10 +134,8 @@ impl Plan {
 
     /// Says of each loss whether a cluster that retires data keeps it. `state` is what the plan was made on.
     pub fn show_retention(&mut self, state: &ClusterState) {
-        let is_loss =
-            |it: &&mut Consequence| matches!(it.kind, ConsequenceKind::DataDeleted | ConsequenceKind::RootReplaced);
         let keeps_nothing = state.get(&Key::server()).is_some_and(|server| data::keeps_nothing(&server.spec));
-        for consequence in self.consequences.iter_mut().filter(is_loss).filter(|it| !it.deletes_backups()) {
+        for consequence in self.consequences.iter_mut().filter(|consequence| consequence.loses_files()) {
             let change = self.changes.iter().find(|it| it.key == consequence.key);
             let is_there = |it: &&PlannedChange| state.get(&it.stored_key()).is_some_and(|it| !it.is_lost());
             let Some((id, _)) = change.filter(is_there).and_then(|it| it.loss(state)) else { continue };

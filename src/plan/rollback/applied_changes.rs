@@ -71,7 +71,7 @@ pub fn changes(
             &mut fields,
             [was, is, state.get(key)].into_iter().flatten().filter_map(|it| it.applied.as_ref()),
         );
-        fields.retain(|field| !field.path.starts_with("origin."));
+        fields.retain(|field| field.path.field() != "origin");
         if shows_secrets {
             fields::reveal(key, &mut fields, old, spec);
         }

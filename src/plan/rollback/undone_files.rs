@@ -12,7 +12,7 @@ use crate::rules::effective::is_instance;
 use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::file_history::{ENDED_PATHS_MAX, UNDONE_FILES};
 use seedbed_kinds::instance::service::{FILES, files};
-use seedbed_model::{Change, Code, Finding, Object, Phase, Spec};
+use seedbed_model::{Change, Code, FieldPath, Finding, Object, Phase, Spec};
 
 /// Updates [`UNDONE_FILES`] in the changes, which are a rollback if there is a `past`. Returns warnings.
 pub(crate) fn mark(
@@ -56,7 +56,7 @@ fn mark_unchanged(
             set(&mut put.spec, path, Some(was));
             let [before, after] =
                 ["(as last written)", "(earlier content, unless changed since)"].map(|it| Some(it.to_owned()));
-            planned.fields.push(FieldChange::new(&format!("{FILES}.{path}"), before, after));
+            planned.fields.push(FieldChange::at(FieldPath::new(&[FILES, path]), before, after));
         }
     }
     let text =

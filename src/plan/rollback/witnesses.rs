@@ -101,8 +101,7 @@ fn reaches_network(change: &PlannedChange, puts: &BTreeMap<&Key, &Put>, state: &
         let is_connection = |device: &Value| ["nic", "proxy"].iter().any(|kind| device["type"] == *kind);
         specs.any(|spec| spec.0.get("devices").is_some_and(|all| is_connection(&all[device])))
     };
-    let device = |path: &str| Some(path.strip_prefix("devices.")?.split('.').next()?.to_owned());
-    change.fields.iter().any(|field| field.path == "profiles" || device(&field.path).is_some_and(|it| connects(&it)))
+    change.fields.iter().any(|field| field.path == "profiles" || field.path.device().is_some_and(connects))
 }
 
 /// These objects and their users, also through profiles and networks.

@@ -21,7 +21,7 @@ const TOKEN_EXPIRIES: [&str; 2] = ["cluster.join_token_expiry", "core.remote_tok
 /// The warnings of the changes that hold for LXD and Incus too.
 pub fn of_any_product(changes: &[(PlannedChange, Change)], state: &ClusterState) -> Vec<Finding> {
     let of_server = changes.iter().filter(|(planned, _)| planned.key == Key::server()).flat_map(|(it, _)| &it.fields);
-    let tokens = of_server.filter_map(|it| lasting_tokens(it.path.strip_prefix("config.")?, it.after.as_deref()?));
+    let tokens = of_server.filter_map(|it| lasting_tokens(it.path.config_key()?, it.after.as_deref()?));
     puts(changes).into_iter().filter_map(|put| wiped_disks(put, state)).chain(tokens).collect()
 }
 

@@ -7,7 +7,7 @@ use super::users::rename_in;
 use crate::change::{FieldChange, PlannedChange};
 use crate::overlay::Overlay;
 use crate::rules::references::snapshots_naming;
-use seedbed_model::{Change, ClusterState, Spec};
+use seedbed_model::{Change, ClusterState, FieldPath, Spec};
 
 /// Gives the snapshots that name the earlier object the new name.
 pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut Overlay<'_>) {
@@ -36,7 +36,7 @@ pub fn store(
             if let Some((planned, _)) = assumed.get(key).and_then(|now| PlannedChange::update_in(changes, now)) {
                 let [old, new] = [&it.old.key, &it.new].map(|key| Some(key.unlocated().to_string()));
                 let field =
-                    |name: &&str| FieldChange::new(format!("snapshots.{name}").as_str(), old.clone(), new.clone());
+                    |name: &&str| FieldChange::at(FieldPath::new(&["snapshots", name]), old.clone(), new.clone());
                 planned.fields.extend(names.iter().map(field));
             }
         }

@@ -13,7 +13,7 @@ use crate::state::service::is_written_once;
 use seedbed_kinds::instance::service::FILES;
 use seedbed_kinds::instance::service::files::CONTENT;
 use seedbed_kinds::{directives, secrets};
-use seedbed_model::{Declared, Object, Spec};
+use seedbed_model::{Declared, Object, Spec, FieldPath};
 use seedbed_sync::target::{UncomparedReason, UncomparedSecret};
 
 /// Whether a secret has the value of its last apply, or why that is unknown.
@@ -22,7 +22,7 @@ type Comparison = Result<bool, UncomparedReason>;
 #[derive(Default)]
 pub struct SecretFindings {
     /// The paths of the secrets that have another value.
-    pub changed: Vec<String>,
+    pub changed: Vec<FieldPath>,
     pub uncompared: Vec<UncomparedSecret>,
 }
 
@@ -49,12 +49,11 @@ impl SecretComparison<'_> {
                 }
                 _ => None,
             };
-            let field = || path.join(".");
             match is_same {
                 None | Some(Ok(true)) => {}
-                Some(Ok(false)) => findings.changed.push(field()),
+                Some(Ok(false)) => findings.changed.push(FieldPath::new(&path)),
                 Some(Err(reason)) => {
-                    findings.uncompared.push(UncomparedSecret { key: key.clone(), field: field(), reason });
+                    findings.uncompared.push(UncomparedSecret { key: key.clone(), field: path.join("."), reason });
                 }
             }
         }

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::reading::FutureMember;
 use seedbed_manifest::MEMBER_REMOTE;
-use seedbed_model::{Config, Key, decode};
+use seedbed_model::{Config, FieldPath, Key, decode};
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange};
 
 pub const LISTEN_KEY: &str = "core.https_address";
@@ -40,25 +40,29 @@ impl FormationStep {
     }
 
     fn fields(&self) -> Vec<FieldChange> {
-        let field = |path: &str, before: Option<&str>, after: &str| {
-            let (path, before, after) = (path.to_owned(), before.map(str::to_owned), Some(after.to_owned()));
-            FieldChange { path, before, after, secret: false, computed: false }
+        let field = |steps: &[&str], before: Option<&str>, after: &str| FieldChange {
+            path: FieldPath::new(steps),
+            before: before.map(str::to_owned),
+            after: Some(after.to_owned()),
+            secret: false,
+            computed: false,
         };
         let FutureMember { remote, address, snapshot, .. } = &self.member;
         // With the fingerprint in its digest, a plan erases only the server that it was made for.
         let fingerprint: String = snapshot.info.fingerprint.chars().take(12).collect();
         let mut fields = vec![
-            field(MEMBER_REMOTE, None, remote),
-            field("fingerprint", None, &fingerprint),
-            field("address", None, address),
+            field(&[MEMBER_REMOTE], None, remote),
+            field(&["fingerprint"], None, &fingerprint),
+            field(&["address"], None, address),
         ];
-        fields.extend(self.listen.iter().map(|listen| field(LISTEN_KEY, self.member.value(LISTEN_KEY), listen)));
+        fields.extend(self.listen.iter().map(|listen| field(&[LISTEN_KEY], self.member.value(LISTEN_KEY), listen)));
         if let Some(client) = &self.client {
-            fields.push(field("trusted_client", None, &format!("{} ({:.12})", client.name, client.fingerprint)));
+            fields.push(field(&["trusted_client"], None, &format!("{} ({:.12})", client.name, client.fingerprint)));
         }
         for (key, config) in &self.member_config {
-            fields
-                .extend(config.iter().map(|(name, value)| field(&format!("member_config.{key}.{name}"), None, value)));
+            fields.extend(
+                config.iter().map(|(name, value)| field(&["member_config", &key.to_string(), name], None, value)),
+            );
         }
         fields
     }

@@ -194,10 +194,10 @@ pub fn awaited_by(
 
 /// Whether it changes the limits or restrictions of a project, which a server checks against all instances there.
 fn changes_rules(change: &PlannedChange) -> bool {
-    let is_rule = |path: &str| path.starts_with("config.limits.") || path.starts_with("config.restricted");
+    let is_rule = |key: &str| key.starts_with("limits.") || key.starts_with("restricted");
     change.key.kind.as_str() == Project::KIND
         && change.action != Action::Create
-        && change.fields.iter().any(|field| is_rule(&field.path))
+        && change.fields.iter().any(|field| field.path.config_key().is_some_and(is_rule))
 }
 
 /// Whether a server notifies every member of a change, and fails if one does not answer.

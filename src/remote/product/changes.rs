@@ -13,7 +13,7 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::dialect::{Product, gap_of_key};
 use seedbed_kinds::tables::restricted::{DISK_PATHS, allowed_names};
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, Severity, Spec};
+use seedbed_model::{ClusterState, Code, Declared, Desired, FieldPath, Finding, Key, Severity, Spec};
 use seedbed_plan::effective::is_instance;
 use seedbed_plan::{Action, Plan, PlannedChange};
 
@@ -25,7 +25,7 @@ pub fn refused(plan: &Plan, desired: &Desired, state: &ClusterState, info: &Info
         let devices = declared.spec.0.get("devices").and_then(Value::as_object).into_iter().flatten();
         let is_changed = |(name, _): &(&String, &Value)| {
             change.action == Action::Create
-                || change.fields.iter().any(|it| it.path.starts_with(&format!("devices.{name}")))
+                || change.fields.iter().any(|field| field.path.device() == Some(name.as_str()))
         };
         let of_device = |(name, device): (&String, &Value)| {
             let (key, error) = server
@@ -44,7 +44,7 @@ pub fn refused(plan: &Plan, desired: &Desired, state: &ClusterState, info: &Info
 
 /// A server stores a malformed map in a profile, so that is only a warning.
 fn of_id_map(change: &PlannedChange, declared: &Declared) -> Option<Finding> {
-    change.fields.iter().find(|field| field.path.strip_prefix("config.") == Some(ID_MAP))?;
+    change.fields.iter().find(|field| field.path.config_key() == Some(ID_MAP))?;
     let error = products::malformed_id_map(&declared.spec)?;
     let severity = if is_instance(&change.key) { Severity::Error } else { Severity::Warning };
     let message = format!("{}: {}", change.key, error.message);
@@ -120,7 +120,7 @@ impl PlannedServer<'_> {
     fn of_volume(&self, change: &PlannedChange, name: &str, device: &Value) -> Option<(&'static str, Finding)> {
         let error = products::unnamed_volume(device)?;
         let stored = self.stored(&change.stored_key()).and_then(|spec| spec.0.get("devices")?.get(name)?.get("source"));
-        let path = format!("devices.{name}.source");
+        let path = FieldPath::new(&["devices", name, "source"]);
         let is_kept = stored.is_some() && change.fields.iter().all(|field| field.path != path);
         (!is_kept).then_some(("pool", error))
     }

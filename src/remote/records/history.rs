@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::undo::UNDO_BYTES_MAX;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX};
-use seedbed_model::{Key, Revision, Timestamp};
+use seedbed_model::{FieldPath, Key, Revision, Timestamp};
 use seedbed_plan::{AppliedChange, FieldChange, PlannedChange};
 use seedbed_sync::target::{HistoryEntry, RepairFacts, names_rollback};
 
@@ -70,7 +70,7 @@ impl PastChange {
     pub fn of(change: &PlannedChange) -> Self {
         let own =
             change.members.iter().flat_map(|row| row.fields.iter().map(|it| format!("{} {}", row.member, it.path)));
-        let fields = change.fields.iter().map(|field| field.path.clone()).chain(own).take(FIELDS_MAX).collect();
+        let fields = change.fields.iter().map(|field| field.path.to_string()).chain(own).take(FIELDS_MAX).collect();
         let earlier_key = change.earlier_key().map(|key| key.to_string());
         Self { key: change.key.to_string(), action: change.action.word(), fields, earlier_key }
     }
@@ -144,7 +144,13 @@ impl PastApply {
         let change = |past: &PastChange| {
             let field = |path: &String| {
                 let after = past.earlier_key.clone().filter(|_| path == RENAMED_FROM);
-                FieldChange { path: path.clone(), before: None, secret: after.is_none(), after, computed: false }
+                FieldChange {
+                    path: FieldPath::parse(path),
+                    before: None,
+                    secret: after.is_none(),
+                    after,
+                    computed: false,
+                }
             };
             let (action, fields) = (past.action.clone(), past.fields.iter().map(field).collect());
             Some(AppliedChange { key: past.key.parse().ok()?, action, fields, members: Vec::new() })

@@ -25,7 +25,7 @@ use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{ClusterState, Code, Finding, Key, Revision};
+use seedbed_model::{ClusterState, Code, Finding, Key, Revision, FieldPath};
 use seedbed_plan::{Action, Plan, PlannedChange, TrialReach, effective};
 use seedbed_sync::target::{TargetError, TargetErrorKind, TrialRollback};
 
@@ -295,9 +295,9 @@ fn encrypted(
 
 /// A server accepts some values and ignores them. Then the plan after the apply is not empty.
 fn verify(rest: &Plan, applied: &Plan, server: &str) -> Result<(), TargetError> {
-    fn paths(change: &PlannedChange) -> Vec<&str> {
+    fn paths(change: &PlannedChange) -> Vec<&FieldPath> {
         let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
-        fields.map(|field| field.path.as_str()).collect()
+        fields.map(|field| &field.path).collect()
     }
     // An object may have become free for pruning only now.
     let is_left = |change: &&PlannedChange| match change.action {
@@ -306,11 +306,12 @@ fn verify(rest: &Plan, applied: &Plan, server: &str) -> Result<(), TargetError> 
     };
     let Some(change) = rest.changes.iter().find(is_left) else { return Ok(()) };
     let (key, differing) = (&change.key, paths(change));
-    let what = if differing.is_empty() { String::new() } else { format!(" in {}", listed(&differing)) };
+    let names: Vec<&str> = differing.iter().map(|path| path.as_str()).collect();
+    let what = if names.is_empty() { String::new() } else { format!(" in {}", listed(&names)) };
     let written = applied.changes.iter().find(|it| it.key == *key).map(paths);
     let text = match written.is_some_and(|written| differing.iter().any(|path| written.contains(path))) {
         // No server stores a check. A plan shows one until it has passed.
-        true if differing.iter().all(|path| path.starts_with("health.")) => {
+        true if differing.iter().all(|path| path.field() == "health") => {
             format!("{key} has its settings, but has not passed its health check since")
         }
         true => format!(

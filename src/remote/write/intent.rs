@@ -125,8 +125,11 @@ fn writes_known_values(
     let has_own_values = step.planned.members.iter().any(|it| !it.fields.is_empty());
     !(is_merge && has_own_values)
         && leaves(&declared.spec.0).into_iter().all(|(path, value)| {
-            let (joined, name) = (path.join("."), path.last().copied().unwrap_or_default());
-            let is_written = fields.iter().any(|it| it.path.starts_with(&joined) || joined.starts_with(&it.path));
+            let name = path.last().copied().unwrap_or_default();
+            let is_written = fields.iter().any(|field| {
+                let changed = field.path.steps();
+                changed.starts_with(&path) || path.starts_with(&changed)
+            });
             !is_written
                 || is_known_secret(&path, value)
                 || known.get(&path).is_some_and(|it| *it == value || **it == whole_digest(name, value))

@@ -25,7 +25,7 @@ use crate::snapshot::guest_files::GuestFile;
 use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::instance::service::{FILES, files, output};
-use seedbed_model::{Key, Spec, decode};
+use seedbed_model::{FieldPath, Key, Spec, decode};
 use seedbed_plan::FieldChange;
 use seedbed_sync::target::{Outage, TargetError, TargetErrorKind};
 
@@ -119,7 +119,7 @@ impl<'a> InstanceService<'a> {
         );
         for path in files.keys().filter(|path| !files::disk_of(path, &devices).is_empty()) {
             // An instance that shares the disk may have written the new text already.
-            let fields = [files::CONTENT, "secret"].map(|field| format!("{FILES}.{path}.{field}"));
+            let fields = [files::CONTENT, "secret"].map(|field| FieldPath::new(&[FILES, path, field]));
             held.record.due.extend(planned.iter().any(|it| fields.contains(&it.path)).then(|| path.clone()));
         }
         let held = if is_new_root { held.for_next_root(&devices) } else { held };

@@ -24,7 +24,6 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{Instance, PowerState, power};
 use seedbed_kinds::project::{Project, default_profile_key};
-use seedbed_kinds::secrets::is_of_file;
 use seedbed_model::{Change, ClusterState, CollectMap as _, Config, Desired, Key, Object, OrderBy as _, Phase, Put};
 use seedbed_plan::{Action, Overlay, Plan, PlannedChange, effective};
 
@@ -62,7 +61,7 @@ impl WriteStep<'_> {
     pub fn changes_files(&self) -> bool {
         self.is_last
             && self.planned.action == Action::Update
-            && self.planned.fields.iter().any(|it| is_of_file(&it.path))
+            && self.planned.fields.iter().any(|field| field.path.file().is_some())
     }
 }
 

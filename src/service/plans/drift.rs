@@ -9,12 +9,9 @@ use crate::blocking;
 use crate::error::store_failed;
 use crate::rng::SystemRng;
 use crate::server::ServerCore;
-use seedbed_api::{ApiError, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember};
+use seedbed_api::{ApiError, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember, DriftField};
 use seedbed_kinds::{self as kinds, Intent, Work};
-use seedbed_model::{
-    AuditedAction, ChainedEntry, ClusterState, CollectMap as _, ConditionState, Key, MemberName, Object, PartialState,
-    Phase, Placement, PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy,
-};
+use seedbed_model::{AuditedAction, ChainedEntry, ClusterState, CollectMap as _, ConditionState, Key, MemberName, Object, PartialState, Phase, Placement, PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy, FieldPath};
 use seedbed_plan::{self as plan, Context, DriftComparison, FieldChange, Mode, PlannedChange, read_set};
 use seedbed_store::{Store, StoreError};
 
@@ -186,8 +183,8 @@ pub fn add_edits(
     for change in changes {
         let PlannedChange { key, fields, members, .. } = change;
         let own = members.into_iter().flat_map(|row| {
-            let at = format!("members.{}", row.member);
-            row.fields.into_iter().map(move |field| FieldChange { path: format!("{at}.{}", field.path), ..field })
+            let at = FieldPath::new(&["members", row.member.as_str()]);
+            row.fields.into_iter().map(move |field| FieldChange { path: at.child(field.path.as_str()), ..field })
         });
         report.drift.extend(
             fields
@@ -201,13 +198,16 @@ pub fn add_edits(
 
 fn changed(key: &Key, field: FieldChange, history: &[ChainedEntry]) -> DriftItem {
     let FieldChange { path, before, after, secret, .. } = field;
-    let touches = |names: &[String]| names.iter().any(|name| *name == path || path.starts_with(&format!("{name}.")));
+    let touches = |names: &[String]| names.iter().any(|name| path.is_within(name));
     let text = key.to_string();
     let of_field = |it: &&ChainedEntry| it.entry.what.iter().any(|change| change.key == text && touches(&change.names));
-    attributed(item(key, path.clone(), after, before.filter(|_| !secret), secret), history.iter().find(of_field))
+    attributed(
+        item(key, DriftField::Value(path.clone()), after, before.filter(|_| !secret), secret),
+        history.iter().find(of_field),
+    )
 }
 
-fn item(key: &Key, field: String, declared: Option<String>, found: Option<String>, secret: bool) -> DriftItem {
+fn item(key: &Key, field: DriftField, declared: Option<String>, found: Option<String>, secret: bool) -> DriftItem {
     let (since, by, revision) = (None, None, None);
     DriftItem {
         key: key.clone(),
@@ -240,7 +240,7 @@ pub fn add_missing(state: &ClusterState, scope: &DriftScope<'_>, history: &[Chai
         };
         match last.filter(is_removed) {
             Some(record) => {
-                let item = item(key, "object".to_owned(), Some("there".to_owned()), None, false);
+                let item = item(key, DriftField::Object, Some("there".to_owned()), None, false);
                 report.drift.push(attributed(item, Some(record)));
             }
             None => {
@@ -261,7 +261,7 @@ pub fn add_host_drift(
         let found = match found {
             Ok(found) => found,
             Err(why) => {
-                report.unknown.push(UnknownMember { member, why });
+                report.unknown.push(UnknownMember::of_host(member, why));
                 continue;
             }
         };
@@ -280,7 +280,7 @@ fn on_host(object: &Object, member: &MemberName, finding: HostFinding) -> DriftI
     let condition = object.placements.get(member).map(|placement| &placement.condition);
     let since = condition.filter(|it| it.state == ConditionState::Drifted).map(|it| it.since);
     let steps = finding.steps;
-    let item = item(&object.key, format!("host@{member}"), None, finding.error, false);
+    let item = item(&object.key, DriftField::Host(member.clone()), None, finding.error, false);
     DriftItem { steps, since, ..item }
 }
 

@@ -54,6 +54,6 @@ fn with_hosts(
     add_missing(&state, &scope, &history, &mut report);
     add_host_drift(&state, &scope, hosts, &mut report);
     add_pending(&state, &scope, &mut report);
-    report.drift.sort_by(|one, other| (&one.key, &one.field).cmp(&(&other.key, &other.field)));
+    report.drift.sort_by_cached_key(|item| (item.key.clone(), item.field.to_string()));
     Ok(report)
 }

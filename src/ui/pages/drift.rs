@@ -10,7 +10,7 @@ use crate::budget::{Excerpt, ROWS_MAX, clipped, filter};
 use crate::layout::Page;
 use crate::parts::{action, badge, button, empty, heading, hold_controls, object_link, search, table, time, who};
 use crate::visit::{Visit, typed};
-use seedbed_api::{ApiError, DriftItem, DriftReport, paths};
+use seedbed_api::{ApiError, DriftField, DriftItem, DriftReport, paths};
 use seedbed_kinds::hold::{self, HoldSpec};
 use seedbed_model::{Generation, Key, Object, OrderBy as _, Timestamp, plural};
 
@@ -97,7 +97,7 @@ fn by_object(objects: &[Object], drift: Vec<DriftItem>, holds: &BTreeMap<Key, Ho
 fn card(visit: &Visit, drifted: &Drifted) -> Markup {
     let (key, generation) = (drifted.key.as_str(), drifted.generation.to_string());
     let seen = [("key", key), ("generation", generation.as_str())];
-    let is_edited = drifted.items.items.iter().any(|item| !item.field.starts_with("host@"));
+    let is_edited = drifted.items.items.iter().any(|item| !matches!(item.field, DriftField::Host(_)));
     let rows = html! {
         @for item in &drifted.items.items {
             tr {

@@ -8,7 +8,7 @@ use tokio::time::timeout;
 use crate::parts::text;
 use crate::visit::{Visit, typed};
 use seedbed_api::paths::{self, escape};
-use seedbed_api::{DriftReport, DriftRequest};
+use seedbed_api::{DriftField, DriftReport, DriftRequest};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::network::Network;
@@ -43,7 +43,7 @@ pub fn verdict(report: &Result<DriftReport, String>, member: &MemberName, is_mad
     if let Some(unknown) = report.unknown.iter().find(|unknown| unknown.member == *member && !unknown.is_of_object()) {
         return vec![format!("unknown: {}", unknown.why)];
     }
-    let field = format!("host@{member}");
+    let field = DriftField::Host(member.clone());
     match report.drift.iter().find(|item| item.field == field) {
         Some(item) => item.found_text().lines().map(str::to_owned).collect(),
         None if is_made => vec!["as stored".to_owned()],

@@ -13,7 +13,7 @@ use crate::links;
 use crate::parts::{Tone, badge, facts, heading, prose, table, time};
 use crate::visit::Visit;
 use seedbed_api::paths::escape;
-use seedbed_api::{ApiError, DriftReport};
+use seedbed_api::{ApiError, DriftField, DriftReport};
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_model::{Key, MemberName, Object, OrderBy as _, Timestamp};
 use seedbed_plan::{ComparedField, compared_fields};
@@ -84,7 +84,8 @@ fn render(
     report: &DriftReport,
 ) -> Page {
     let key = object.key.to_string();
-    let has_drifted = |field: &ComparedField| report.drift.iter().any(|item| item.field == field.path);
+    let has_drifted =
+        |field: &ComparedField| report.drift.iter().any(|item| item.field == DriftField::Value(field.path.clone()));
     let mut fields = compared_fields(object, None);
     fields.order_by(|field| !has_drifted(field));
     let fields = Excerpt::first(fields, ROWS_MAX);

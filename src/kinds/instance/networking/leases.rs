@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::instance::{effective, expanded};
-use seedbed_model::{ClusterState, Key};
+use seedbed_model::{ClusterState, FieldPath, Key};
 
 const ADDRESS: &str = "ipv4.address";
 
@@ -29,8 +29,8 @@ pub fn outdates_lease(instance: &Key, before: &ClusterState, after: &ClusterStat
 }
 
 /// Whether a change of this path, in an instance, a profile or a network, may outdate a lease.
-pub fn concerns_lease(path: &str) -> bool {
-    path.ends_with(ADDRESS) || path == "profiles"
+pub fn concerns_lease(path: &FieldPath) -> bool {
+    path.name() == ADDRESS || path.field() == "profiles"
 }
 
 /// The terms of each interface that is on a managed bridge with a subnet, by the name of its device.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use seedbed_model::{ApplyMode, Code, Config, Finding, Policy, Secret, Spec, printable};
+use seedbed_model::{ApplyMode, Code, Config, FieldPath, Finding, Policy, Secret, Spec, printable};
 use serde::{Deserialize, Serialize};
 
 use crate::declared_object::DeclaredObject;
@@ -144,15 +144,9 @@ pub fn disk_of(path: &str, devices: &BTreeMap<String, Config>) -> String {
         .unwrap_or_default()
 }
 
-/// Whether a path of a plan is that of a file's text.
-pub fn is_content(path: &str) -> bool {
-    path_of_text(path).is_some()
-}
-
 /// The file whose `content` is at this path of a plan.
-pub fn path_of_text(path: &str) -> Option<&str> {
-    let (file, field) = path.strip_prefix(FILES)?.strip_prefix('.')?.rsplit_once('.')?;
-    (field == CONTENT).then_some(file)
+pub fn path_of_text(path: &FieldPath) -> Option<&str> {
+    path.file().filter(|_| path.name() == CONTENT)
 }
 
 /// The problems of the files of one instance.

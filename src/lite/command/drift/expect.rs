@@ -75,7 +75,7 @@ impl Expectations {
                 messages.push(format!("line {line}: {key} {field} was expected until {last}, which has passed"));
                 continue;
             }
-            let fits = |item: &&mut DriftItem| item.key == *key && (field == "*" || item.field == *field);
+            let fits = |item: &&mut DriftItem| item.key == *key && (field == "*" || item.field.to_string() == *field);
             let mut found = drift.iter_mut().filter(fits).peekable();
             if found.peek().is_none() {
                 messages.push(format!(

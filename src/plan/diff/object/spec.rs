@@ -7,7 +7,7 @@ use crate::diff::failed_attempt;
 use crate::diff::merge::{keep_chosen, merge, merge_stored, undeclared_secrets, with_absent};
 use crate::diff::projected::Projected;
 use seedbed_kinds::{self as kinds, Completion, Problem, Rng, directives};
-use seedbed_model::{Object, Phase, Spec};
+use seedbed_model::{FieldPath, Object, Phase, Spec};
 
 impl ObjectDiff<'_> {
     /// The desired spec, with the paths of the values that the system has chosen.
@@ -15,7 +15,7 @@ impl ObjectDiff<'_> {
         &self,
         draft: &mut Projected<'_>,
         rng: &mut dyn Rng,
-    ) -> Result<(Spec, Vec<String>), Vec<Problem>> {
+    ) -> Result<(Spec, Vec<FieldPath>), Vec<Problem>> {
         let Some(stored) = self.basis() else {
             let merged = directives::without(self.key, merge(&Spec::default(), None, &self.declared.spec, self.mode));
             let merged = self.kind.normalise(&merged, None).map_err(|problem| vec![problem])?;

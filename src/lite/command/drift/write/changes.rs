@@ -2,16 +2,16 @@
 //!
 //! The drift report says which fields were changed by hand. Its values are for display, so the new ones are those of an export.
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::editing::secrets::SecretCheck;
-use seedbed_api::DriftItem;
+use seedbed_api::{DriftField, DriftItem};
 use seedbed_kinds::directives::{self, EXCLUSIVE, OWNERSHIP};
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _, exclusive, secrets};
 use seedbed_manifest::edit::value_at;
 use seedbed_manifest::edit::wanted::{WantedValue, is_same_value, tree_of, without_blanks};
-use seedbed_model::{ApplyMode, ClusterState, Declared, Desired, Key, MemberName, Object, Phase};
+use seedbed_model::{ApplyMode, ClusterState, Declared, Desired, FieldPath, Key, MemberName, Object, Phase};
 use seedbed_plan::ExportedManifest;
 
 const CONFIG: &str = "config";
@@ -94,7 +94,7 @@ impl BothSides<'_> {
         let mut wanted = WantedChanges::default();
         for item in drift {
             if let Err(reason) = self.add_drift(item, &mut wanted) {
-                wanted.leave(&item.key, &item.field, reason);
+                wanted.leave(&item.key, item.field.to_string(), reason);
             }
         }
         for stored in self.state.objects.values().filter(|stored| takes_undeclared && stored.phase == Phase::Created) {
@@ -142,11 +142,15 @@ impl BothSides<'_> {
     }
 
     fn add_drift(&self, item: &DriftItem, wanted: &mut WantedChanges) -> Result<(), &'static str> {
-        if item.field.starts_with("host@") {
-            return Err("the host differs from the stored state, which no manifest expresses");
-        }
-        let stored = self.state.get(&item.key).filter(|_| item.field != "object");
-        let stored = stored.ok_or("it was deleted: remove its declaration, or apply it again")?;
+        let (path, stored) = match (&item.field, self.state.get(&item.key)) {
+            (DriftField::Host(_), _) => {
+                return Err("the host differs from the stored state, which no manifest expresses");
+            }
+            (DriftField::Object, _) | (_, None) => {
+                return Err("it was deleted: remove its declaration, or apply it again");
+            }
+            (DriftField::Value(path), Some(stored)) => (path, stored),
+        };
         let unsupported = "Seedbed cannot write this field: edit it by hand";
         let (key, declared) = Self::find(self.desired, &item.key).ok_or(unsupported)?;
         if key.location.is_none() && self.has_namesakes(&item.key) {
@@ -157,11 +161,11 @@ impl BothSides<'_> {
         }
         let exported = Self::find(&self.export.desired, &item.key).filter(|_| key.kind.as_str() != Key::MEMBER);
         let object = self.sides(key, declared, stored, exported.ok_or(unsupported)?.1);
-        if object.is_removed_on_both_sides(item) {
+        if object.is_removed_on_both_sides(path) {
             wanted.present += 1;
             return Ok(());
         }
-        let value = object.value_of(&item.field).ok_or(unsupported)?;
+        let value = object.value_of(path).ok_or(unsupported)?;
         let was_applied = object.was_applied(item, &value);
         match (is_same_value(value.in_files.as_ref(), value.on_server.as_ref()), was_applied) {
             (true, true) => return Err(unsupported),
@@ -222,9 +226,9 @@ impl BothSides<'_> {
 }
 
 impl ObjectSides<'_> {
-    fn is_removed_on_both_sides(&self, item: &DriftItem) -> bool {
-        let is_own_value = item.field == DESCRIPTION || item.field.split('.').next() == Some(DEVICES);
-        let is_absent = |tree: &Value| steps(tree, &item.field).is_none();
+    fn is_removed_on_both_sides(&self, path: &FieldPath) -> bool {
+        let is_own_value = [DESCRIPTION, DEVICES].contains(&path.field());
+        let is_absent = |tree: &Value| FieldPath::found_in(tree, path.as_str()).is_none();
         is_own_value && is_absent(&self.in_files) && is_absent(&self.on_server)
     }
 
@@ -258,14 +262,17 @@ impl ObjectSides<'_> {
     }
 
     /// The value that a field of the drift report stands for.
-    fn value_of(&self, field: &str) -> Option<ValueSides> {
+    fn value_of(&self, reported: &FieldPath) -> Option<ValueSides> {
+        // A report that came as JSON does not tell where the name of a member or a device ends.
+        let text = reported.as_str();
         for member in self.stored.placements.keys() {
-            if let Some(name) = field.strip_prefix(&format!("{MEMBERS}.{member}.")) {
+            if let Some(name) = text.strip_prefix(&format!("{MEMBERS}.{member}.")) {
                 return Some(self.of_member(member, name.strip_prefix("config.").unwrap_or(name)));
             }
         }
-        let path = steps(&self.in_files, field).or_else(|| steps(&self.on_server, field));
-        let path = path.or_else(|| Some(vec![CONFIG.to_owned(), field.strip_prefix("config.")?.to_owned()]))?;
+        let found = FieldPath::found_in(&self.in_files, text).or_else(|| FieldPath::found_in(&self.on_server, text));
+        let path = found.or_else(|| reported.config_key().map(FieldPath::of_config))?;
+        let path: Vec<String> = path.steps().into_iter().map(str::to_owned).collect();
         // Files are compared in the instance, and moving an instance is no edit of a value.
         (path[0] != secrets::FILES && path[0] != MEMBERS).then(|| self.at(path))
     }
@@ -345,16 +352,4 @@ impl ObjectSides<'_> {
         values.retain(|it| it.in_files.is_none() && it.on_server.is_some() && self.applied(&it.path).is_none());
         values
     }
-}
-
-/// Splits a field into its steps. The tree is needed because keys contain dots.
-fn steps(tree: &Value, field: &str) -> Option<Vec<String>> {
-    let map: &Map<String, Value> = tree.as_object()?;
-    if map.contains_key(field) {
-        return Some(vec![field.to_owned()]);
-    }
-    map.iter().find_map(|(key, value)| {
-        let below = steps(value, field.strip_prefix(key.as_str())?.strip_prefix('.')?)?;
-        Some([vec![key.clone()], below].concat())
-    })
 }
