@@ -16,6 +16,7 @@ use super::number::{Generation, Revision, Timestamp, Version};
 use super::spec::Spec;
 use super::text::masked_debug;
 use crate::CollectMap as _;
+use super::prior_action::PriorAction;
 
 /// An object that a manifest declared or a client created, with its placements.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -87,15 +88,10 @@ impl Object {
 pub struct PriorObject {
     /// The object.
     pub key: Key,
-    /// The action of the plan on it: `create`, `update` and so on.
-    pub action: String,
+    /// What the entry did with it.
+    pub action: PriorAction,
     /// The stored object; `None` when it did not exist.
     pub object: Option<Object>,
-}
-
-impl PriorObject {
-    /// With this action, the record has the object as the entry leaves it.
-    pub const WRITTEN: &str = "written";
 }
 
 /// An object's state on one member.

@@ -95,7 +95,7 @@ pub use resume_pending::{PendingCreates, resume_pending};
 pub use rollback::applied_changes::changes as changes_of_apply;
 pub use rollback::applied_changes::{AppliedChange, applied_changes};
 pub use rollback::commit_confirm::{Confirm, expect_no_pending};
-pub use rollback::history::{Occasion, RENAMED};
+pub use rollback::history::Occasion;
 pub use rollback::later_edits::LaterEdits;
 pub use rollback::open_apply::{ApplyVerdict, OpenApply, RollbackEntry, RollbackInput};
 pub use rollback::prior_state::PriorState;

@@ -5,7 +5,7 @@ use seedbed_kinds::data::{self, DataId, KeptData, KeptRecord, KeptStage, LossCau
 use seedbed_kinds::holders;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::replication::ReplicatedPart;
-use seedbed_model::{ClusterState, Key, Object, Timestamp};
+use seedbed_model::{ClusterState, Key, Object, PriorAction, Timestamp};
 use seedbed_plan::membership::has_only_copy;
 use seedbed_service::objects::records;
 
@@ -21,7 +21,7 @@ pub fn keep(restored: ClusterState, present: &ClusterState, at: Timestamp) -> Cl
         if let Some(kind) = seedbed_kinds::of(&object.key) {
             kind.after_recovery(&mut object, at);
         }
-        let prior = PriorObject { key: object.key.clone(), action: "retire".to_owned(), object: Some(object) };
+        let prior = PriorObject { key: object.key.clone(), action: PriorAction::Retire, object: Some(object) };
         // It consists of texts and numbers, which always serialise.
         let objects = records::spec_of(&PriorObjects { objects: vec![prior] }).unwrap_or_default();
         changes.extend([kept.put(), records::record(Key::new(KeptRecord::OBJECTS_KIND, &kept.id()), objects)]);

@@ -142,7 +142,7 @@ fn the_way_back_is_taken_by_all_at_once() {
         // As if an earlier change had been under way even then.
         seedbed_kinds::records::history::PriorObject {
             key: object.key.clone(),
-            action: "update".to_owned(),
+            action: seedbed_model::PriorAction::Update,
             object: Some(object),
         }
     };

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
-use seedbed_model::{Revision, Timestamp};
+use seedbed_model::{Revision, Timestamp, PriorAction};
 use seedbed_plan::AppliedChange;
 use seedbed_sync::target::{HistoryEntry, SecretsInPlan};
 use seedbed_terminal::exit::Exit;
@@ -106,10 +106,10 @@ fn change_lines(apply: &HistoryEntry, palette: Palette) -> String {
 }
 
 fn lines(change: &AppliedChange, palette: Palette) -> String {
-    let symbol = match change.action.as_str() {
-        "create" | "resume" => palette.good("+"),
-        "delete" | "rename" => palette.error("-"),
-        "adopt" => palette.dim("="),
+    let symbol = match change.action {
+        PriorAction::Create | PriorAction::Resume => palette.good("+"),
+        PriorAction::Delete | PriorAction::Rename => palette.error("-"),
+        PriorAction::Adopt => palette.dim("="),
         _ => palette.warning("~"),
     };
     let mut text = format!("  {symbol} {}\n", palette.strong(&change.key.to_string()));

@@ -3,16 +3,13 @@
 
 use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
-use seedbed_model::{PriorObject, Put, Spec, decode};
+use seedbed_model::{PriorAction, PriorObject, Put, Spec};
 use serde_json::Value;
 
 /// The fields whose entries are added one by one.
 const MAPS: [&str; 3] = ["config", "devices", FILES];
 /// The optional fields that are added whole.
 const WHOLE: [&str; 6] = ["description", HEALTH, AFTER, "ingress", "egress", "ports"];
-
-/// The start of the action of a further row in the history, which lists entries. Older releases find no change in it.
-const ADDED: &str = "added ";
 
 /// The path of a field, or of an entry in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,18 +38,18 @@ impl AddedEntry {
     }
 
     /// The action of the row for what a write adds to a `stored` spec, unless its stored declaration will tell that.
-    pub fn action(stored: &Spec, put: &Put) -> Option<String> {
+    pub fn action(stored: &Spec, put: &Put) -> Option<PriorAction> {
         // A rename by hand drops the declaration of an instance or a volume.
         let lasting = put.applied.as_ref().filter(|_| !DataId::applies_to(&put.key));
         let is_undeclared = |it: &Self| !lasting.is_some_and(|declared| it.is_in(declared));
         let paths = Vec::from_iter(Self::all(stored, &put.spec).into_iter().filter(is_undeclared).map(|it| it.0));
-        (!paths.is_empty()).then(|| format!("{ADDED}{}", Value::from(paths)))
+        (!paths.is_empty()).then_some(PriorAction::Added(paths))
     }
 
     /// Those of such a row; `None` for any other row.
     pub fn of_row(row: &PriorObject) -> Option<Vec<Self>> {
-        let paths: Vec<Vec<String>> = decode::text(row.action.strip_prefix(ADDED)?).ok()?;
-        Some(paths.into_iter().map(Self).collect())
+        let PriorAction::Added(paths) = &row.action else { return None };
+        Some(paths.iter().cloned().map(Self).collect())
     }
 
     pub fn is_in(&self, spec: &Spec) -> bool {

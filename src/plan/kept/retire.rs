@@ -15,10 +15,7 @@ use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::replication::ReplicatedPart;
 use seedbed_kinds::{Resource, data};
-use seedbed_model::{
-    Assignment, Change, ClusterState, Expect, Key, MemberName, PartialState, PlacementPolicy, ReadSet, Timestamp,
-    Write, millis,
-};
+use seedbed_model::{Assignment, Change, ClusterState, Expect, Key, MemberName, PartialState, PlacementPolicy, ReadSet, Timestamp, Write, millis, PriorAction};
 
 /// Whether [`admit`] has anything to do with these changes.
 pub fn may_concern(changes: &[Change]) -> bool {
@@ -190,7 +187,7 @@ fn failovers(changes: &[Change]) -> Vec<KeptData> {
 }
 
 fn remember(kept: &KeptData) -> Change {
-    let objects = kept.parts.iter().map(|part| (part.key.clone(), "retire".to_owned())).collect();
+    let objects = kept.parts.iter().map(|part| (part.key.clone(), PriorAction::Retire.to_string())).collect();
     Change::Remember { key: Key::new(KeptRecord::OBJECTS_KIND, &kept.id()), objects }
 }
 

@@ -5,17 +5,15 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::history::{RENAMED, linked_key, renames};
+use super::history::renames;
 use super::later_edits::LaterEdits;
 use super::prior_state::PriorState;
-use super::unsaved_files::SAVES_FILES;
 use crate::change::{FieldChange, MemberRow};
-use crate::context::AddedEntry;
 use crate::diff::fields;
 use crate::{secrets, text_diff};
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
-use seedbed_model::{ClusterState, CollectMap as _, Key, Object};
+use seedbed_model::{ClusterState, CollectMap as _, Key, Object, PriorAction};
 
 /// The change of one object by an apply, without secrets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -23,7 +21,8 @@ pub struct AppliedChange {
     /// The object.
     pub key: Key,
     /// The action of the plan: `create`, `update` and so on.
-    pub action: String,
+    #[schemars(with = "String")]
+    pub action: PriorAction,
     /// The changed fields that all members share.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fields: Vec<FieldChange>,
@@ -35,7 +34,10 @@ pub struct AppliedChange {
 impl AppliedChange {
     /// The diffs of its values of several lines, masked and shortened as in a plan.
     pub fn diff_lines(&self) -> Vec<String> {
-        text_diff::of_fields(&self.fields, self.action == "update").into_iter().map(|(_, line)| line).collect()
+        text_diff::of_fields(&self.fields, self.action == PriorAction::Update)
+            .into_iter()
+            .map(|(_, line)| line)
+            .collect()
     }
 }
 
@@ -60,11 +62,12 @@ pub fn changes(
         renames(before).into_iter().filter_map(|(earlier, new)| Some((new, *objects.get(&earlier)?))).collect_map();
     let recalled = |done: &PriorObject| {
         let (key, is) = (&done.key, after(&done.key));
-        let earlier = renamed.get(key).filter(|_| done.action != RENAMED);
+        let earlier = renamed.get(key).filter(|_| done.action != PriorAction::Rename);
         let was = earlier.copied().or(done.object.as_ref());
         let old = was.map(|object| &object.spec);
         let spec = &is.map(|object| edits.undone(was, object)).unwrap_or_default();
-        let mut fields = if done.action == RENAMED { Vec::new() } else { fields::between(key, old, spec, &[]) };
+        let mut fields =
+            if done.action == PriorAction::Rename { Vec::new() } else { fields::between(key, old, spec, &[]) };
         fields::show_environment(&mut fields, old, spec, state);
         // A key that was marked later has been as secret before.
         secrets::mask(
@@ -76,15 +79,10 @@ pub fn changes(
             fields::reveal(key, &mut fields, old, spec);
         }
         fields.splice(0..0, earlier.map(|old| FieldChange::new(RENAMED_FROM, None, Some(old.key.to_string()))));
-        let members = if done.action == RENAMED { Vec::new() } else { rows(key, was, is) };
+        let members = if done.action == PriorAction::Rename { Vec::new() } else { rows(key, was, is) };
         AppliedChange { key: key.clone(), action: done.action.clone(), fields, members }
     };
-    before
-        .objects
-        .iter()
-        .filter(|row| linked_key(row).is_none() && AddedEntry::of_row(row).is_none() && row.action != SAVES_FILES)
-        .map(recalled)
-        .collect()
+    before.objects.iter().filter(|row| !row.action.is_addition()).map(recalled).collect()
 }
 
 fn rows(key: &Key, was: Option<&Object>, is: Option<&Object>) -> Vec<MemberRow> {

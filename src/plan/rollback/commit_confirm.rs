@@ -13,7 +13,7 @@ use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::records::confirmation::{CLUSTER, IncompleteRollback, PendingConfirmation};
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX};
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{Change, ClusterState, Expect, Key, Object, Phase, PriorObject, Timestamp, Write};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, Phase, Timestamp, Write, PriorAction};
 
 /// The terms of a confirmation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,7 +32,8 @@ pub fn expect_no_pending(write: &mut Write) {
 impl Plan {
     /// Stores the objects as the entry of the plan leaves them, for any trigger of a rollback.
     pub fn add_written(&self, write: &mut Write) {
-        let objects = self.changes.iter().map(|change| (change.key.clone(), PriorObject::WRITTEN.to_owned())).collect();
+        let objects =
+            self.changes.iter().map(|change| (change.key.clone(), PriorAction::Written.to_string())).collect();
         write
             .changes
             .push(Change::Remember { key: Trial::written_key(&ApplyRecord::name(write.at, &write.request)), objects });

@@ -11,7 +11,7 @@ use seedbed_kinds::data::{holds_data, predecessors};
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::secrets::declaration;
-use seedbed_model::{ClusterState, Code, Finding, Key, Phase, Severity};
+use seedbed_model::{ClusterState, Code, Finding, Key, Phase, PriorAction, Severity};
 
 /// How many objects are listed by name.
 const NAMED_MAX: usize = 5;
@@ -64,8 +64,8 @@ impl PriorState {
 fn left_by(applies: &[PriorObjects]) -> BTreeSet<Key> {
     let mut left = BTreeSet::new();
     for was in applies.iter().flat_map(|before| &before.objects) {
-        match was.action.as_str() {
-            "delete" | super::history::RENAMED => left.remove(&was.key),
+        match was.action {
+            PriorAction::Delete | PriorAction::Rename => left.remove(&was.key),
             _ => left.insert(was.key.clone()),
         };
     }

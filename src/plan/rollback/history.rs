@@ -10,24 +10,31 @@ use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects, outdated};
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{
-    Change, ClusterState, CollectMap as _, Key, Object, PlacementPolicy, PriorObject, Put, Spec, Stage, Write, json_len,
-};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Key, Object, PlacementPolicy, PriorObject, Put, Spec, Stage, Write, json_len, PriorAction};
 
-/// The action that the history has for the earlier key of an object that was renamed or moved.
-pub const RENAMED: &str = "rename";
-
-/// The start of the action of a further row, which links a new key to the earlier one. Older releases find no change in it.
-const RENAMED_FROM_KEY: &str = "renamed from ";
+impl From<Action> for PriorAction {
+    fn from(action: Action) -> Self {
+        match action {
+            Action::Create => Self::Create,
+            Action::Resume => Self::Resume,
+            Action::Retry => Self::Retry,
+            Action::Update => Self::Update,
+            Action::Adopt => Self::Adopt,
+            Action::Delete => Self::Delete,
+            // A plan with one of these is never applied.
+            Action::Recreate | Action::Refused => Self::Other(action.word()),
+        }
+    }
+}
 
 /// The earlier key in a row that links two keys.
-pub fn linked_key(row: &PriorObject) -> Option<Key> {
-    row.action.strip_prefix(RENAMED_FROM_KEY)?.parse().ok()
+fn linked_key(row: &PriorObject) -> Option<Key> {
+    if let PriorAction::RenamedFrom(earlier) = &row.action { Some(earlier.clone()) } else { None }
 }
 
 /// The two rows that record a rename or a move, each a key and an action.
-pub(super) fn rename_rows(earlier: Key, new: &Key) -> [(Key, String); 2] {
-    [(new.clone(), format!("{RENAMED_FROM_KEY}{earlier}")), (earlier, RENAMED.to_owned())]
+pub(super) fn rename_rows(earlier: Key, new: &Key) -> [(Key, PriorAction); 2] {
+    [(new.clone(), PriorAction::RenamedFrom(earlier.clone())), (earlier, PriorAction::Rename)]
 }
 
 /// The renames and moves of an apply: the earlier key of each new one.
@@ -38,8 +45,8 @@ pub fn renames(apply: &PriorObjects) -> Vec<(Key, &Key)> {
 
 /// The records of release 6b3c8e9a have no links, but the earlier and the new keys in the same order.
 fn renames_of_level_2(apply: &PriorObjects) -> Vec<(Key, &Key)> {
-    let earlier = apply.objects.iter().filter(|it| it.action == RENAMED);
-    let new = apply.objects.iter().filter(|it| it.object.is_none() && it.action == Action::Update.word());
+    let earlier = apply.objects.iter().filter(|it| it.action == PriorAction::Rename);
+    let new = apply.objects.iter().filter(|it| it.object.is_none() && it.action == PriorAction::Update);
     earlier.zip(new).map(|(earlier, new)| (earlier.key.clone(), &new.key)).collect()
 }
 
@@ -56,7 +63,7 @@ pub struct Occasion<'a> {
 #[derive(serde::Serialize)]
 struct PriorView<'a> {
     key: Key,
-    action: String,
+    action: PriorAction,
     object: Option<&'a Object>,
 }
 
@@ -139,14 +146,14 @@ impl Plan {
     }
 
     /// The rows of its record in the history, each a key and an action.
-    pub fn recorded_actions(&self, state: &ClusterState) -> Vec<(Key, String)> {
+    pub fn recorded_actions(&self, state: &ClusterState) -> Vec<(Key, PriorAction)> {
         let puts = self.puts();
         let of_merge = |change: &PlannedChange| {
             let stored = state.get(&change.stored_key())?;
             Some((stored.key.clone(), AddedEntry::action(&stored.spec, puts.get(&change.key)?)?))
         };
         let of_rename = |change: &PlannedChange| Some(rename_rows(change.earlier_key()?, &change.key));
-        let changed = self.changes.iter().map(|change| (change.key.clone(), change.action.word()));
+        let changed = self.changes.iter().map(|change| (change.key.clone(), change.action.into()));
         let merged = self.changes.iter().filter_map(of_merge);
         changed.chain(merged).chain(self.changes.iter().filter_map(of_rename).flatten()).collect()
     }
@@ -172,7 +179,7 @@ impl Plan {
         let name = ApplyRecord::name(stamp.at, &stamp.request);
         changes.push(record(ApplyRecord::key(&name), spec_of(&applied)));
         // Every member has the previous objects already, so the entry contains only their keys.
-        let objects = before.into_iter().map(|was| (was.key, was.action)).collect();
+        let objects = before.into_iter().map(|was| (was.key, was.action.to_string())).collect();
         changes.push(Change::Remember { key: PriorObjects::key(&name), objects });
         changes
     }

@@ -12,7 +12,7 @@ use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::is_fingerprint;
 use seedbed_kinds::instance::service::AFTER;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObject, PriorObjects};
-use seedbed_model::{Change, ClusterState, CollectMap as _, Key, Object, Timestamp, json_len};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Key, Object, PriorAction, Timestamp, json_len};
 
 /// The three states of a restore. All have the present names of the members.
 #[derive(Clone, Copy)]
@@ -53,7 +53,7 @@ impl RestoreRecord {
             let users = states.backup.objects.values().filter(|old| refers_to_other_names(old, states.restored));
             changed.extend(users.map(|user| user.key.clone()));
         }
-        let updates = changed.iter().map(|key| (key.clone(), Action::Update.word()));
+        let updates = changed.iter().map(|key| (key.clone(), PriorAction::Update));
         let row = |(key, action)| PriorObject { object: states.backup.get(&key).cloned(), key, action };
         let objects = updates.chain(links).map(row).collect();
         Self { changed: changed.into_iter().collect(), before: PriorObjects { objects } }

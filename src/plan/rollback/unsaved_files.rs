@@ -8,14 +8,11 @@ use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::files::{self, DeclaredFile};
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{ClusterState, Key, Object, printable};
-
-/// The action of a further row in the history, which says that the members save the files that the apply replaces.
-pub(super) const SAVES_FILES: &str = "saves files";
+use seedbed_model::{ClusterState, Key, Object, printable, PriorAction};
 
 type Files = BTreeMap<String, DeclaredFile>;
 
-/// The change of an instance by an apply without that row.
+/// The change of an instance by an apply without the row [`PriorAction::SavesFiles`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct UnsavedChange {
     before: Files,
@@ -26,17 +23,17 @@ pub(super) struct UnsavedChange {
 /// Those of each instance, the oldest first.
 pub(super) type UnsavedChanges = BTreeMap<DataId, Vec<UnsavedChange>>;
 
-/// The row with [`SAVES_FILES`] for a record with these other rows.
-pub(super) fn row(rows: &[(Key, String)], state: &ClusterState) -> Option<(Key, String)> {
+/// The row [`PriorAction::SavesFiles`] for a record with these other rows.
+pub(super) fn row(rows: &[(Key, PriorAction)], state: &ClusterState) -> Option<(Key, PriorAction)> {
     let (key, _) = rows.iter().find(|(key, _)| is_instance(key) && state.get(key).is_some())?;
-    Some((key.clone(), SAVES_FILES.to_owned()))
+    Some((key.clone(), PriorAction::SavesFiles))
 }
 
 /// The unsaved changes of these applies, which are in chronological order.
 pub(super) fn changes(applies: &[PriorObjects]) -> UnsavedChanges {
     let mut all = UnsavedChanges::new();
     for apply in applies {
-        let is_saved = apply.objects.iter().any(|row| row.action == SAVES_FILES);
+        let is_saved = apply.objects.iter().any(|row| row.action == PriorAction::SavesFiles);
         let instances = apply.objects.iter().flat_map(|row| &row.object).filter(|it| is_instance(&it.key));
         for (id, instance) in instances.filter_map(|it| Some((DataId::of(it)?, it))) {
             if let Some(last) = all.get_mut(&id).and_then(|it| it.last_mut()) {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::undo::UNDO_BYTES_MAX;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX};
-use seedbed_model::{FieldPath, Key, Revision, Timestamp};
+use seedbed_model::{FieldPath, Key, PriorAction, Revision, Timestamp};
 use seedbed_plan::{AppliedChange, FieldChange, PlannedChange};
 use seedbed_sync::target::{HistoryEntry, RepairFacts, names_rollback};
 
@@ -56,10 +56,10 @@ pub enum ApplyEnding {
     Unfinished,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PastChange {
     key: String,
-    action: String,
+    action: PriorAction,
     fields: Vec<String>,
     /// The key before a rename or a move.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -72,7 +72,7 @@ impl PastChange {
             change.members.iter().flat_map(|row| row.fields.iter().map(|it| format!("{} {}", row.member, it.path)));
         let fields = change.fields.iter().map(|field| field.path.to_string()).chain(own).take(FIELDS_MAX).collect();
         let earlier_key = change.earlier_key().map(|key| key.to_string());
-        Self { key: change.key.to_string(), action: change.action.word(), fields, earlier_key }
+        Self { key: change.key.to_string(), action: change.action.into(), fields, earlier_key }
     }
 }
 
@@ -120,7 +120,7 @@ impl PastApply {
             return;
         }
         self.is_repair &= is_repair;
-        *self.counts.entry(change.action.clone()).or_default() += 1;
+        *self.counts.entry(change.action.to_string()).or_default() += 1;
         self.changes.extend((self.changes.len() < CHANGES_MAX).then(|| change.clone()));
     }
 

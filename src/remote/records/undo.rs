@@ -119,7 +119,11 @@ mod tests {
         let objects = UndoRecord {
             merged: BTreeMap::new(),
             commands: [vec!["reload".to_owned()]].into(),
-            objects: vec![PriorObject { key: seedbed_model::Key::server(), action: "update".into(), object: None }],
+            objects: vec![PriorObject {
+                key: seedbed_model::Key::server(),
+                action: seedbed_model::PriorAction::Update,
+                object: None,
+            }],
         };
         let text = key("one").encrypt(Revision(4), &objects).expect("a record");
         assert_eq!(key("one").decrypt(Revision(4), &text), Some(objects));

@@ -12,7 +12,7 @@ use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObject, PriorObjects};
-use seedbed_model::{ClusterState, Code, Key, Object, Revision};
+use seedbed_model::{ClusterState, Code, Key, Object, PriorAction, Revision};
 use seedbed_plan::{Context, Mode, Plan, PriorState, RecordedApply, Undo, UndoTerms, applies_since, revert};
 use seedbed_sync::target::HistoryEntry;
 
@@ -98,7 +98,7 @@ struct RecordedActions {
 #[derive(Deserialize)]
 struct RecordedAction {
     key: Key,
-    action: String,
+    action: PriorAction,
 }
 
 pub fn before(replica: &Replica, record: &Object) -> Result<PriorObjects, ApiError> {

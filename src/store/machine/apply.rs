@@ -10,7 +10,7 @@ use super::placements::{forget, may_be_created, phase_after, placed, rolled_up};
 use super::state_view::{PackedView, Packing, StateView, versions};
 use seedbed_model::{
     Assignment, Change, CollectMap as _, Command, Expect, FailedPrecondition, Generation, KeptContent, Key, Management,
-    MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy, PlacementReport, PriorObject, Put, Reply,
+    MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy, PlacementReport, PriorAction, Put, Reply,
     Revision, Spec, Stage, Timestamp, Version, Write,
 };
 
@@ -194,11 +194,14 @@ impl WriteSet<'_> {
     /// write it.
     fn remember(&mut self, key: &Key, objects: &[(Key, String)], at: Timestamp) {
         let was = |(key, action): &(Key, String)| {
-            let object = if action == PriorObject::WRITTEN { self.object(key) } else { self.view.object(key) };
+            let object = if PriorAction::read(action) == PriorAction::Written {
+                self.object(key)
+            } else {
+                self.view.object(key)
+            };
             let object = object.map(PackedObject::unpacked);
-            // A value has its fields in the order of their names. It cannot fail: the structure consists of texts and numbers.
-            let value = serde_json::to_value(PriorObject { key: key.clone(), action: action.clone(), object });
-            SpecText::of(&value.unwrap_or_default())
+            // This is a `PriorObject`, with the action exactly as the entry has it, so that all versions store the same text.
+            SpecText::of(&serde_json::json!({"action": action, "key": key, "object": object}))
         };
         let text = SpecText::of(&BTreeMap::from([("objects", objects.iter().map(was).collect::<Vec<_>>())]));
         let (key, placement_policy, stage) = (key.clone(), PlacementPolicy::Record, Stage::Live);

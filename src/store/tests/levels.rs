@@ -11,7 +11,7 @@ use super::random::{aimed, report, write};
 use crate::machine::apply::{Transition, transition};
 use crate::raft::codec;
 use crate::{MemoryState, StoreError};
-use seedbed_model::{Change, Command, Key, Level, MemberId, PriorObject, Revision};
+use seedbed_model::{Change, Command, Key, Level, MemberId, Revision};
 
 /// The level that a later version of this program would speak.
 const NEXT: Level = Level(Level::NEWEST.0 + 1);
@@ -86,7 +86,7 @@ const HISTORIES: [(Level, &str); 4] = [
     (Level(1), include_str!("../golden/history-1.jsonl")),
     // Level 2 adds settings, and has the commands of level 1.
     (Level(2), include_str!("../golden/history-1.jsonl")),
-    // Level 3 adds records, and `PriorObject::WRITTEN`, which has a test of its own.
+    // Level 3 adds records, and `PriorAction::Written`, which has a test of its own.
     (Level(3), include_str!("../golden/history-1.jsonl")),
     // Level 4 adds a record.
     (Level(4), include_str!("../golden/history-1.jsonl")),
@@ -146,7 +146,7 @@ fn a_record_has_an_object_as_it_was_before_its_entry_or_as_the_entry_leaves_it()
     state.apply(Revision(1), &super::kit::write("1", key.clone(), "old", None));
     let before = state.state.objects[&key].clone();
     let Command::Write(mut second) = super::kit::write("2", key.clone(), "new", None) else { panic!("a write") };
-    let objects = ["update", PriorObject::WRITTEN].map(|action| (key.clone(), action.to_owned())).into();
+    let objects = ["update", "written"].map(|action| (key.clone(), action.to_owned())).into();
     second.expect.clear();
     second.changes.push(Change::Remember { key: record.clone(), objects });
     state.apply(Revision(2), &Command::Write(second));

@@ -7,7 +7,7 @@ use super::world::{World, pool};
 use crate::needs_action;
 use seedbed_model::{
     Change, Command, Config, Expect, Generation, Key, Management, MemberName, Phase, PlacementPhase, PlacementPolicy,
-    PlacementReport, PriorObject, Put, Reply, Revision, Stage, Timestamp, Version, Write,
+    PlacementReport, PriorAction, PriorObject, Put, Reply, Revision, Stage, Timestamp, Version, Write,
 };
 
 fn member(name: &str) -> MemberName {
@@ -360,7 +360,7 @@ fn remembered_objects_are_those_before_the_whole_entry() {
     world.write(vec![delete(), Change::Remember { key: past.clone(), objects }]);
     let stored: Vec<PriorObject> =
         serde_json::from_value(world.ledger.state.objects[&past].spec.0["objects"].clone()).expect("what was");
-    let was = |key: Key, action: &str, object| PriorObject { key, action: action.to_owned(), object };
+    let was = |key: Key, action: &str, object| PriorObject { key, action: PriorAction::read(action), object };
     assert_eq!(stored, [was(pool(), "delete", Some(before)), was(other, "create", None)]);
     assert_eq!(world.phase(), Phase::Deleting);
 }

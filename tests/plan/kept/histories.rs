@@ -9,7 +9,7 @@ use seedbed_kinds::data::{self, DataId, KeptRecord, KeptStage};
 use seedbed_kinds::holders;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_model::{Change, Command, Object, PriorObject, Spec};
+use seedbed_model::{Change, Command, Object, Spec, PriorAction};
 use seedbed_plan::{AcceptedLosses, Mode, Occasion, OpenApply, RecordedApply, RollbackInput};
 use seedbed_service::objects::records::record;
 
@@ -59,7 +59,7 @@ impl Tried {
         let name = ApplyRecord::name(write.at, &write.request);
         self.trial.applies.push(name.clone());
         self.trial.keys.extend(plan.changes.iter().map(|change| change.key.clone()));
-        let objects = plan.changes.iter().map(|it| (it.key.clone(), PriorObject::WRITTEN.to_owned())).collect();
+        let objects = plan.changes.iter().map(|it| (it.key.clone(), PriorAction::Written.to_string())).collect();
         write.changes.push(Change::Remember { key: Trial::written_key(&name), objects });
         write.changes.push(record(Trial::key(""), Spec::of(&self.trial).expect("a record")));
         site.commit((write.expect, write.changes), &plan.losses(site.world.state())).expect("its losses are listed");
