@@ -7,7 +7,7 @@ use seedbed_kinds::records;
 use seedbed_model::{CollectMap as _, Key, Object, Revision};
 use seedbed_plan::Action;
 use seedbed_service::{ServerCore, SinceSource, keys_of_source, since_source, since_source_among};
-use seedbed_sync::round::{interrupts, names_unhealed};
+use seedbed_sync::round::interrupts;
 
 /// The result of the last check.
 #[derive(Default)]
@@ -45,13 +45,13 @@ impl Healing {
     }
 
     /// Notes which objects the source has after an apply, so that the next check misses none that is deleted before it.
-    /// That check looks at what has changed since the apply began, at the revision `begun`, or at all objects if the `message`
-    /// of its status names drift that is left. With `is_edit`, the set has the same objects as the one before.
-    pub fn remember(&mut self, server: &ServerCore, name: &str, (begun, message): (Revision, &str), is_edit: bool) {
+    /// That check looks at what has changed since the apply began, at the revision `begun`, or at all objects if the apply
+    /// `has_unhealed` ones. With `is_edit`, the set has the same objects as the one before.
+    pub fn remember(&mut self, server: &ServerCore, name: &str, begun: Revision, has_unhealed: bool, is_edit: bool) {
         if self.owned.is_empty() || !is_edit {
             self.owned = keys_of_source(server, name).unwrap_or_default();
         }
-        self.has_drift |= names_unhealed(message);
+        self.has_drift |= has_unhealed;
         self.revision = if self.has_drift { Revision::default() } else { begun };
     }
 

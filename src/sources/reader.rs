@@ -191,8 +191,8 @@ impl LoopHost for Reader {
                 self.logged_status.clear();
             }
             LoopEvent::RepairBegun => self.begun = *self.server.replica.store().applied().borrow(),
-            LoopEvent::Healed { message, is_edit } => {
-                self.healing.remember(&self.server, &self.name, (self.begun, message), is_edit);
+            LoopEvent::Healed { has_unhealed, is_edit } => {
+                self.healing.remember(&self.server, &self.name, self.begun, has_unhealed, is_edit);
             }
             LoopEvent::DriftRemains => self.healing.check_again(),
             LoopEvent::RoundEnded { verdict, before, status, .. } => self.log_round(verdict, before, status),

@@ -20,6 +20,8 @@ pub struct Cell {
     pub reason: String,
     /// The message of the member; empty when all is well.
     pub message: String,
+    /// Whether its member does not answer, and a complete replica could take over.
+    pub can_fail_over: bool,
     /// Since when.
     pub since: Timestamp,
 }
@@ -79,7 +81,14 @@ impl Cell {
             }
             false => (condition.reason.clone(), condition.message.clone()),
         };
-        Some(Self { state, is_settled, reason, message, since: silent_since.unwrap_or(condition.since) })
+        Some(Self {
+            state,
+            is_settled,
+            reason,
+            message,
+            can_fail_over: false,
+            since: silent_since.unwrap_or(condition.since),
+        })
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use super::replicas::CAN_FAIL_OVER;
 use super::{Cell, DisplayTime, Row, RowStates, State, StatusView};
 use seedbed_model::{
     FirewallBlock, MemberName, OrderBy as _, Phase, ReasonCode, Revision, natural_order, plural, some_members,
@@ -147,7 +146,7 @@ impl StatusView {
             return format!("  If that lasts, on {member}: seedbed doctor");
         }
         // Its removal is refused until these have failed over.
-        if self.rows.iter().any(|row| row.cells.get(member).is_some_and(|cell| cell.message == CAN_FAIL_OVER)) {
+        if self.rows.iter().any(|row| row.cells.get(member).is_some_and(|cell| cell.can_fail_over)) {
             return "  Some of its instances have replicas. To see them: seedbed failover list".to_owned();
         }
         let is_only_there = |row: &&Row| {

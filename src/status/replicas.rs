@@ -16,19 +16,17 @@ pub fn is_in_use(objects: &[Object]) -> bool {
     objects.iter().any(|object| Replication::of(object).is_some() || KeptData::of(object).is_some())
 }
 
-/// The message of an instance with a complete replica, on a member that does not answer.
-pub(crate) const CAN_FAIL_OVER: &str = "it has a replica, and can fail over";
-
 /// The instances with a complete replica.
 pub(crate) fn complete(objects: &[Object]) -> BTreeSet<Key> {
     let all = objects.iter().filter_map(Replication::of);
     all.filter(|it| it.phase != ReplicationPhase::Seeding).map(|it| it.instance).collect()
 }
 
-/// Gives the row [`CAN_FAIL_OVER`] where that holds.
+/// Marks the cells of the row that can fail over.
 pub(crate) fn note_replica(mut row: Row, complete: &BTreeSet<Key>) -> Row {
     for cell in row.cells.values_mut().filter(|cell| cell.state == State::Offline && complete.contains(&row.key)) {
-        CAN_FAIL_OVER.clone_into(&mut cell.message);
+        cell.can_fail_over = true;
+        "it has a replica, and can fail over".clone_into(&mut cell.message);
     }
     row
 }

@@ -61,7 +61,7 @@ impl DisplayTime {
     }
 
     /// How long ago a moment is: `38 s`.
-    pub(crate) fn age(&self, then: Timestamp) -> String {
+    pub fn age(&self, then: Timestamp) -> String {
         spoken(self.now.since_ms(then))
     }
 

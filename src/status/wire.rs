@@ -76,7 +76,7 @@ impl Row {
 
 impl Cell {
     fn json(&self) -> Value {
-        let Self { state, is_settled, reason, message, since } = self;
+        let Self { state, is_settled, reason, message, can_fail_over: _, since } = self;
         json!({
             "state": state.word(),
             "converged": is_settled,

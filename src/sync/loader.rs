@@ -108,7 +108,7 @@ impl Unfit {
 impl SetLoader {
     /// The loader of a source whose directory, file or checkout is `top`.
     pub fn of_source(spec: &SourceSpec, top: &Path) -> Self {
-        let paths: Vec<PathBuf> = match spec.layers.as_slice() {
+        let paths: Vec<PathBuf> = match spec.layers.directories() {
             [] => vec![top.to_owned()],
             layers => layers.iter().map(|layer| top.join(layer)).collect(),
         };

@@ -35,7 +35,6 @@ pub use host::{
     CommittedSet, FetchedCommit, HostAbilities, HostObjection, HostSignal, LoopEvent, LoopHost, LoopSettings,
     ParsedSet, RepairOrder, SetApplyOutcome, StoredRounds,
 };
-pub use outcome::{names_unhealed, waits_for_first_commit};
 pub use reach::{FileDigests, KnownFiles, ReachedFiles, StoredChanges, is_read_by_plans};
 pub use repair::{RepairReport, RepairRequest, repair, subjects};
 pub use source_set::SourceSet;

@@ -28,7 +28,7 @@ pub(super) fn problems(key: &Key, spec: &SourceSpec) -> Vec<Problem> {
             "a source has a `path` or a `git`, not both",
         )),
     }
-    problems.extend(layer_problems(&spec.layers));
+    problems.extend(layer_problems(spec.layers.directories()));
     problems.extend(site_problems(spec));
     problems.extend(secret_problems(spec));
     problems.extend(access::problems(spec));

@@ -4,10 +4,13 @@ pub mod access;
 pub mod address;
 mod check;
 pub mod commits;
+mod facts;
 pub mod forge;
+mod layers;
 pub mod manual_apply;
 pub mod signers;
 mod status;
+mod suspension;
 mod trust;
 mod window;
 
@@ -25,7 +28,10 @@ use seedbed_model::{
 };
 use window::Window;
 
+pub use facts::{ReasonDetail, StatusFacts};
+pub use layers::SourceLayers;
 pub use status::{Reason, SourceCondition, SourceState, SourceStatus};
+pub use suspension::Suspension;
 
 /// The kind.
 pub struct SourceKind;
@@ -52,7 +58,6 @@ const INTERVAL_MS: u64 = 30_000;
 pub const DELETES_MAX: usize = 10;
 /// The shortest polling interval in milliseconds.
 const INTERVAL_MS_MIN: u64 = 1_000;
-const YEAR: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// The origin of manifests: a directory (`path`) or a git repository (`git`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -81,8 +86,9 @@ pub struct SourceSpec {
     pub verify: String,
     /// Directories below `path` or in the repository, from the base to the last overlay. A later one changes objects of
     /// the earlier ones. `[.seedbed.yaml]` follows the site of that file which has the name of the source.
-    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
-    pub layers: Vec<String>,
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "SourceLayers::is_unset")]
+    #[schemars(with = "Vec<String>")]
+    pub layers: SourceLayers,
     /// The values of `${NAME}` in manifests. Without this map `${` is plain text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub variables: Option<BTreeMap<String, String>>,
@@ -148,7 +154,7 @@ impl SourceSpec {
 
     /// Whether [`SITES_FILE`] has its layers, its variables and the way they are applied.
     pub fn follows_site(&self) -> bool {
-        self.layers == [SITES_FILE]
+        self.layers == SourceLayers::Site
     }
 
     /// Whether it is a site that no member reads.
@@ -159,6 +165,11 @@ impl SourceSpec {
     /// The time in which an apply must become healthy; `None` when it is never rolled back.
     pub fn rollback(&self) -> Option<Duration> {
         Trial::read_time(self.config.value(ROLLBACK)?)
+    }
+
+    /// Its suspension, if one still lasts.
+    pub fn suspension(&self, now: Timestamp) -> Option<Suspension> {
+        Suspension::read(self.suspended_until, now)
     }
 
     /// Whether members repair drift of the source's objects.
@@ -203,17 +214,7 @@ impl SourceSpec {
 impl SourceKind {
     /// Suspends the source with this spec until a person resumes it.
     pub fn suspend_until_resumed(spec: &mut Spec, now: Timestamp) {
-        spec.0.insert("suspended_until".to_owned(), Self::distant_end(now).0.into());
-    }
-
-    /// The end of a suspension that lasts until a person resumes the source.
-    pub fn distant_end(now: Timestamp) -> Timestamp {
-        now.after(10 * YEAR)
-    }
-
-    /// Whether the end of a suspension is too far away to be worth showing.
-    pub fn is_distant(end: Timestamp, now: Timestamp) -> bool {
-        end > now.after(5 * YEAR)
+        spec.0.insert("suspended_until".to_owned(), Suspension::UntilResumed.stored_end(now).0.into());
     }
 }
 

@@ -4,14 +4,17 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
 
 use super::SourceSpec;
+use super::facts::{ReasonDetail, StatusFacts};
 use seedbed_model::{Finding, Generation, Key, LastSeen, MemberName, Revision, Timestamp};
 
 /// The status of a source.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(default, remote = "Self")]
 pub struct SourceStatus {
     /// The generation of the source that the status is about.
     pub observed: Generation,
@@ -21,6 +24,8 @@ pub struct SourceStatus {
     pub reason: Reason,
     /// The reason as a sentence.
     pub message: String,
+    /// What the message says beyond the reason.
+    pub facts: StatusFacts,
     /// When the state last changed.
     pub since: Timestamp,
     /// The member that reads the source.
@@ -41,6 +46,24 @@ pub struct SourceStatus {
     pub requested: u64,
     /// The newest requested sync that has finished.
     pub handled: u64,
+}
+
+impl Serialize for SourceStatus {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for SourceStatus {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let stored = Value::deserialize(deserializer)?;
+        let mut status = Self::deserialize(&stored).map_err(D::Error::custom)?;
+        // A member of an earlier release also drops the facts when it only passes a status on.
+        if stored.get("facts").is_none() {
+            status.facts = StatusFacts::of_old_message(status.reason, &status.message);
+        }
+        Ok(status)
+    }
 }
 
 /// The state of a source.
@@ -141,9 +164,9 @@ impl SourceStatus {
     #[must_use]
     pub fn seen(self, spec: &SourceSpec, members: &[MemberName], heard: &BTreeMap<MemberName, LastSeen>) -> Self {
         if spec.is_read_by_client() && self.reader.is_empty() {
-            let message =
-                "no controller follows it: its objects are as `seedbed apply --site` has left them".to_owned();
-            return Self { state: SourceState::Ready, reason: Reason::ReaderLost, message, ..self };
+            let message = "no controller follows it: its objects are as `seedbed apply --site` has left them";
+            let since = self.since;
+            return self.state(SourceState::Ready, Reason::ReaderLost, message, since);
         }
         // A repository is read by the leader. If it fails, another member soon takes over.
         if !spec.git.is_empty() || spec.member.is_empty() {
@@ -169,10 +192,10 @@ impl SourceStatus {
             false => format!("{why} (last: {})", self.message),
         };
         let since = since.unwrap_or(self.since);
-        Self { state: SourceState::Stalled, reason: Reason::ReaderLost, message, since, ..self }
+        Self { since, ..self.state(SourceState::Stalled, Reason::ReaderLost, &message, since) }
     }
 
-    /// Changes the state. The time of the last transition changes only if the state or the reason does.
+    /// Changes the state, and drops the facts of the earlier one. The time of the last transition changes only if the state or the reason does.
     #[must_use]
     pub fn state(mut self, state: SourceState, reason: Reason, message: &str, now: Timestamp) -> Self {
         if self.state != state || self.reason != reason {
@@ -180,7 +203,68 @@ impl SourceStatus {
         }
         (self.state, self.reason) = (state, reason);
         message.clone_into(&mut self.message);
+        self.facts = StatusFacts::default();
         self
+    }
+
+    /// Whether its reason has this detail.
+    pub fn has_detail(&self, detail: ReasonDetail) -> bool {
+        self.facts.detail == Some(detail)
+    }
+
+    /// The status with this detail of its reason.
+    #[must_use]
+    pub fn with_detail(mut self, detail: ReasonDetail) -> Self {
+        self.facts.detail = Some(detail);
+        self
+    }
+
+    /// The status with these [unhealed objects](StatusFacts::unhealed), in place of earlier ones.
+    #[must_use]
+    pub fn with_unhealed(mut self, unhealed: BTreeMap<Key, String>) -> Self {
+        self.facts.unhealed = unhealed;
+        self.with_remarks()
+    }
+
+    /// The status with this remark about its forge, in place of an earlier one.
+    #[must_use]
+    pub fn with_forge_remark(mut self, remark: &str) -> Self {
+        remark.clone_into(&mut self.facts.forge);
+        self.with_remarks()
+    }
+
+    /// The status with or without the remark that its controller [lacks a set](StatusFacts::lacks_set).
+    #[must_use]
+    pub fn lacking_set(mut self, lacks_set: bool) -> Self {
+        self.facts.lacks_set = lacks_set;
+        self.with_remarks()
+    }
+
+    /// The status with `mask` applied to each text that may quote a value.
+    #[must_use]
+    pub fn masked(mut self, mask: impl Fn(&mut String)) -> Self {
+        self.drop_remarks();
+        mask(&mut self.message);
+        mask(&mut self.facts.forge);
+        for finding in &mut self.findings {
+            mask(&mut finding.message);
+        }
+        self.with_remarks()
+    }
+
+    /// Ends the message with the remarks on the present facts.
+    fn with_remarks(mut self) -> Self {
+        self.drop_remarks();
+        let remarks = self.facts.remarks();
+        self.facts.remarks_at = (!remarks.is_empty()).then_some(self.message.len());
+        self.message += &remarks;
+        self
+    }
+
+    fn drop_remarks(&mut self) {
+        if let Some(start) = self.facts.remarks_at.take() {
+            self.message.truncate(self.message.floor_char_boundary(start));
+        }
     }
 }
 

@@ -101,7 +101,7 @@ mod tests {
         assert_eq!(fields(Some(&ops()), &ops()), [""; 0]);
         let elsewhere = SourceSpec { git: "file:///b".to_owned(), ..ops() };
         assert_eq!(fields(Some(&ops()), &elsewhere), ["git"]);
-        let branch = SourceSpec { reference: "evil".to_owned(), layers: vec!["x".to_owned()], ..ops() };
+        let branch = SourceSpec { reference: "evil".to_owned(), layers: vec!["x".to_owned()].into(), ..ops() };
         assert_eq!(fields(Some(&ops()), &branch), ["ref", "layers"]);
         let dropped = SourceSpec { exec: false, ..elsewhere };
         assert_eq!(fields(Some(&ops()), &dropped), [""; 0], "what it was given is gone, and so is the danger");

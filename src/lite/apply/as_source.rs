@@ -7,7 +7,7 @@ use super::invocation::How;
 use crate::session::Session;
 use crate::site::server;
 use seedbed_kinds::secrets::WITHHELD;
-use seedbed_kinds::source::SourceSpec;
+use seedbed_kinds::source::{SourceSpec, SourceLayers};
 use seedbed_manifest::included::check_encrypted;
 use seedbed_manifest::{self as manifest, IGNORE_FILE, Loaded, Source, Variables};
 use seedbed_model::{Code, Finding, Severity};
@@ -49,7 +49,7 @@ async fn unlike_controller(named: &NamedSet, how: &How, session: &Session) -> Re
     if followed.follows_site() {
         return Ok(Some(unlike_site(name)));
     }
-    let overlays = followed.layers.get(1..).unwrap_or_default();
+    let overlays = followed.layers.directories().get(1..).unwrap_or_default();
     Ok((overlays.len() > named.layers.overlays.len()).then(|| {
         Code::UnlikeSource
             .warning(format!("the controller of {name} has overlays that this command lacks: {}", overlays.join(", ")))
@@ -106,12 +106,12 @@ impl NamedSet {
     /// What the source would read or do, and a command with this loader does not.
     fn differences(&self, loader: &SetLoader, how: &How) -> Vec<Finding> {
         let Some(spec) = &self.source else { return Vec::new() };
-        if spec.follows_site() {
+        let SourceLayers::Directories(layers) = &spec.layers else {
             return how.source.as_deref().map(unlike_site).into_iter().collect();
-        }
+        };
         let mut found = Vec::new();
-        if loader.roots.top.is_none() && !spec.layers.is_empty() {
-            let text = format!("these paths are not the layers of the source: {}", spec.layers.join(", "));
+        if loader.roots.top.is_none() && !layers.is_empty() {
+            let text = format!("these paths are not the layers of the source: {}", layers.join(", "));
             found.push(Code::UnlikeSource.warning(text).helping("name only the directory that contains the layers"));
         }
         let note = |text: String| Finding { severity: Severity::Note, ..Code::UnlikeSource.warning(text) };
@@ -167,7 +167,7 @@ impl NamedSet {
 /// `bases` of them are no overlays.
 fn top_of(spec: &SourceSpec, paths: &[PathBuf], bases: usize) -> Option<PathBuf> {
     let (first, overlays) = paths.split_first().filter(|_| bases == 1)?;
-    let Some((base, layers)) = spec.layers.split_first() else {
+    let Some((base, layers)) = spec.layers.directories().split_first() else {
         return (overlays.is_empty() && !is_part(spec, first)).then(|| first.clone());
     };
     if overlays.is_empty() && first.join(base).exists() {

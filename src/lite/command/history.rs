@@ -124,9 +124,8 @@ fn lines(change: &AppliedChange, palette: Palette) -> String {
 
 fn when(apply: &HistoryEntry) -> String {
     let at = apply.at.parse::<jiff::Timestamp>().ok();
-    let since = at.map_or_else(String::new, |at| DisplayTime::here().since(Timestamp(at.as_millisecond())));
-    // The time of day is only of use for what is still going on.
-    format!("{} ago", since.split(" (").next().unwrap_or_default())
+    let age = at.map_or_else(String::new, |at| DisplayTime::here().age(Timestamp(at.as_millisecond())));
+    format!("{age} ago")
 }
 
 fn by(apply: &HistoryEntry) -> String {

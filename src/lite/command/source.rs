@@ -20,8 +20,8 @@ use crate::session::{Session, failure};
 use crate::site::server::stored_source;
 use seedbed_api::paths;
 use seedbed_kinds::source::access::AGE_KEY;
-use seedbed_kinds::source::signers;
-use seedbed_kinds::source::{READER, ROLLBACK, Reason, SITES_FILE};
+use seedbed_kinds::source::{signers, SourceLayers};
+use seedbed_kinds::source::{READER, ROLLBACK, Reason};
 use seedbed_model::{CollectMap as _, text_file};
 use seedbed_sync::target::{Capability, RoundRequest, SOURCES_PATH, source_path};
 use seedbed_terminal::exit::Exit;
@@ -310,7 +310,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
     let mut set = |field: &str, value: Value| drop(spec.insert(field.to_owned(), value));
     set("name", json!(name));
     set("interval", json!(args.interval));
-    set("layers", if args.site.is_some() { json!([SITES_FILE]) } else { json!(args.layers) });
+    set("layers", if args.site.is_some() { json!(SourceLayers::Site) } else { json!(args.layers) });
     if let Some(path) = &args.path {
         let absolute = std::path::absolute(path).map_err(|cause| Failure::because("find the directory", &cause))?;
         set("path", json!(absolute));

@@ -6,7 +6,7 @@ use hyper::Method;
 use serde_json::json;
 
 use crate::session::{Session, failure};
-use seedbed_kinds::source::{CLIENT_READER, READER, SourceSpec};
+use seedbed_kinds::source::{CLIENT_READER, READER, SourceSpec, SourceLayers};
 use seedbed_manifest::sites::{SITES_FILE, Site};
 use seedbed_sync::target::{Capability, SOURCES_PATH, source_path};
 use seedbed_terminal::exit::Exit;
@@ -67,7 +67,7 @@ pub async fn provide_owner(name: &str, dir: &Path, session: &Session) -> Result<
 pub async fn add_owner(name: &str, origin: &SourceSpec, session: &Session) -> Result<(), Failure> {
     let mut source = shown_fields(origin);
     source["name"] = json!(name);
-    source["layers"] = json!([SITES_FILE]);
+    source["layers"] = json!(SourceLayers::Site);
     source["config"] = json!({ READER: CLIENT_READER });
     session.change(Method::POST, SOURCES_PATH, &source, None).await?;
     session.screen.say(&format!("Source {name} added: it owns the objects of the site, and no member reads it"));

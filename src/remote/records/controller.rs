@@ -18,7 +18,7 @@ use seedbed_api::ObjectsReply;
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::trial::TrialVerdict;
-use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus, Suspension};
 use seedbed_model::{Key, ProjectName, Spec, Timestamp, decode};
 use seedbed_sync::target::controller::{
     ControllerOrders, ControllerReport, resume_hint, taken_over, without_controller, without_undone_set,
@@ -110,12 +110,12 @@ impl ControllerRecords {
         let prefix = requests_prefix();
         let mut all = Vec::new();
         for name in list.keys.iter().filter_map(|key| key.name.strip_prefix(&prefix)) {
-            let suspended_until = self.requests(name).await?.suspended_until.filter(|until| *until > now);
-            let Some(until) = suspended_until else { continue };
+            let suspended_until = self.requests(name).await?.suspended_until;
+            let Some(suspension) = Suspension::read(suspended_until, now) else { continue };
             if reported.iter().any(|controller| controller.name == name) {
                 continue;
             }
-            let message = format!("no controller is running; {}", resume_hint(name, until, now));
+            let message = format!("no controller is running; {}", resume_hint(name, suspension));
             let status = SourceStatus {
                 state: SourceState::Suspended,
                 reason: Reason::Suspended,
@@ -145,9 +145,10 @@ impl ControllerRecords {
         let Some(mut controller) = self.as_stored(name).await? else { return Ok(None) };
         let lease = self.lease(list, name).await?;
         let mut status = current_status(controller.report.status, lease, list.time());
-        let suspended_until = controller.spec.suspended_until.filter(|until| *until > list.time());
-        if let Some(until) = suspended_until.filter(|_| status.reason == Reason::ReaderLost) {
-            status.message.push_str(&format!("; it is also suspended; {}", resume_hint(name, until, list.time())));
+        if let Some(suspension) = controller.spec.suspension(list.time())
+            && status.reason == Reason::ReaderLost
+        {
+            status.message.push_str(&format!("; it is also suspended; {}", resume_hint(name, suspension)));
         }
         controller.report.status = status;
         Ok(Some(controller))
@@ -201,8 +202,7 @@ impl ControllerRecords {
             *text = text.split("; ").map(|part| without_values(part, None)).collect::<Vec<_>>().join("; ")
         };
         if matches!(report.status.reason, Reason::ApplyFailed | Reason::Refused | Reason::ReaderLost) {
-            masked(&mut report.status.message);
-            report.status.findings.iter_mut().for_each(|finding| masked(&mut finding.message));
+            report.status = report.status.masked(masked);
         }
         if let Some(TrialVerdict::RolledBack { cause, left }) =
             report.trial.as_mut().and_then(|trial| trial.verdict.as_mut())

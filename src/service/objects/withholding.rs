@@ -164,6 +164,7 @@ fn remove_copies(key: &Key, spec: &mut Spec) {
         spec.0.clear();
     } else if kinds::of(key).is_none() {
         spec.0.remove("findings");
+        spec.0.remove("facts");
         spec.0.remove(kinds::source::TRIED_SET);
         let reports = spec.0.iter_mut().filter(|(field, _)| REPORT_FIELDS.contains(&field.as_str()));
         reports.filter(|(_, it)| it.as_str().is_some_and(|it| !it.is_empty())).for_each(|(_, it)| *it = REPORT.into());
@@ -223,6 +224,8 @@ mod tests {
         assert_eq!(stored("webhook", &hook("one")), stored("webhook", &hook("two")));
         let status = |secret: &str| Object { applied: None, ..stored("source-status", &json!({"digest": secret})) };
         assert_eq!(status("one"), status("two"));
+        let remark = |text: &str| stored("source-status", &json!({"facts": {"forge": text}})).spec;
+        assert_eq!(remark("one"), remark("two"));
     }
 
     #[test]

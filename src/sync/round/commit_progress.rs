@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::outcome::{ROLLED_BACK, names_unhealed};
 use crate::convergence::awaited_objects;
 use crate::forge::{CommitReport, CommitState};
 use seedbed_api::ObjectsReply;
-use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, ReasonDetail, SourceState, SourceStatus};
 use seedbed_manifest::codes;
 use seedbed_model::{Finding, Revision, millis};
 use seedbed_status::{StatusView, spoken};
@@ -49,7 +48,7 @@ impl CommitStanding {
             (SourceState::Ready, _) if status.commit != commit => Self::Unknown,
             (SourceState::Ready, _) => match left_out {
                 Some(note) => pending(&format!("Is applied in part: {}", cause_of(note))),
-                None if names_unhealed(&status.message) => pending("Is applied, but has drift that is not repaired"),
+                None if !status.facts.unhealed.is_empty() => pending("Is applied, but has drift that is not repaired"),
                 None => Self::InForce,
             },
         }
@@ -58,7 +57,7 @@ impl CommitStanding {
 
 fn failure_of(status: &SourceStatus) -> String {
     let what = match status.reason {
-        Reason::Refused if status.message.contains(ROLLED_BACK) => "Was rolled back: it has failed its trial",
+        Reason::Refused if status.has_detail(ReasonDetail::RolledBack) => "Was rolled back: it has failed its trial",
         Reason::Invalid => "Is invalid",
         Reason::VerifyFailed => "Has no signature of an allowed signer",
         Reason::SourceMissing => "Lacks manifests of this site",

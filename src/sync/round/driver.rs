@@ -8,7 +8,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 use super::feed::{FeedEvent, FeedWake, KnownSet, MissingSet, OfferedSet, SetFeed};
 use super::forge_link::ForgeLink;
 use super::host::{HostSignal, LoopEvent, LoopHost, LoopSettings, StoredRounds};
-use super::outcome::{is_about_set, limited, may_have_written, with_findings, with_forge_remark, with_unhealed};
+use super::outcome::{is_about_set, limited, may_have_written, with_findings};
 use super::source_set::SourceSet;
 use super::state::{RoundState, is_open};
 use super::take::{Round, RoundCause, RoundResult};
@@ -18,7 +18,7 @@ use crate::target::{TriedSet, Verdict};
 use crate::tracker::TrackerCounters;
 use crate::tree::Digest;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceState, SourceStatus, Suspension};
 use seedbed_manifest::included::FileStamps;
 use seedbed_model::Heal;
 
@@ -102,7 +102,7 @@ impl<H: LoopHost> SyncLoop<H> {
             self.forget_set();
         }
         self.awaits_first_read = self.plans_for_drift();
-        self.status = with_forge_remark(stored.status.clone(), "");
+        self.status = stored.status.clone().with_forge_remark("");
         self.forge_remark.clear();
         self.admitted.clone_from(&stored.admitted);
         self.tried.clone_from(&stored.tried);
@@ -126,7 +126,7 @@ impl<H: LoopHost> SyncLoop<H> {
         let last = if self.admitted.is_empty() { &self.status.commit } else { &self.admitted };
         let gate = self.forge.as_ref().and_then(|forge| forge.gate(last));
         self.feed = Some(SetFeed::open(&self.host, &self.settings, known, gate).await);
-        if stored.status.message.starts_with(&self.status.message) && stored.status.message != self.status.message {
+        if !stored.status.facts.forge.is_empty() {
             // The remark of an earlier loop is outdated.
             self.write(self.status.clone()).await;
         }
@@ -143,7 +143,7 @@ impl<H: LoopHost> SyncLoop<H> {
 
     /// Whether the source has the suspension that a rollback gives it.
     fn is_suspended_until_resumed(&self) -> bool {
-        self.settings.spec.suspended_until.is_some_and(|until| SourceKind::is_distant(until, self.host.now()))
+        self.settings.spec.suspension(self.host.now()) == Some(Suspension::UntilResumed)
     }
 
     fn forget_set(&mut self) {
@@ -223,10 +223,10 @@ impl<H: LoopHost> SyncLoop<H> {
     /// Returns whether the loop goes on.
     async fn wait_while_suspended(&mut self) -> bool {
         let now = self.host.now();
-        let Some(until) = self.settings.spec.suspended_until.filter(|until| *until > now) else { return true };
+        let Some(suspension) = self.settings.spec.suspension(now) else { return true };
         let status = SourceStatus { observed: self.settings.generation, ..self.status.clone() };
-        self.write(suspended(status, &self.settings.name, until, now)).await;
-        let end = Instant::now() + Duration::from_millis(until.since_ms(now));
+        self.write(suspended(status, &self.settings.name, suspension, now)).await;
+        let end = Instant::now() + Duration::from_millis(suspension.stored_end(now).since_ms(now));
         loop {
             tokio::select! {
                 () = sleep_until(end) => return true,
@@ -313,7 +313,7 @@ impl<H: LoopHost> SyncLoop<H> {
         status.handled = status.handled.max(answered);
         if is_healed && self.heals() {
             let is_edit = self.rounds.in_force().is_some_and(|set| set.is_edit);
-            self.host.observe(LoopEvent::Healed { message: &status.message, is_edit });
+            self.host.observe(LoopEvent::Healed { has_unhealed: !status.facts.unhealed.is_empty(), is_edit });
         } else {
             self.host.observe(LoopEvent::DriftRemains);
         }
@@ -333,14 +333,16 @@ impl<H: LoopHost> SyncLoop<H> {
     }
 
     async fn report_missing(&mut self, missing: MissingSet, answered: u64) {
-        let MissingSet { state, reason, message, findings, file } = missing;
+        let MissingSet { state, reason, detail, message, findings, file } = missing;
         let now = self.host.now();
         let status = SourceStatus {
             observed: self.settings.generation,
             handled: self.status.handled.max(answered),
             ..with_findings(self.status.clone(), findings)
         };
-        let status = limited(&self.status, status.state(state, reason, &message, now), now);
+        let mut status = status.state(state, reason, &message, now);
+        status.facts.detail = detail;
+        let status = limited(&self.status, status, now);
         // Drift that was left to the next round is still there.
         if status.message != self.status.message || reason == Reason::FetchFailed {
             self.host.observe(LoopEvent::DriftRemains);
@@ -369,11 +371,11 @@ impl<H: LoopHost> SyncLoop<H> {
         if is_same && digest.is_none() {
             return;
         }
-        let SourceStatus { state, reason, message, findings, .. } = self.evaluated.clone();
+        let SourceStatus { state, reason, message, facts, findings, .. } = self.evaluated.clone();
         let now = self.host.now();
         let findings = if is_about_set(reason) { findings } else { Vec::new() };
         let status = SourceStatus { findings, observed: self.settings.generation, ..self.status.clone() };
-        let status = limited(&self.status, status.state(state, reason, &message, now), now);
+        let status = limited(&self.status, SourceStatus { facts, ..status.state(state, reason, &message, now) }, now);
         self.host.observe(LoopEvent::DriftRemains);
         self.write(status).await;
     }
@@ -414,9 +416,9 @@ impl<H: LoopHost> SyncLoop<H> {
             return false;
         }
         let needs_repair = self.host.has_drift();
-        let message = with_unhealed(&self.status.message, &self.host.unhealed());
-        if message != self.status.message {
-            self.write(SourceStatus { message, ..self.status.clone() }).await;
+        let unhealed = self.host.unhealed();
+        if unhealed != self.status.facts.unhealed {
+            self.write(self.status.clone().with_unhealed(unhealed)).await;
         }
         needs_repair
     }
@@ -466,7 +468,7 @@ impl<H: LoopHost> SyncLoop<H> {
 
     async fn write(&mut self, status: SourceStatus) {
         self.status = status;
-        let shown = with_forge_remark(self.status.clone(), &self.forge_remark);
+        let shown = self.status.clone().with_forge_remark(&self.forge_remark);
         self.host.store(&shown, self.tried.as_ref()).await;
     }
 }

@@ -13,7 +13,7 @@ use crate::tracker::TrackerCounters;
 use crate::tree::{Digest, RawSource};
 use directory::DirectoryFeed;
 use repository::RepositoryFeed;
-use seedbed_kinds::source::{Reason, SourceState};
+use seedbed_kinds::source::{Reason, ReasonDetail, SourceState};
 use seedbed_manifest::sites::SITES_FILE;
 use seedbed_model::Finding;
 
@@ -55,6 +55,7 @@ pub(super) struct OfferedSet {
 pub(super) struct MissingSet {
     pub state: SourceState,
     pub reason: Reason,
+    pub detail: Option<ReasonDetail>,
     pub message: String,
     pub findings: Vec<Finding>,
     /// The file that they point into.
@@ -63,7 +64,7 @@ pub(super) struct MissingSet {
 
 impl MissingSet {
     fn new(state: SourceState, reason: Reason, message: String) -> Self {
-        Self { state, reason, message, findings: Vec::new(), file: None }
+        Self { state, reason, detail: None, message, findings: Vec::new(), file: None }
     }
 
     /// Whether the files may be there at the next attempt, although nobody has changed them.

@@ -166,10 +166,10 @@ pub enum LoopEvent<'a> {
         /// Whether any set is in force.
         has_set: bool,
     },
-    /// No drift is left but that which `message` names, and which needs a person. `is_edit`: the set has the same objects as before.
+    /// No drift is left but that which needs a person.
     Healed {
-        /// The message of the status.
-        message: &'a str,
+        /// Whether there is such drift.
+        has_unhealed: bool,
         /// See [`SourceSet::is_edit`].
         is_edit: bool,
     },

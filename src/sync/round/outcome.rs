@@ -7,8 +7,8 @@ use crate::target::{TargetError, Verdict};
 use crate::unfinished::UNSETTLED_MAX;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
-use seedbed_model::{Code, Finding, Key, OrderBy as _, Revision, Timestamp};
+use seedbed_kinds::source::{Reason, ReasonDetail, SourceState, SourceStatus};
+use seedbed_model::{Code, CollectMap as _, Finding, Key, OrderBy as _, Revision, Timestamp};
 use seedbed_status::rfc3339;
 
 /// The most findings in a status, which people read.
@@ -16,18 +16,6 @@ const FINDINGS_MAX: usize = 20;
 
 /// How long a source retries one kind of failure before it counts as stalled.
 const RETRYING_MINUTES_MAX: u64 = 10;
-
-/// Precedes the list of unhealed objects in the message of a status.
-const UNHEALED: &str = "; not healed, as something would stop: ";
-
-/// Follows the name of a set that has failed its trial.
-pub(super) const ROLLED_BACK: &str = " was rolled back, and is not tried again: ";
-
-/// Precedes what a forge says or fails to do, at the end of a message.
-const AT_FORGE: &str = "; at the forge: ";
-
-/// The message of a source that has no commit, because of its gate.
-pub(super) const NO_COMMIT_PASSED: &str = "no commit has passed the gate yet";
 
 /// What the target has accepted in a round.
 pub(super) struct AcceptedSet {
@@ -61,43 +49,17 @@ pub(super) fn in_force(
             message.push_str(&format!("; {count} {words}"));
         }
     }
-    let message = with_unhealed(&message, accepted.withheld.iter().filter_map(|(key, why)| Some((key, why.stops()?))));
+    let unhealed = accepted.withheld.iter().filter_map(|(key, why)| Some((key.clone(), why.stops()?.clone())));
+    let ready = status.clone().state(SourceState::Ready, Reason::Applied, &message, now);
+    let ready = ready.with_unhealed(unhealed.collect_map());
     // A repeated round that has changed nothing is not a new success.
     let is_repeated = accepted.is_repair || is_open(&status.findings);
-    let is_again = is_repeated && accepted.revision.is_none() && status.message == message;
+    let is_again = is_repeated && accepted.revision.is_none() && status.message == ready.message;
     SourceStatus {
         applied: accepted.revision.unwrap_or(status.applied),
         last_success: if is_again { status.last_success.or(Some(now)) } else { Some(now) },
-        ..status.state(SourceState::Ready, Reason::Applied, &message, now)
+        ..ready
     }
-}
-
-/// The message of a status with these unhealed objects, each with what its repair would stop.
-pub(super) fn with_unhealed<'a>(message: &str, unhealed: impl IntoIterator<Item = (&'a Key, &'a String)>) -> String {
-    let message = message.split_once(UNHEALED).map_or(message, |(start, _)| start);
-    let unhealed: Vec<String> = unhealed.into_iter().map(|(key, what)| format!("{key} ({what})")).collect();
-    if unhealed.is_empty() { message.to_owned() } else { format!("{message}{UNHEALED}{}", unhealed.join(", ")) }
-}
-
-/// Whether the message of a status names unhealed objects.
-pub fn names_unhealed(message: &str) -> bool {
-    message.contains(UNHEALED)
-}
-
-/// The status with this remark about its forge, in place of an earlier one.
-pub(super) fn with_forge_remark(mut status: SourceStatus, remark: &str) -> SourceStatus {
-    if let Some(start) = status.message.find(AT_FORGE) {
-        status.message.truncate(start);
-    }
-    if !remark.is_empty() {
-        status.message = format!("{}{AT_FORGE}{remark}", status.message);
-    }
-    status
-}
-
-/// Whether a source has nothing to apply until a commit passes its gate.
-pub fn waits_for_first_commit(status: &SourceStatus) -> bool {
-    status.reason == Reason::Progressing && status.message.starts_with(NO_COMMIT_PASSED)
 }
 
 /// Stalls a source whose failure has not passed in time. It is still retried.
@@ -116,11 +78,12 @@ pub fn limited(before: &SourceStatus, status: SourceStatus, now: Timestamp) -> S
         && matches!(status.reason, Reason::FetchFailed | Reason::ApplyFailed | Reason::Unread | Reason::Unsettled);
     let since = match before.state {
         _ if !is_retried || before.reason != status.reason => return status,
-        SourceState::Stalled if before.message.contains(&ending) => before.since,
+        SourceState::Stalled if before.has_detail(ReasonDetail::Overdue) => before.since,
         SourceState::Reconciling if now.since_ms(before.since) >= limit_ms => now,
         _ => return status,
     };
-    SourceStatus { state: SourceState::Stalled, since, message: format!("{}{ending}", status.message), ..status }
+    let message = format!("{}{ending}", status.message);
+    SourceStatus { state: SourceState::Stalled, since, message, ..status }.with_detail(ReasonDetail::Overdue)
 }
 
 /// Whether a status with this reason is about a set, and so has its findings.
@@ -130,7 +93,7 @@ pub fn is_about_set(reason: Reason) -> bool {
 
 /// Whether a round with this status may have changed the target, although its set is not in force.
 pub fn may_have_written(status: &SourceStatus) -> bool {
-    status.reason == Reason::ApplyFailed || status.message.contains(ROLLED_BACK)
+    status.reason == Reason::ApplyFailed || status.has_detail(ReasonDetail::RolledBack)
 }
 
 /// The status while a trial is open. It still names the last good set as applied.
@@ -162,8 +125,12 @@ pub fn rolled_back(
     let warning = |RemainingChange { key, why }: &RemainingChange| {
         Code::NoRollback.warning(format!("{key} was not rolled back: {why}"))
     };
-    let message = format!("{set}{ROLLED_BACK}{cause}; to try it anyway: seedbed source retry {}", trial.source);
-    Some((status.state(SourceState::Stalled, Reason::Refused, &message, now), left.iter().map(warning).collect()))
+    let message = format!(
+        "{set} was rolled back, and is not tried again: {cause}; to try it anyway: seedbed source retry {}",
+        trial.source
+    );
+    let status = status.state(SourceState::Stalled, Reason::Refused, &message, now);
+    Some((status.with_detail(ReasonDetail::RolledBack), left.iter().map(warning).collect()))
 }
 
 pub fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> SourceStatus {
@@ -208,10 +175,15 @@ mod tests {
     #[test]
     fn the_message_names_the_objects_that_are_unhealed_now() {
         let unhealed = BTreeMap::from([(Key::new("network", "br0"), "its DHCP server".to_owned())]);
-        let message = with_unhealed("set 1 is in force", &unhealed);
-        assert_eq!(message, "set 1 is in force; not healed, as something would stop: network/br0 (its DHCP server)");
-        assert_eq!(with_unhealed(&message, &unhealed), message);
-        assert_eq!(with_unhealed(&message, &BTreeMap::new()), "set 1 is in force");
+        let ready =
+            SourceStatus::default().state(SourceState::Ready, Reason::Applied, "set 1 is in force", Timestamp(1));
+        let status = ready.clone().with_unhealed(unhealed.clone());
+        assert_eq!(
+            status.message,
+            "set 1 is in force; not healed, as something would stop: network/br0 (its DHCP server)"
+        );
+        assert_eq!(status.clone().with_unhealed(unhealed), status);
+        assert_eq!(status.with_unhealed(BTreeMap::new()), ready);
     }
 
     #[test]

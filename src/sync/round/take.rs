@@ -361,7 +361,7 @@ impl<H: LoopHost> Round<'_, H> {
         self.host.observe(LoopEvent::RepairEnded(repaired.as_ref().err()));
         match &repaired {
             Ok(accepted) if accepted.is_healed() => {
-                self.host.observe(LoopEvent::Healed { message: "", is_edit: false })
+                self.host.observe(LoopEvent::Healed { has_unhealed: false, is_edit: false })
             }
             _ => self.host.observe(LoopEvent::DriftRemains),
         }

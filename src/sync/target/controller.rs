@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::tried::TriedSet;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceState, SourceStatus, Suspension};
 use seedbed_model::{Generation, Revision, Timestamp};
 
 /// How long a controller may be silent before another one takes over, and its source stalls.
@@ -66,19 +66,20 @@ pub struct ControllerAnswer {
     pub orders: ControllerOrders,
 }
 
-/// How to end a suspension that lasts until this time. A rollback sets no end.
-pub fn resume_hint(source: &str, until: Timestamp, now: Timestamp) -> String {
-    if SourceKind::is_distant(until, now) {
-        format!("after a rollback, revert its manifests before you resume it: seedbed source resume {source}")
-    } else {
-        format!("to resume it: seedbed source resume {source}")
+/// How to end a suspension.
+pub fn resume_hint(source: &str, suspension: Suspension) -> String {
+    match suspension {
+        Suspension::UntilResumed => {
+            format!("after a rollback, revert its manifests before you resume it: seedbed source resume {source}")
+        }
+        Suspension::Until(_) => format!("to resume it: seedbed source resume {source}"),
     }
 }
 
-/// The status of a source that is suspended until this time. After a rollback, its last set is no longer in force.
-pub fn suspended(status: SourceStatus, source: &str, until: Timestamp, now: Timestamp) -> SourceStatus {
-    let hint = resume_hint(source, until, now);
-    if !SourceKind::is_distant(until, now) {
+/// The status of a suspended source. After a rollback, its last set is no longer in force.
+pub fn suspended(status: SourceStatus, source: &str, suspension: Suspension, now: Timestamp) -> SourceStatus {
+    let hint = resume_hint(source, suspension);
+    if let Suspension::Until(until) = suspension {
         let end = seedbed_status::rfc3339(Timestamp(until.0 - until.0.rem_euclid(1000)));
         let message = format!("it changes nothing until {end}; {hint}");
         return status.state(SourceState::Suspended, Reason::Suspended, &message, now);
@@ -95,8 +96,10 @@ pub fn without_undone_set(
     suspended_until: Option<Timestamp>,
     now: Timestamp,
 ) -> Option<SourceStatus> {
-    let until = suspended_until.filter(|until| SourceKind::is_distant(*until, now) && !status.digest.is_empty())?;
-    let corrected = suspended(status.clone(), source, until, now);
+    if Suspension::read(suspended_until, now) != Some(Suspension::UntilResumed) || status.digest.is_empty() {
+        return None;
+    }
+    let corrected = suspended(status.clone(), source, Suspension::UntilResumed, now);
     Some(if status.reason == Reason::ReaderLost { without_controller(corrected, status.since) } else { corrected })
 }
 
@@ -119,5 +122,5 @@ pub fn without_controller(status: SourceStatus, heard: Timestamp) -> SourceStatu
     if !status.message.is_empty() && status.reason != Reason::Suspended {
         message.push_str(&format!(" (last, from {}: {})", status.reader, status.message));
     }
-    SourceStatus { state: SourceState::Stalled, reason: Reason::ReaderLost, message, since: heard, ..status }
+    status.state(SourceState::Stalled, Reason::ReaderLost, &message, heard)
 }

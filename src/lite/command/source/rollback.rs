@@ -2,15 +2,16 @@
 
 use super::sync::await_suspension;
 use crate::session::{Session, failure};
-use seedbed_kinds::source::SourceKind;
 use seedbed_plan::Plan;
 use seedbed_terminal::failure::Failure;
+use seedbed_kinds::source::Suspension;
 
 /// Suspends those that the commit of the rollback does not stop, and waits until they have stopped.
 pub async fn suspend_controllers(plan: &Plan, session: &Session) -> Result<(), Failure> {
     let target = session.target();
     let now = session.skew().await.display_time().after(std::time::Duration::ZERO);
-    for name in target.suspend_for_rollback(plan, SourceKind::distant_end(now)).await.map_err(failure)? {
+    let until = Suspension::UntilResumed.stored_end(now);
+    for name in target.suspend_for_rollback(plan, until).await.map_err(failure)? {
         session
             .screen
             .say(&format!("Source {name} is suspended; revert its manifests, then: seedbed source resume {name}"));

@@ -7,9 +7,8 @@ use crate::{apply, duration};
 use clap::Args;
 
 use seedbed_kinds::records::trial::Trial;
-use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceState, SourceStatus, ReasonDetail};
 use seedbed_sync::convergence::awaited_objects;
-use seedbed_sync::round::waits_for_first_commit;
 use seedbed_sync::target::{Capability, RoundRequest, StoredSource};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -104,7 +103,9 @@ pub async fn run(
         let source = session.target().source(name).await.map_err(failure)?;
         let status = &source.status;
         // A revision on trial has no result yet.
-        if status.handled >= round && (status.reason != Reason::Progressing || waits_for_first_commit(status)) {
+        if status.handled >= round
+            && (status.reason != Reason::Progressing || status.has_detail(ReasonDetail::AwaitsGate))
+        {
             session.screen.say(&format!("Source {name}: {:?}: {}", status.state, status.message));
             status.findings.iter().flat_map(show::finding_lines).for_each(|line| session.screen.say(&line));
             return Ok(match status.state {

@@ -12,7 +12,7 @@ use crate::apply;
 use crate::command::source::statuses::with_options;
 use seedbed_kinds::Resource;
 use seedbed_kinds::source::forge::PREFIX as STATUS_PREFIX;
-use seedbed_kinds::source::signers;
+use seedbed_kinds::source::{signers, SourceLayers};
 use seedbed_kinds::source::{ROLLBACK, SITES_FILE, SourceKind, SourceSpec, access};
 use seedbed_model::text_file;
 use seedbed_sync::forge::{self, CommitGate};
@@ -38,7 +38,7 @@ pub fn spec_of(args: &WatchArgs) -> Result<SourceSpec, Failure> {
         spec.config.insert(ROLLBACK.to_owned(), format!("{}s", time.as_secs()));
     }
     if args.has_sites() {
-        spec.layers = vec![SITES_FILE.to_owned()];
+        spec.layers = SourceLayers::Site;
     }
     check(args.site.as_deref().unwrap_or("watch"), &spec)?;
     if args.git.is_some() {
@@ -47,7 +47,8 @@ pub fn spec_of(args: &WatchArgs) -> Result<SourceSpec, Failure> {
     if args.has_sites() {
         return Ok(spec);
     }
-    spec.layers = [args.paths.join(" ")].into_iter().chain(args.layers.overlays.iter().cloned()).collect();
+    let directories = [args.paths.join(" ")].into_iter().chain(args.layers.overlays.iter().cloned());
+    spec.layers = SourceLayers::Directories(directories.collect());
     if args.git.is_none() {
         let absolute =
             |path: &String| std::path::absolute(path).map_or(path.clone(), |path| path.display().to_string());

@@ -3,9 +3,9 @@
 use super::drift_hints::DriftHints;
 use super::host::{RunningRound, WatchEnd, WatchHost};
 use crate::apply::as_source;
-use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, ReasonDetail, SourceState, SourceStatus};
 use seedbed_model::Finding;
-use seedbed_sync::round::{LoopEvent, waits_for_first_commit};
+use seedbed_sync::round::LoopEvent;
 use seedbed_sync::{RawSource, Verdict};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -56,7 +56,7 @@ impl WatchHost<'_> {
             self.log.state(&format!("not read yet: {why}"));
             return;
         }
-        if waits_for_first_commit(status) {
+        if status.has_detail(ReasonDetail::AwaitsGate) {
             self.log.state(why);
             return;
         }
@@ -123,12 +123,7 @@ impl WatchHost<'_> {
 
     /// The status for the server. A controller that starts while the newest set cannot be applied has none to repair from.
     pub fn reported(&self, status: &SourceStatus) -> SourceStatus {
-        const NO_REPAIRS: &str = "; drift is not repaired until this controller has applied a set";
-        let mut status = status.clone();
         let is_blocked = status.state == SourceState::Stalled || status.reason == Reason::FetchFailed;
-        if is_blocked && !self.has_set && !status.message.ends_with(NO_REPAIRS) {
-            status.message.push_str(NO_REPAIRS);
-        }
-        status
+        status.clone().lacking_set(is_blocked && !self.has_set)
     }
 }

@@ -10,10 +10,9 @@ use crate::forge::{ChosenCommit, CommitGate, GateNote};
 use crate::git::{Checkout, GitError};
 use crate::retry::retry_delay;
 use crate::round::host::{FetchedCommit, LoopHost, LoopSettings};
-use crate::round::outcome::NO_COMMIT_PASSED;
 use crate::target::Verdict;
 use crate::tree::{Digest, GitLock};
-use seedbed_kinds::source::{Reason, SourceState};
+use seedbed_kinds::source::{Reason, SourceState, ReasonDetail};
 
 /// Repairs do not wait for a fetch that takes longer.
 const SLOW_AFTER: Duration = Duration::from_secs(5);
@@ -173,15 +172,19 @@ impl RepositoryFeed {
     /// The state of a source whose gate passes nothing. Repairs go on after a failed fetch, so that is the reason where it can be.
     fn closed_gate(&self, is_unanswered: bool) -> MissingSet {
         let last = self.admitted().unwrap_or_default();
-        let (reason, message) = if is_unanswered {
-            (Reason::FetchFailed, "the gate is closed".to_owned())
-        } else if last.is_empty() {
-            (Reason::Progressing, NO_COMMIT_PASSED.to_owned())
-        } else {
-            let short = last.get(..12).unwrap_or(last);
-            (Reason::FetchFailed, format!("the repository no longer has commit {short}, and no other passes the gate"))
-        };
-        MissingSet::new(SourceState::Reconciling, reason, message)
+        let missing = |reason, message| MissingSet::new(SourceState::Reconciling, reason, message);
+        if is_unanswered {
+            return missing(Reason::FetchFailed, "the gate is closed".to_owned());
+        }
+        if last.is_empty() {
+            let waiting = missing(Reason::Progressing, "no commit has passed the gate yet".to_owned());
+            return MissingSet { detail: Some(ReasonDetail::AwaitsGate), ..waiting };
+        }
+        let short = last.get(..12).unwrap_or(last);
+        missing(
+            Reason::FetchFailed,
+            format!("the repository no longer has commit {short}, and no other passes the gate"),
+        )
     }
 
     fn fail(&mut self, missing: MissingSet, is_retried: bool) -> FeedEvent {

@@ -94,8 +94,14 @@ mod tests {
             (State::Stalled, false, unhealthy.as_str(), true, true, Some("Unhealthy")),
             (State::Offline, true, "", true, true, Some(UNKNOWN)),
         ] {
-            let cell =
-                Cell { state, is_settled, reason: reason.to_owned(), message: String::new(), since: Timestamp(0) };
+            let cell = Cell {
+                state,
+                is_settled,
+                reason: reason.to_owned(),
+                message: String::new(),
+                can_fail_over: false,
+                since: Timestamp(0),
+            };
             assert_eq!(health(&cell, has_check, is_up).0, expected, "{cell:?}");
         }
     }

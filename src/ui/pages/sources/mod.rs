@@ -18,7 +18,7 @@ use crate::visit::{Visit, typed};
 use seedbed_api::ApiError;
 use seedbed_api::paths::{HISTORY, escape};
 use seedbed_kinds::source::commits::CommitSummary;
-use seedbed_kinds::source::{Reason, SourceSpec, SourceStatus};
+use seedbed_kinds::source::{ReasonDetail, SourceSpec, SourceStatus};
 use seedbed_model::{Finding, Key, OrderBy as _, Timestamp};
 use seedbed_status::source_health::{SourceHealth, SourceObjects};
 
@@ -44,9 +44,9 @@ impl Shown {
         if Tone::of(self.health.state) < Tone::of(&self.state) { self.health.state } else { &self.state }
     }
 
-    /// Whether its newest set was rolled back, so that a sync skips it. Only the advice tells that from other refusals.
+    /// Whether its newest set was rolled back, so that a sync skips it.
     fn needs_retry(&self) -> bool {
-        self.status.reason == Reason::Refused && self.status.message.contains("seedbed source retry ")
+        self.status.has_detail(ReasonDetail::RolledBack)
     }
 }
 
