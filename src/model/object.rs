@@ -13,10 +13,10 @@ use super::key::Key;
 use super::management::Management;
 use super::name::MemberName;
 use super::number::{Generation, Revision, Timestamp, Version};
+use super::prior_action::PriorAction;
 use super::spec::Spec;
 use super::text::masked_debug;
 use crate::CollectMap as _;
-use super::prior_action::PriorAction;
 
 /// An object that a manifest declared or a client created, with its placements.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -81,7 +81,7 @@ pub fn value(path: &FieldPath, text: Option<&str>) -> String {
     let text =
         &if is_user_data(path.as_str()) && !text.contains(MASK) { masked(&[text]).concat() } else { text.clone() };
     // As in the lists of images.
-    if path == seedbed_kinds::directives::IMAGE && seedbed_kinds::instance::is_fingerprint(text) {
+    if *path == seedbed_kinds::directives::IMAGE && seedbed_kinds::instance::is_fingerprint(text) {
         return text[..12].to_owned();
     }
     if text.chars().count() <= CHARACTERS_MAX {
@@ -114,10 +114,16 @@ mod tests {
 
     #[test]
     fn what_a_terminal_would_obey_is_written_out() {
-        assert_eq!(value("a", Some("a\u{2028}b\u{1b}[2Jc\u{200b}")), "a\\u{2028}b\\u{1b}[2Jc\\u{200b}");
-        assert_eq!(value("a", Some("Grüße, 東京")), "Grüße, 東京");
-        assert_eq!(value("a", Some("one\ntwo\n")), "(2 lines)");
-        assert_eq!(value("config.cloud-init.user-data", Some("password: hunter2")), "password: (secret)");
+        assert_eq!(
+            value(&FieldPath::parse("a"), Some("a\u{2028}b\u{1b}[2Jc\u{200b}")),
+            "a\\u{2028}b\\u{1b}[2Jc\\u{200b}"
+        );
+        assert_eq!(value(&FieldPath::parse("a"), Some("Grüße, 東京")), "Grüße, 東京");
+        assert_eq!(value(&FieldPath::parse("a"), Some("one\ntwo\n")), "(2 lines)");
+        assert_eq!(
+            value(&FieldPath::parse("config.cloud-init.user-data"), Some("password: hunter2")),
+            "password: (secret)"
+        );
     }
 
     #[test]

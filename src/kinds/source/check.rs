@@ -226,7 +226,11 @@ mod tests {
         let layers = ["base", "../other", "/etc"].map(str::to_owned).to_vec();
         let variables =
             [("POOL", "data"), ("DB_PASSWORD", "sekret")].map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let found = messages(SourceSpec { layers, variables: Some(variables.into()), ..git("file:///x") });
+        let found = messages(SourceSpec {
+            layers: crate::source::SourceLayers::Directories(layers),
+            variables: Some(variables.into()),
+            ..git("file:///x")
+        });
         assert_eq!(
             found,
             [

@@ -8,6 +8,11 @@ use seedbed_model::{Spec, Timestamp};
 
 const FIELD: &str = "commits";
 
+/// The name of a commit in a status and in the history: `commit 0123456789ab`.
+pub fn commit_name(hash: &str) -> String {
+    format!("commit {hash:.12}")
+}
+
 /// What a person recognises a commit by.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

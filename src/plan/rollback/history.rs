@@ -10,7 +10,10 @@ use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects, outdated};
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{Change, ClusterState, CollectMap as _, Key, Object, PlacementPolicy, PriorObject, Put, Spec, Stage, Write, json_len, PriorAction};
+use seedbed_model::{
+    Change, ClusterState, CollectMap as _, Key, Object, PlacementPolicy, PriorAction, PriorObject, Put, Spec, Stage,
+    Write, json_len,
+};
 
 impl From<Action> for PriorAction {
     fn from(action: Action) -> Self {

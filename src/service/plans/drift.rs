@@ -9,9 +9,14 @@ use crate::blocking;
 use crate::error::store_failed;
 use crate::rng::SystemRng;
 use crate::server::ServerCore;
-use seedbed_api::{ApiError, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember, DriftField};
+use seedbed_api::{
+    ApiError, DriftField, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember,
+};
 use seedbed_kinds::{self as kinds, Intent, Work};
-use seedbed_model::{AuditedAction, ChainedEntry, ClusterState, CollectMap as _, ConditionState, Key, MemberName, Object, PartialState, Phase, Placement, PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy, FieldPath};
+use seedbed_model::{
+    AuditedAction, ChainedEntry, ClusterState, CollectMap as _, ConditionState, FieldPath, Key, MemberName, Object,
+    PartialState, Phase, Placement, PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy,
+};
 use seedbed_plan::{self as plan, Context, DriftComparison, FieldChange, Mode, PlannedChange, read_set};
 use seedbed_store::{Store, StoreError};
 

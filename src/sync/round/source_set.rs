@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::loader::SetRules;
 use crate::tree::Digest;
 use seedbed_kinds::source::SourceStatus;
+use seedbed_kinds::source::commits::commit_name;
 use seedbed_model::{CollectMap as _, Declared, Desired, Finding, Key};
 
 /// A set of a source. `D` is what the host of the loop keeps with it.
@@ -32,11 +33,7 @@ pub struct SourceSet<D> {
 
 /// The name of a set in a status and in the history.
 pub(super) fn set_name(digest: &Digest, commit: &str) -> String {
-    if commit.is_empty() {
-        format!("set {}", digest.short())
-    } else {
-        format!("commit {}", &commit[..commit.len().min(12)])
-    }
+    if commit.is_empty() { format!("set {}", digest.short()) } else { commit_name(commit) }
 }
 
 /// The objects of a set, for its repairs.

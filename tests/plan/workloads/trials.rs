@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{Command, Condition, Key, Placement, PlacementPhase, PlacementPolicy, PlacementReport, Report, Timestamp, Config};
-use seedbed_plan::{Mode, add_witnesses};
+use seedbed_model::{
+    Command, Condition, Config, Key, Placement, PlacementPhase, PlacementPolicy, PlacementReport, Report, Timestamp,
+};
 use seedbed_plan::{ApplyVerdict, OpenApply};
+use seedbed_plan::{Mode, add_witnesses};
 use serde_json::json;
 
 use super::{applied, instance_on, with_source_on};

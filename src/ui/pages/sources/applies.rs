@@ -8,7 +8,7 @@ use crate::links;
 use crate::parts::{table, text, time, timestamp};
 use crate::visit::Visit;
 use seedbed_kinds::records::confirmation::CLUSTER;
-use seedbed_kinds::source::commits::CommitSummary;
+use seedbed_kinds::source::commits::{CommitSummary, commit_name};
 
 const APPLIES_MAX: usize = 10;
 
@@ -34,8 +34,8 @@ fn named(entry: &Value) -> &[Value] {
 
 /// The subject of an entry's commit, if the source still has it.
 fn subject<'a>(entry: &Value, commits: &'a [CommitSummary]) -> Option<&'a str> {
-    let hash = text(entry, "reason").strip_prefix("commit ")?;
-    commits.iter().find(|commit| commit.hash.starts_with(hash)).map(|commit| commit.subject.as_str())
+    let commit = commits.iter().find(|commit| commit_name(&commit.hash) == text(entry, "reason"))?;
+    Some(&commit.subject)
 }
 
 pub fn section(visit: &Visit, applies: &Excerpt<Value>, commits: &[CommitSummary]) -> Markup {
