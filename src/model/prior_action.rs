@@ -87,6 +87,13 @@ impl PriorAction {
     }
 }
 
+/// That of a record that names none.
+impl Default for PriorAction {
+    fn default() -> Self {
+        Self::Other(String::new())
+    }
+}
+
 impl fmt::Display for PriorAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

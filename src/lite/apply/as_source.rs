@@ -7,7 +7,7 @@ use super::invocation::How;
 use crate::session::Session;
 use crate::site::server;
 use seedbed_kinds::secrets::WITHHELD;
-use seedbed_kinds::source::{SourceSpec, SourceLayers};
+use seedbed_kinds::source::{SourceLayers, SourceSpec};
 use seedbed_manifest::included::check_encrypted;
 use seedbed_manifest::{self as manifest, IGNORE_FILE, Loaded, Source, Variables};
 use seedbed_model::{Code, Finding, Severity};

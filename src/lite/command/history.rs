@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
-use seedbed_model::{Revision, Timestamp, PriorAction};
+use seedbed_model::{PriorAction, Revision, Timestamp};
 use seedbed_plan::AppliedChange;
 use seedbed_sync::target::{HistoryEntry, SecretsInPlan};
 use seedbed_terminal::exit::Exit;

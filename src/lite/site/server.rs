@@ -6,7 +6,7 @@ use hyper::Method;
 use serde_json::json;
 
 use crate::session::{Session, failure};
-use seedbed_kinds::source::{CLIENT_READER, READER, SourceSpec, SourceLayers};
+use seedbed_kinds::source::{CLIENT_READER, READER, SourceLayers, SourceSpec};
 use seedbed_manifest::sites::{SITES_FILE, Site};
 use seedbed_sync::target::{Capability, SOURCES_PATH, source_path};
 use seedbed_terminal::exit::Exit;

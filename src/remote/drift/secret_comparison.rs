@@ -13,7 +13,7 @@ use crate::state::service::is_written_once;
 use seedbed_kinds::instance::service::FILES;
 use seedbed_kinds::instance::service::files::CONTENT;
 use seedbed_kinds::{directives, secrets};
-use seedbed_model::{Declared, Object, Spec, FieldPath};
+use seedbed_model::{Declared, FieldPath, Object, Spec};
 use seedbed_sync::target::{UncomparedReason, UncomparedSecret};
 
 /// Whether a secret has the value of its last apply, or why that is unknown.

@@ -6,10 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::undo::UNDO_BYTES_MAX;
 use seedbed_kinds::directives::RENAMED_FROM;
-use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX};
+use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, RollbackCause};
 use seedbed_model::{FieldPath, Key, PriorAction, Revision, Timestamp};
 use seedbed_plan::{AppliedChange, FieldChange, PlannedChange};
-use seedbed_sync::target::{HistoryEntry, RepairFacts, names_rollback};
+use seedbed_sync::target::{HistoryEntry, RepairFacts};
 
 /// The applies that are kept. Every command reads them all, as part of the inventory.
 const APPLIES_MAX: usize = 20;
@@ -56,7 +56,7 @@ pub enum ApplyEnding {
     Unfinished,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PastChange {
     key: String,
     action: PriorAction,
@@ -175,7 +175,7 @@ impl PastApply {
             objects,
             repair: Some(RepairFacts { is_repair: self.is_repair, times: self.times.unwrap_or(1) }),
             changes: Some(changes),
-            is_rollback: names_rollback(&self.reason),
+            is_rollback: RollbackCause::read(&self.reason).is_some(),
         }
     }
 }

@@ -12,7 +12,7 @@ use seedbed_kinds::instance::service::files::{DeclaredFile, disk_of};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{ClusterState, Code, Finding, Generation, Key, Object, Revision, printable, PriorAction};
+use seedbed_model::{ClusterState, Code, Finding, Generation, Key, Object, PriorAction, Revision, printable};
 use seedbed_plan::{PriorState, RecordedApply, Undo, UndoTerms};
 use seedbed_sync::target::TargetError;
 
@@ -82,7 +82,8 @@ pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPas
             object.generation = Generation(number);
             let Some((files, devices)) = earlier_files::take(&mut object.spec) else {
                 // A trial deletes nothing before its verdict.
-                let is_spared = *action == PriorAction::Delete && DataId::of(object).is_some_and(|id| holders.contains_key(&id));
+                let is_spared =
+                    *action == PriorAction::Delete && DataId::of(object).is_some_and(|id| holders.contains_key(&id));
                 let kept = keep_service(object, state.get(&object.key));
                 left.extend(kept.filter(|change| !is_spared && !left.contains(change)));
                 continue;

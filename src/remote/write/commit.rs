@@ -25,7 +25,7 @@ use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{ClusterState, Code, Finding, Key, Revision, FieldPath};
+use seedbed_model::{ClusterState, Code, FieldPath, Finding, Key, Revision};
 use seedbed_plan::{Action, Plan, PlannedChange, TrialReach, effective};
 use seedbed_sync::target::{TargetError, TargetErrorKind, TrialRollback};
 

@@ -12,7 +12,7 @@ use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, ConfirmState, LeftApply, LeftObject, PendingApply};
 use seedbed_kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN, IncompleteRollback, PendingConfirmation};
-use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_kinds::records::history::{ApplyRecord, RollbackCause};
 use seedbed_model::{Change, Object, Revision, Timestamp, Write};
 use seedbed_plan::{Confirm, Plan, expect_no_pending};
 
@@ -115,7 +115,8 @@ pub fn pending_apply(replica: &Replica, pending: &PendingConfirmation) -> Result
 fn taken_back(replica: &Replica) -> Result<Option<Revision>, ApiError> {
     let records = replica.store().list(ApplyRecord::KIND).map_err(store_failed)?;
     let Some(newest) = records.iter().max_by_key(|record| record.uid) else { return Ok(None) };
-    Ok(PendingConfirmation::is_rollback(newest).then_some(newest.uid))
+    let cause = RollbackCause::read(newest.spec.text("why"));
+    Ok((cause == Some(RollbackCause::Unconfirmed)).then_some(newest.uid))
 }
 
 /// Confirms the pending apply, and returns it.

@@ -6,12 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::error::TargetFuture;
 use super::objects::SecretsInPlan;
-use seedbed_kinds::records::confirmation::{GIVEN_UP, UNCONFIRMED};
 use seedbed_model::{Key, Revision};
 use seedbed_plan::AppliedChange;
-
-/// How the stored descriptions of rollbacks begin.
-const ROLLBACKS: [&str; 5] = ["back to revision", "rolled back", "rollback of ", UNCONFIRMED, GIVEN_UP];
 
 /// One apply.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,11 +53,6 @@ impl HistoryEntry {
     pub fn is_repair(&self) -> bool {
         self.repair.is_some_and(|repair| repair.is_repair)
     }
-}
-
-/// Reads [`HistoryEntry::is_rollback`] from the description in a stored record.
-pub fn names_rollback(description: &str) -> bool {
-    ROLLBACKS.iter().any(|start| description.starts_with(start))
 }
 
 /// The history of a target.

@@ -31,7 +31,7 @@ use seedbed_api::PlanRequest;
 pub use capabilities::{Capability, TargetCapabilities};
 pub use changes::{ChangeStream, ServerChange};
 pub use error::{Outage, RefusalKind, TargetError, TargetErrorKind, TargetFuture, TrialRollback, Verdict};
-pub use history::{HistoryEntry, RepairFacts, TargetHistory, names_rollback};
+pub use history::{HistoryEntry, RepairFacts, TargetHistory};
 pub use inspection::{ManualChanges, ProblemList, ServerDrift, TargetInspection, UncomparedReason, UncomparedSecret};
 pub use objects::{SecretsInPlan, TargetCore};
 pub use ownership::{TargetOwnership, hold_object};

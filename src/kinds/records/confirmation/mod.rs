@@ -117,11 +117,6 @@ impl PendingConfirmation {
         if self.by.len() == 64 { self.by.chars().take(12).collect() } else { self.by.clone() }
     }
 
-    /// Whether a record of the history has a reason that [`why`](Self::why) has encoded.
-    pub fn is_rollback(apply: &Object) -> bool {
-        [UNCONFIRMED, GIVEN_UP].iter().any(|reason| apply.spec.text("why").starts_with(reason))
-    }
-
     /// The reason of the rollback.
     pub fn why(&self) -> String {
         match self.given_up_by.as_str() {

@@ -3,10 +3,13 @@
 //! Each apply has two records: a small one for lists, and one with the previous objects, which is read only for a
 //! rollback. Their number and size are bounded, and the oldest ones are deleted first.
 
+mod rollback_cause;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub use rollback_cause::RollbackCause;
 pub use seedbed_model::PriorObject;
 use seedbed_model::{Key, Revision, Timestamp, is_printable};
 

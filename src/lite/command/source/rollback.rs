@@ -2,9 +2,9 @@
 
 use super::sync::await_suspension;
 use crate::session::{Session, failure};
+use seedbed_kinds::source::Suspension;
 use seedbed_plan::Plan;
 use seedbed_terminal::failure::Failure;
-use seedbed_kinds::source::Suspension;
 
 /// Suspends those that the commit of the rollback does not stop, and waits until they have stopped.
 pub async fn suspend_controllers(plan: &Plan, session: &Session) -> Result<(), Failure> {

@@ -7,7 +7,7 @@ use crate::{apply, duration};
 use clap::Args;
 
 use seedbed_kinds::records::trial::Trial;
-use seedbed_kinds::source::{Reason, SourceState, SourceStatus, ReasonDetail};
+use seedbed_kinds::source::{Reason, ReasonDetail, SourceState, SourceStatus};
 use seedbed_sync::convergence::awaited_objects;
 use seedbed_sync::target::{Capability, RoundRequest, StoredSource};
 use seedbed_terminal::exit::Exit;

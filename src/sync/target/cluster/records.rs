@@ -3,13 +3,12 @@
 use hyper::Method;
 use serde_json::json;
 
-use super::super::{
-    HistoryEntry, SecretsInPlan, TargetFuture, TargetHistory, TargetOwnership, hold_object, names_rollback,
-};
+use super::super::{HistoryEntry, SecretsInPlan, TargetFuture, TargetHistory, TargetOwnership, hold_object};
 use super::requests::{change, query_of};
 use seedbed_api::{ManageRequest, paths};
 use seedbed_client::Client;
 use seedbed_kinds::hold::{HoldSpec, name_of};
+use seedbed_kinds::records::history::RollbackCause;
 use seedbed_model::{Key, Revision, Timestamp};
 
 const HOLDS: &str = "/1.0/holds";
@@ -29,7 +28,7 @@ impl TargetHistory for Client {
 }
 
 fn completed(entry: HistoryEntry) -> HistoryEntry {
-    HistoryEntry { is_rollback: names_rollback(&entry.why), ..entry }
+    HistoryEntry { is_rollback: RollbackCause::read(&entry.why).is_some(), ..entry }
 }
 
 impl TargetOwnership for Client {
