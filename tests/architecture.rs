@@ -34,6 +34,8 @@ mod tour;
 mod type_names;
 #[path = "architecture/typed_codes.rs"]
 mod typed_codes;
+#[path = "architecture/typed_facts.rs"]
+mod typed_facts;
 
 /// Files that need each other, each with the reason. The list may only shrink.
 const CIRCLES: &[(&[&str], &str)] = &[(
@@ -474,6 +476,7 @@ const OF_PRODUCT: &[Rule] = &[
     disposal::the_state_of_data_has_one_home,
     nothing_unwraps_outside_tests,
     typed_codes::codes_and_reasons_are_typed,
+    typed_facts::no_decision_reads_a_message,
 ];
 
 /// Rules for all Rust code, tests included.

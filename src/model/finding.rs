@@ -30,9 +30,22 @@ pub struct Finding {
     /// What to do next, one line each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub help: Vec<String>,
+    /// What sets it apart from the others with its code.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<FindingDetail>,
     /// What could stand in the marked place. It serves edits of local files, so it is neither sent nor stored.
     #[serde(skip)]
     pub suggestion: Option<Box<Suggestion>>,
+}
+
+/// The special cases of codes. They have no codes of their own, because users suppress findings by those.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum FindingDetail {
+    /// A device lacks a key, which the stored device may have.
+    MissingKey,
+    /// A hold keeps an object from being pruned for now.
+    KeptByHold,
 }
 
 /// A word that could take the place of the one that a finding marks.
@@ -55,7 +68,7 @@ impl Suggestion {
 /// A finding equals its stored copy, which has no suggestion.
 impl PartialEq for Finding {
     fn eq(&self, other: &Self) -> bool {
-        let Self { code, severity, message, place, note, also, help, suggestion: _ } = self;
+        let Self { code, severity, message, place, note, also, help, detail, suggestion: _ } = self;
         *code == other.code
             && *severity == other.severity
             && *message == other.message
@@ -63,6 +76,7 @@ impl PartialEq for Finding {
             && *note == other.note
             && *also == other.also
             && *help == other.help
+            && *detail == other.detail
     }
 }
 
@@ -147,6 +161,7 @@ impl Finding {
             note: None,
             also: Vec::new(),
             help: Vec::new(),
+            detail: None,
             suggestion: None,
         }
     }

@@ -39,7 +39,7 @@ pub use condition::{Condition, ConditionState};
 pub use config::Config;
 pub use desired::{Declared, Desired, Selection, own_of};
 pub use field_path::FieldPath;
-pub use finding::{Finding, Label, Place, Severity, Suggestion, pointer, steps_of};
+pub use finding::{Finding, FindingDetail, Label, Place, Severity, Suggestion, pointer, steps_of};
 pub use freshness::{Outdated, SILENT_MS_MAX, StaleReason};
 pub use health::{DiskSpace, HealthSample, MemberCondition, MemberConditionReason, MemberConditions};
 pub use key::Key;

@@ -113,7 +113,6 @@ pub use rollout::progress::{RolloutProgress, may_act};
 pub use rollout::turns;
 pub use rules::ownership::with_management;
 pub use rules::preconditions::receiving_members;
-pub use rules::prune::is_kept_by_hold;
 pub use rules::references::{meant, users};
 pub use rules::{effective, hazards};
 pub use secrets::{not_compared, remove_unusable};

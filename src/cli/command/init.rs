@@ -215,5 +215,5 @@ fn read_certificate(path: &Path) -> Result<String, Failure> {
 
 /// Whether a finding only says that a device lacks a key. A preseed is merged into the stored device, and the plan checks the result.
 fn is_of_partial_device(finding: &seedbed_model::Finding) -> bool {
-    finding.code == seedbed_model::Code::InvalidDevice && finding.message.contains("` needs `")
+    finding.detail == Some(seedbed_model::FindingDetail::MissingKey)
 }

@@ -234,7 +234,7 @@ fn nic(name: &str, config: &Config) -> Vec<Problem> {
     match config.value("nictype") {
         None => {
             let text = format!("device `{name}` needs `network`, the name of a managed network, or `nictype`");
-            vec![Problem::in_value(Code::InvalidDevice, &["devices", name], text)]
+            vec![Problem::in_value(Code::InvalidDevice, &["devices", name], text).of_missing_key()]
         }
         Some(variant) if !NIC_TYPES.contains(&variant) => vec![unknown_variant(name, "nictype", variant, &NIC_TYPES)],
         Some("bridged" | "macvlan" | "sriov" | "physical" | "ipvlan") => missing(name, config, &["parent"]),
@@ -271,7 +271,7 @@ fn disk(name: &str, config: &Config) -> Vec<Problem> {
     }
     if !is_root && !has("source") && !has("pool") {
         let text = format!("device `{name}` needs `source` or `pool`");
-        problems.push(Problem::in_value(Code::InvalidDevice, &["devices", name], text));
+        problems.push(Problem::in_value(Code::InvalidDevice, &["devices", name], text).of_missing_key());
     }
     problems
 }
@@ -280,7 +280,7 @@ fn missing(name: &str, config: &Config, keys: &[&str]) -> Vec<Problem> {
     let absent = keys.iter().filter(|key| config.value(key).is_none());
     let problem = |key: &&str| {
         let text = format!("device `{name}` needs `{key}`");
-        let problem = Problem::in_value(Code::InvalidDevice, &["devices", name], text);
+        let problem = Problem::in_value(Code::InvalidDevice, &["devices", name], text).of_missing_key();
         // A template has left the value empty.
         if config.contains_key(*key) { problem.noting(format!("its `{key}` has no value")) } else { problem }
     };

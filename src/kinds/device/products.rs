@@ -6,7 +6,7 @@ use crate::declared_object::DeclaredObject;
 use crate::registry::Spot;
 use crate::secrets;
 use seedbed_host::IdMap;
-use seedbed_model::{Code, Finding, Severity, Spec};
+use seedbed_model::{Code, Finding, FindingDetail, Severity, Spec};
 
 /// The key with the IDs that an instance shares with its host.
 pub const ID_MAP: &str = "raw.idmap";
@@ -37,7 +37,9 @@ pub fn unnamed_volume(device: &Value) -> Option<Finding> {
     if !is_attached || text("source").is_some() {
         return None;
     }
-    Some(Code::InvalidDevice.error("`pool` needs `source`").helping("name a volume; only the root disk has none"))
+    let error =
+        Code::InvalidDevice.error("`pool` needs `source`").helping("name a volume; only the root disk has none");
+    Some(Finding { detail: Some(FindingDetail::MissingKey), ..error })
 }
 
 /// The error for the first line of an object's [`ID_MAP`] that is no mapping.

@@ -75,7 +75,7 @@ pub fn unix(name: &str, config: &Config) -> Option<Problem> {
     match (config.value("source"), config.value("path")) {
         (None, None) => {
             let text = format!("device `{name}` needs `source` or `path`");
-            Some(Problem::in_value(Code::InvalidDevice, &["devices", name], text))
+            Some(Problem::in_value(Code::InvalidDevice, &["devices", name], text).of_missing_key())
         }
         (Some(source), _) if !source.starts_with("/dev/") => {
             let text = format!("the source `{source}` is not a device: it must be below /dev");
@@ -101,7 +101,8 @@ pub fn gpu(name: &str, config: &Config) -> Vec<Problem> {
         let by_number = given(&["mig.gi", "mig.ci"]);
         let fits = if config.value("mig.uuid").is_some() { by_number.is_empty() } else { by_number.len() == 2 };
         let text = format!("device `{name}` needs `mig.uuid`, or both `mig.gi` and `mig.ci`");
-        problems.extend((!fits).then(|| Problem::in_value(Code::InvalidDevice, &["devices", name], text)));
+        problems
+            .extend((!fits).then(|| Problem::in_value(Code::InvalidDevice, &["devices", name], text).of_missing_key()));
     }
     problems
 }
@@ -113,7 +114,7 @@ pub fn routed(name: &str, config: &Config) -> Vec<Problem> {
         pairs.into_iter().filter(|(routes, address)| config.value(routes).is_some() && config.value(address).is_none());
     let problem = |(routes, address): (&str, &str)| {
         let text = format!("`{routes}` needs `{address}`: the routes point to that address");
-        Problem::in_key(Code::InvalidDevice, &["devices", name, routes], text)
+        Problem::in_key(Code::InvalidDevice, &["devices", name, routes], text).of_missing_key()
     };
     without_address.map(problem).collect()
 }

@@ -1,7 +1,7 @@
 //! Problems: errors and warnings about one object, independent of files and requests. `manifest` adds the place and
 //! `http` the status.
 
-use seedbed_model::{Code, Severity, Suggestion, with_article};
+use seedbed_model::{Code, FindingDetail, Severity, Suggestion, with_article};
 
 /// One error or warning about an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,6 +20,8 @@ pub struct Problem {
     pub note: Option<String>,
     /// What to do next, one line each.
     pub help: Vec<String>,
+    /// What sets it apart from the others with its code.
+    pub detail: Option<FindingDetail>,
     /// What could stand in the marked place.
     pub suggestion: Option<Box<Suggestion>>,
 }
@@ -49,6 +51,7 @@ impl Problem {
             message: message.into(),
             note: None,
             help: Vec::new(),
+            detail: None,
             suggestion: None,
         }
     }
@@ -56,6 +59,13 @@ impl Problem {
     /// An error about the key at `path`.
     pub fn in_key(code: Code, path: &[&str], message: impl Into<String>) -> Self {
         Self { spot: Spot::Key, ..Self::in_value(code, path, message) }
+    }
+
+    /// Marks the problem as that of a device that lacks a key.
+    #[must_use]
+    pub fn of_missing_key(mut self) -> Self {
+        self.detail = Some(FindingDetail::MissingKey);
+        self
     }
 
     /// Turns the problem into a warning.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::Reason;
 use seedbed_model::Key;
 
 /// Precedes the list of unhealed objects in a message.
@@ -67,11 +66,7 @@ impl StatusFacts {
     }
 
     /// The facts of a status that was stored without them. Releases up to de69ab36 have them only in the message.
-    pub(super) fn of_old_message(reason: Reason, message: &str) -> Self {
-        // The message of a lost reader only quotes the last one.
-        if reason == Reason::ReaderLost {
-            return Self::default();
-        }
+    pub(super) fn of_old_message(message: &str) -> Self {
         let (rest, forge) = message.split_once(AT_FORGE).unwrap_or((message, ""));
         let lacks_set = rest.ends_with(LACKS_SET) || forge.ends_with(LACKS_SET);
         let [rest, forge] = [rest, forge].map(|text| text.strip_suffix(LACKS_SET).unwrap_or(text));
@@ -86,12 +81,12 @@ impl StatusFacts {
         }
         let is_overdue =
             ["lasted", "failed"].iter().any(|verb| summary.contains(&format!("; this has {verb} for more than ")));
-        let detail = match reason {
-            Reason::Refused if summary.contains(" was rolled back, and is not tried again: ") => {
-                Some(ReasonDetail::RolledBack)
-            }
-            Reason::Progressing if summary == "no commit has passed the gate yet" => Some(ReasonDetail::AwaitsGate),
-            _ => is_overdue.then_some(ReasonDetail::Overdue),
+        let detail = if summary.contains(" was rolled back, and is not tried again: ") {
+            Some(ReasonDetail::RolledBack)
+        } else if summary == "no commit has passed the gate yet" {
+            Some(ReasonDetail::AwaitsGate)
+        } else {
+            is_overdue.then_some(ReasonDetail::Overdue)
         };
         let remarks_at = (summary != message).then_some(summary.len());
         Self { detail, unhealed, forge: forge.to_owned(), lacks_set, remarks_at }

@@ -58,9 +58,10 @@ impl<'de> Deserialize<'de> for SourceStatus {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let stored = Value::deserialize(deserializer)?;
         let mut status = Self::deserialize(&stored).map_err(D::Error::custom)?;
-        // A member of an earlier release also drops the facts when it only passes a status on.
-        if stored.get("facts").is_none() {
-            status.facts = StatusFacts::of_old_message(status.reason, &status.message);
+        // A member of an earlier release also drops the facts when it only passes a status on. The message of a lost
+        // reader only quotes the last one.
+        if stored.get("facts").is_none() && status.reason != Reason::ReaderLost {
+            status.facts = StatusFacts::of_old_message(&status.message);
         }
         Ok(status)
     }

@@ -167,8 +167,8 @@ impl SetObject<'_> {
     /// Converts a problem into a finding with its place.
     pub fn finding(&self, problem: Problem) -> Finding {
         let place = self.place(&problem.path, problem.spot);
-        let Problem { code, severity, path: _, spot: _, message, note, help, suggestion } = problem;
-        Finding { code, severity, message, place: Some(place), note, also: Vec::new(), help, suggestion }
+        let Problem { code, severity, path: _, spot: _, message, note, help, detail, suggestion } = problem;
+        Finding { code, severity, message, place: Some(place), note, also: Vec::new(), help, detail, suggestion }
     }
 
     /// The place of a part of the object, or of the object itself when the part is not in the text.

@@ -210,7 +210,7 @@ codes! {
 }
 
 /// Codes have five bytes. A text is cut to this length, so that a code is copied like a number.
-const UNKNOWN_BYTES_MAX: usize = 13;
+const UNKNOWN_BYTES_MAX: usize = 12;
 
 /// The text of a code that this version does not know, padded with zeros.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

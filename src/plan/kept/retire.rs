@@ -15,7 +15,10 @@ use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::replication::ReplicatedPart;
 use seedbed_kinds::{Resource, data};
-use seedbed_model::{Assignment, Change, ClusterState, Expect, Key, MemberName, PartialState, PlacementPolicy, ReadSet, Timestamp, Write, millis, PriorAction};
+use seedbed_model::{
+    Assignment, Change, ClusterState, Expect, Key, MemberName, PartialState, PlacementPolicy, PriorAction, ReadSet,
+    Timestamp, Write, millis,
+};
 
 /// Whether [`admit`] has anything to do with these changes.
 pub fn may_concern(changes: &[Change]) -> bool {

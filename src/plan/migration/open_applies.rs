@@ -11,7 +11,7 @@ use seedbed_kinds::records::superseded::AppliedObjects;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_model::{
     Assignment, Change, ClusterState, Condition, Config, Expect, Generation, Object, PartialState, Phase, Placement,
-    PlacementPhase, PriorObject, ReadSet, Timestamp,
+    PlacementPhase, PriorAction, PriorObject, ReadSet, Timestamp,
 };
 
 pub(super) fn read_set(known: &PartialState) -> ReadSet {
@@ -46,7 +46,7 @@ fn written_row(applied: AppliedObject) -> PriorObject {
         placements: placements.into_iter().map(|(member, config)| (member, placement(config))).collect(),
         ..Object::blank(key.clone())
     });
-    PriorObject { key, action: PriorObject::WRITTEN.to_owned(), object }
+    PriorObject { key, action: PriorAction::Written, object }
 }
 
 pub(super) fn placement(config: Config) -> Placement {

@@ -13,7 +13,7 @@ use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::records::confirmation::{CLUSTER, IncompleteRollback, PendingConfirmation};
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX};
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{Change, ClusterState, Expect, Key, Object, Phase, Timestamp, Write, PriorAction};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, Phase, PriorAction, Timestamp, Write};
 
 /// The terms of a confirmation.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,7 +8,7 @@ use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::files::{self, DeclaredFile};
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{ClusterState, Key, Object, printable, PriorAction};
+use seedbed_model::{ClusterState, Key, Object, PriorAction, printable};
 
 type Files = BTreeMap<String, DeclaredFile>;
 

@@ -24,17 +24,9 @@ use seedbed_kinds::source::{SourceKind, SourceSpec};
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Prune, Resource as _, data};
 use seedbed_model::{
-    ApplyMode, Change, ClusterState, Code, CollectMap as _, Declared, Desired, Finding, Key, Management, Object, Phase,
-    PlacementPolicy, Severity, SyncPolicy,
+    ApplyMode, Change, ClusterState, Code, CollectMap as _, Declared, Desired, Finding, FindingDetail, Key, Management,
+    Object, Phase, PlacementPolicy, Severity, SyncPolicy,
 };
-
-/// Begins the reason why a hold keeps an object.
-const HELD: &str = "it is held";
-
-/// Whether a note says that only a hold keeps an object from being deleted for now.
-pub fn is_kept_by_hold(note: &Finding) -> bool {
-    note.code == Code::NotPruned && note.message.contains(HELD)
-}
 
 /// How many objects are listed by name.
 const NAMED_MAX: usize = 10;
@@ -82,12 +74,16 @@ pub fn prune(
         let ungranted = ownership::removal_obstacle(&key, input.state).filter(|_| new_name(object, changes).is_none());
         let ignored =
             earlier_of_ignored.get(&key).map(|new| format!("{new} has `apply: ignore`, and would take its place"));
+        let is_held = ignored.is_none() && object.phase != Phase::Deleting && input.held.contains_key(&key);
         match ignored
             .or_else(|| obstacle(object, input))
             .or_else(|| ungranted.map(|(cause, hint)| format!("{cause}; {hint}")))
         {
             None => drop(pruned.insert(key, object)),
-            Some(why) => notes.push(note(format!("{key} is no longer declared, but stays: {why}"))),
+            Some(why) => {
+                let stays = note(format!("{key} is no longer declared, but stays: {why}"));
+                notes.push(Finding { detail: is_held.then_some(FindingDetail::KeptByHold), ..stays });
+            }
         }
     }
     if input.hosts == HostedBy::Seedbed {
@@ -201,7 +197,7 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
         return Some("its members are still removing it".to_owned());
     }
     if let Some(hold) = input.held.get(&object.key) {
-        return Some(format!("{HELD} ({}); to end that: seedbed hold release {}", hold.description, object.key));
+        return Some(format!("it is held ({}); to end that: seedbed hold release {}", hold.description, object.key));
     }
     if object.management.protect {
         return Some(format!("it is protected; to remove the protection: seedbed protect {} --off", object.key));

@@ -120,7 +120,7 @@ impl PlannedServer<'_> {
     fn of_volume(&self, change: &PlannedChange, name: &str, device: &Value) -> Option<(&'static str, Finding)> {
         let error = products::unnamed_volume(device)?;
         let stored = self.stored(&change.stored_key()).and_then(|spec| spec.0.get("devices")?.get(name)?.get("source"));
-        let path = FieldPath::new(&["devices", name, "source"]);
+        let path = FieldPath::new(&["devices", name, SOURCE]);
         let is_kept = stored.is_some() && change.fields.iter().all(|field| field.path != path);
         (!is_kept).then_some(("pool", error))
     }

@@ -14,9 +14,9 @@ use super::backoff::{DELAY_MAX, ObjectBackoff};
 use crate::retry::retry_delay;
 use crate::target::{TargetError, TargetErrorKind, Verdict};
 use seedbed_kinds::directives;
-use seedbed_model::{Code, CollectMap as _, Finding, Key, Severity};
+use seedbed_model::{Code, CollectMap as _, Finding, FindingDetail, Key, Severity};
 use seedbed_model::{Declared, Desired};
-use seedbed_plan::{Action, Impact, Plan, PlannedChange, is_kept_by_hold};
+use seedbed_plan::{Action, Impact, Plan, PlannedChange};
 
 /// Findings on work that a later round may finish without a change of the set.
 const OPEN: [Code; 4] = [Code::NotPruned, Code::Held, Code::NotAdopted, Code::MemberStateUnknown];
@@ -31,7 +31,8 @@ pub fn is_open(findings: &[Finding]) -> bool {
 /// Whether a note of a plan says that a declared change is not made.
 fn leaves_change_out(note: &Finding) -> bool {
     let is_unlisted_kind = note.code == Code::OtherVersion && note.severity == Severity::Warning;
-    is_unlisted_kind || is_kept_by_hold(note) || note.code == Code::NotInForce || Code::is_any(&note.code, &DEFERRING)
+    let is_kept_by_hold = note.detail == Some(FindingDetail::KeptByHold);
+    is_unlisted_kind || is_kept_by_hold || note.code == Code::NotInForce || Code::is_any(&note.code, &DEFERRING)
 }
 
 /// Whether the keys of a change interrupt a service.

@@ -9,7 +9,7 @@ use seedbed_kinds::data::{self, DataId, KeptRecord, KeptStage};
 use seedbed_kinds::holders;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_model::{Change, Command, Object, Spec, PriorAction};
+use seedbed_model::{Change, Command, Object, PriorAction, Spec};
 use seedbed_plan::{AcceptedLosses, Mode, Occasion, OpenApply, RecordedApply, RollbackInput};
 use seedbed_service::objects::records::record;
 

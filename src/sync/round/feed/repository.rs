@@ -12,7 +12,7 @@ use crate::retry::retry_delay;
 use crate::round::host::{FetchedCommit, LoopHost, LoopSettings};
 use crate::target::Verdict;
 use crate::tree::{Digest, GitLock};
-use seedbed_kinds::source::{Reason, SourceState, ReasonDetail};
+use seedbed_kinds::source::{Reason, ReasonDetail, SourceState};
 
 /// Repairs do not wait for a fetch that takes longer.
 const SLOW_AFTER: Duration = Duration::from_secs(5);
