@@ -22,6 +22,8 @@ mod crates;
 mod decoders;
 #[path = "architecture/disposal.rs"]
 mod disposal;
+#[path = "architecture/hints.rs"]
+mod hints;
 #[path = "architecture/literals.rs"]
 mod literals;
 #[path = "architecture/seam.rs"]
@@ -80,6 +82,7 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/manifest/set/collect.rs", 3, "a field"),
     ("src/manifest/yaml/diagnosis.rs", 1, "a field"),
     ("src/manifest/yaml/emit/mod.rs", 1, "a field"),
+    ("src/model/hint/reader.rs", 2, "commands"),
     (
         "src/model/key.rs",
         12,

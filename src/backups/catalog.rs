@@ -9,9 +9,9 @@ use seedbed_host::backups::{BackupCatalog, BackupRepository, RestoredVolume};
 use seedbed_host::{HostError, Retirements};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::backup_target::BackupTarget;
-use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, arguments};
+use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, argument_words};
 use seedbed_kinds::holders;
-use seedbed_model::{Key, MemberName, ReasonCode, Revision};
+use seedbed_model::{Key, MemberName, ReasonCode, Revision, suggest};
 use seedbed_service::{Replica, rfc3339, store_failed};
 
 /// The targets and the statuses in this member's replica.
@@ -65,10 +65,12 @@ impl BackupCatalog for StoredTargets {
         let Some(BackupStatus { target, last: Some(last), .. }) = self.lost_files(key, uid).map_err(unread)? else {
             return Ok(());
         };
-        let (taken_at, name) = (rfc3339(last.taken_at), arguments(key));
+        let (taken_at, name) = (rfc3339(last.taken_at), argument_words(key));
         let cause = format!("its files were lost with a member, and the target `{target}` has a backup of {taken_at}");
         Err(HostError::permanent("create it", ReasonCode::AwaitsRestore, cause).hinting(format!(
-            "to restore it: seedbed backup restore {name}; to begin without its files: seedbed backup cancel {name} --start-empty"
+            "to restore it: {}; to begin without its files: {}",
+            suggest!("backup restore {}", name),
+            suggest!("backup cancel {} --start-empty", name)
         )))
     }
 }

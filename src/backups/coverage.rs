@@ -20,6 +20,7 @@ use seedbed_kinds::tables::value::read_size;
 use seedbed_kinds::{Resource as _, directives, effective_key, secrets};
 use seedbed_model::{
     ClusterState, CollectMap as _, Config, Generation, Key, MemberName, Object, Phase, ProjectName, ReadSet, Spec,
+    suggest,
 };
 use seedbed_service::blocking::block_in_place;
 use seedbed_service::{Replica, store_failed};
@@ -195,8 +196,12 @@ pub fn has_files(object: &Object) -> bool {
 /// The repository of a stored target.
 pub fn repository_of(target: Option<&Object>, name: &str) -> Result<BackupRepository, ApiError> {
     let spec = target.and_then(|target| target.spec.read::<BackupTargetSpec>().ok());
-    let missing =
-        || ApiError::not_found(format!("there is no backup target `{name}`; to see all: seedbed backup target list"));
+    let missing = || {
+        ApiError::not_found(format!(
+            "there is no backup target `{name}`; to see all: {}",
+            suggest!("backup target list")
+        ))
+    };
     spec.map(|spec| spec.repository(name)).ok_or_else(missing)
 }
 
@@ -209,7 +214,8 @@ pub fn repository(state: &ClusterState, name: &str) -> Result<BackupRepository, 
 pub fn writable(state: &ClusterState, name: &str) -> Result<BackupRepository, ApiError> {
     let refusal = || {
         ApiError::conflict(format!(
-            "the backup target `{name}` has `read_only: true`; see: seedbed backup target show {name}"
+            "the backup target `{name}` has `read_only: true`; see: {}",
+            suggest!("backup target show {}", name)
         ))
     };
     Some(repository(state, name)?).filter(|it| !it.is_read_only).ok_or_else(refusal)

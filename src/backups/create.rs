@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use seedbed_kinds::follow_up::ReplacedInstance;
-use seedbed_model::{ClusterState, CollectMap as _, Key, Object, Timestamp, millis};
+use seedbed_model::{ClusterState, CollectMap as _, Key, Object, Timestamp, millis, suggest};
 use seedbed_service::operations::handle::{Outcome, with_warnings};
 use serde_json::json;
 
@@ -16,7 +16,7 @@ use seedbed_api::ApiError;
 use seedbed_host::DesiredVolume;
 use seedbed_host::backups::{BackupRepository, BackupUpload, CapturedVolumes, UploadSummary};
 use seedbed_kinds::backups::{
-    AFTER, BEFORE, BackupActivity, BackupRestore, BackupStatus, GoodBackup, TARGET, arguments,
+    AFTER, BEFORE, BackupActivity, BackupRestore, BackupStatus, GoodBackup, TARGET, argument_words,
 };
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{is_fingerprint, machine_name, written_root};
@@ -42,8 +42,9 @@ pub fn ready_set<'a>(key: &Key, state: &'a ClusterState) -> Result<BackupSet<'a>
     let set = BackupSet::of(state.get(key).ok_or_else(|| ApiError::not_found(format!("there is no {key}")))?, state);
     if set.target().is_none() {
         let within = state.get(&BackupStatus::key(key)).and_then(BackupStatus::of).and_then(|status| status.within);
-        let next =
-            within.map(|it| format!(", or back it up with its instance: seedbed backup create {}", arguments(&it)));
+        let next = within.map(|it| {
+            format!(", or back it up with its instance: {}", suggest!("backup create {}", argument_words(&it)))
+        });
         return Err(ApiError::bad_request(format!(
             "{key} has no backup target: set `{TARGET}`{}",
             next.unwrap_or_default()
@@ -51,7 +52,11 @@ pub fn ready_set<'a>(key: &Key, state: &'a ClusterState) -> Result<BackupSet<'a>
     }
     coverage::writable(state, set.target().unwrap_or_default())?;
     if let Some(it) = set.objects().find(|it| !has_files(it) || is_moving(it) || BackupRestore::is_open(it)) {
-        return Err(ApiError::conflict(format!("{} is being created, moved or restored; see: seedbed status", it.key)));
+        return Err(ApiError::conflict(format!(
+            "{} is being created, moved or restored; see: {}",
+            it.key,
+            suggest!("status")
+        )));
     }
     Ok(set)
 }
@@ -211,10 +216,12 @@ fn refuse_namesakes(
             |part: &BackupPart| with_data(state).any(|it| BackupPart::of(it, cluster).family() == part.family());
         let earlier = stored().rfind(|part| part.key.unlocated() == own.key.unlocated());
         if stored().all(|part| part.series != own.series) && earlier.is_some_and(|part| !is_alive(part)) {
-            let (key, name, subject) = (&object.key, arguments(&object.key), arguments(&set.subject.key));
+            let (key, name, subject) = (&object.key, argument_words(&object.key), argument_words(&set.subject.key));
             return Err(ApiError::conflict(format!(
-                "the target has backups of an earlier {key}; to restore them: seedbed backup restore {name} --overwrite; \
-                 to back up the present files instead: seedbed backup create {subject}"
+                "the target has backups of an earlier {key}; to restore them: {}; \
+                 to back up the present files instead: {}",
+                suggest!("backup restore {} --overwrite", name).plain(),
+                suggest!("backup create {}", subject).plain()
             )));
         }
     }

@@ -14,7 +14,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::backup_target::{BackupTarget, BackupTargetSpec};
 use seedbed_kinds::backups::{AwaitedRestore, BackupActivity, BackupRestore, BackupStatus, Retention, TARGET};
 use seedbed_kinds::data::open_applies;
-use seedbed_model::{ClusterState, Object, Timestamp};
+use seedbed_model::{ClusterState, Object, Timestamp, suggest};
 use seedbed_service::machine::failed;
 use seedbed_service::operations::handle::Outcome;
 use seedbed_service::{ServerCore, typed};
@@ -109,8 +109,9 @@ pub async fn preview(
     let set = object.stored.map(|it| BackupSet::of(it, &state)).filter(|it| it.target().is_some());
     if set.is_none() && object.key != database_key() {
         return Err(ApiError::not_found(format!(
-            "there is no {} with `{TARGET}`, so no rules apply; see: seedbed backup status",
-            object.key
+            "there is no {} with `{TARGET}`, so no rules apply; see: {}",
+            object.key,
+            suggest!("backup status")
         )));
     }
     let mut rows = Vec::new();

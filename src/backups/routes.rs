@@ -29,7 +29,7 @@ use seedbed_http::server::query::RequestQuery;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_http::server::streaming::body_of;
 use seedbed_kinds::Resource as _;
-use seedbed_model::{ClusterState, MemberName};
+use seedbed_model::{ClusterState, MemberName, suggest};
 use seedbed_service::machine::failed;
 use seedbed_service::wire::parse;
 
@@ -153,8 +153,12 @@ async fn verify(
 async fn check(State(it): Routed, Extension(caller): Extension<Caller>, body: Bytes) -> Result<Response, ApiError> {
     caller.trusted()?;
     let (BackupSelector { from, .. }, state) = (parse(&body)?, current(&it.service.server).await?);
-    let missing =
-        || ApiError::not_found(format!("there is no backup target `{from}`; to see all: seedbed backup target list"));
+    let missing = || {
+        ApiError::not_found(format!(
+            "there is no backup target `{from}`; to see all: {}",
+            suggest!("backup target list")
+        ))
+    };
     let target = state.get(&BackupTarget::key(&from)).ok_or_else(missing)?;
     started(&it.service.start("Checking backup target", &target.key, |job| check::check(job, target.clone())))
 }
@@ -175,7 +179,7 @@ async fn delete(
     let all = search::list(&server.host, &search::repositories(&state, &from, None)?).await?;
     let backup = all.backups.into_iter().find(|backup| search::is_id_of(&id, backup));
     let backup = backup.ok_or_else(|| {
-        ApiError::not_found(format!("there is no backup `{id}`; to see all: seedbed backup list --all"))
+        ApiError::not_found(format!("there is no backup `{id}`; to see all: {}", suggest!("backup list --all")))
     })?;
     let repository = coverage::writable(&state, &backup.target)?;
     let target = state.get(&BackupTarget::key(&backup.target)).map(typed::<BackupTargetSpec>).transpose()?;

@@ -12,7 +12,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::backup_target::BackupTarget;
 use seedbed_kinds::backups::BackupStatus;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_model::{ClusterState, Key, Object, OrderBy as _};
+use seedbed_model::{ClusterState, Key, Object, OrderBy as _, suggest};
 use seedbed_service::ServerCore;
 use seedbed_service::machine::failed;
 
@@ -167,7 +167,8 @@ impl<'a> NamedObject<'a> {
 fn ambiguous(key: &Key) -> ApiError {
     let name = key.unlocated();
     ApiError::bad_request(format!(
-        "{name} exists or has backups on several members: add @MEMBER or --backup ID; to see them: seedbed backup list --all"
+        "{name} exists or has backups on several members: add @MEMBER or --backup ID; to see them: {}",
+        suggest!("backup list --all")
     ))
 }
 
@@ -181,9 +182,10 @@ pub fn repositories(
     let names =
         named.map_or_else(|| state.of_kind(BackupTarget::KIND).map(|it| it.key.name.clone()).collect(), |it| vec![it]);
     if names.is_empty() {
-        return Err(ApiError::not_found(
-            "this cluster has no backup target; to add one: seedbed backup target add --help",
-        ));
+        return Err(ApiError::not_found(format!(
+            "this cluster has no backup target; to add one: {}",
+            suggest!("backup target add --help")
+        )));
     }
     names.iter().map(|name| coverage::repository(state, name)).collect()
 }
@@ -226,14 +228,18 @@ pub async fn choose(
     let doubt = contents.doubt(&object.key, state).or_else(|| rivalry(&all, latest?, &cluster));
     if let Some(doubt) = doubt.filter(|_| id.is_empty() || latest.is_none()) {
         return Err(ApiError::conflict(format!(
-            "{doubt}; choose one with --backup ID, from: seedbed backup list --all"
+            "{doubt}; choose one with --backup ID, from: {}",
+            suggest!("backup list --all")
         )));
     }
     let Some((backup, part)) = latest else {
         let targets: Vec<&str> = repositories.iter().map(|it| it.target.as_str()).collect();
         let (key, targets, id) = (&object.key, targets.join(", "), format!("backup {id}"));
-        let text =
-            format!("there is no {} of {key} in {targets}; to see all: seedbed backup list --all", id.trim_end());
+        let text = format!(
+            "there is no {} of {key} in {targets}; to see all: {}",
+            id.trim_end(),
+            suggest!("backup list --all")
+        );
         return Err(ApiError::not_found(text));
     };
     Ok(ChosenBackup {

@@ -14,7 +14,7 @@ use seedbed_host::{DesiredVolume, VolumeId, VolumeKind};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::backups::{BackupActivity, BackupStatus};
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::Revision;
+use seedbed_model::{Revision, suggest};
 use seedbed_service::machine::failed;
 use seedbed_service::operations::handle::Outcome;
 use seedbed_service::store_failed;
@@ -28,7 +28,11 @@ pub async fn verify(job: JobContext, post: BackupVerifyPost) -> Outcome {
     let state = coverage::read(&server.replica)?;
     let object = NamedObject::of(&post.selector.object, &state)?;
     if object.key == database_key() {
-        let text = "to verify a backup of the database: seedbed backup pull --database --file FILE, then seedbed backup verify FILE";
+        let text = format!(
+            "to verify a backup of the database: {}, then {}",
+            suggest!("backup pull --database --file FILE"),
+            suggest!("backup verify FILE")
+        );
         return Err(ApiError::bad_request(text));
     }
     let verified = async {

@@ -5,6 +5,7 @@ use std::io::Read as _;
 use std::path::Path;
 
 use seedbed_host::archive::{self, ArchiveError};
+use seedbed_model::suggest;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -43,14 +44,15 @@ impl BackupFormat {
         let path = path.display();
         let is = |what: &str| Failure::new(Exit::Failed, format!("{path} is {what}"));
         Err(match format {
-            Self::Database => {
-                is("a backup of the database").hint(format!("to restore it: seedbed restore --database {path}"))
-            }
+            Self::Database => is("a backup of the database")
+                .hint(format!("to restore it: {}", suggest!("restore --database {}", path))),
             Self::Export => is("the export of an instance or a volume")
-                .hint(format!("to restore an instance: seedbed backup import {path}"))
-                .hint(format!("to restore a volume: seedbed storage volume import POOL {path}")),
-            Self::Repository => is("a restic repository")
-                .hint("declare it under `backup_targets` with `read_only: true`; then: seedbed backup list --all"),
+                .hint(format!("to restore an instance: {}", suggest!("backup import {}", path)))
+                .hint(format!("to restore a volume: {}", suggest!("storage volume import POOL {}", path))),
+            Self::Repository => is("a restic repository").hint(format!(
+                "declare it under `backup_targets` with `read_only: true`; then: {}",
+                suggest!("backup list --all")
+            )),
         })
     }
 }

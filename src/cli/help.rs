@@ -74,7 +74,7 @@ const EXAMPLES: &[&str] = &[
 pub fn with_examples(program: Command) -> Command {
     program.mut_subcommands(|command| {
         let own = EXAMPLES.iter().filter(|line| line.split(' ').next() == Some(command.get_name()));
-        let lines: Vec<String> = own.map(|line| format!("  seedbed {line}")).collect();
+        let lines: Vec<String> = own.map(|line| format!("  {} {line}", seedbed_model::program::FULL)).collect();
         if lines.is_empty() {
             return command;
         }

@@ -11,7 +11,7 @@ use seedbed_host::RemoteImage;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::project::Project;
-use seedbed_model::{Key, ProjectName};
+use seedbed_model::{Key, ProjectName, ShellWords, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -25,8 +25,8 @@ pub struct InProject {
 
 impl InProject {
     /// The same option for the end of a hint.
-    pub fn option(&self) -> String {
-        self.project.as_deref().map(|project| ProjectName::from(project).option()).unwrap_or_default()
+    pub fn option_words(&self) -> ShellWords {
+        self.project.as_deref().map(|project| ProjectName::from(project).option_words()).unwrap_or_default()
     }
 
     /// The key of the instance with this name.
@@ -87,7 +87,7 @@ pub fn naming_image(mut failure: Failure, name: &str, place: &InProject) -> Fail
         return failure;
     }
     failure.message = format!("{}: `{name}`", failure.message);
-    failure.hint(format!("to see the images: seedbed image list{}", place.option()))
+    failure.hint(format!("to see the images: {}", suggest!("image list {}", place.option_words())))
 }
 
 /// An image of another server: `images:debian/12`.

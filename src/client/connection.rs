@@ -22,7 +22,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use super::connector::{Connector, DaemonAddress, NotConnected};
 use super::error::ClientError;
 use seedbed_api::Envelope;
-use seedbed_model::decode;
+use seedbed_model::{HintReader, decode};
 
 /// The body of a request.
 pub type Body = UnsyncBoxBody<Bytes, io::Error>;
@@ -161,6 +161,10 @@ impl ConnectionPool {
             DaemonAddress::Https { address, .. } => address,
         };
         head.headers.insert(HOST, HeaderValue::from_str(host).map_err(|cause| self.protocol(&cause.to_string()))?);
+        // The daemon writes the commands in its messages for this reader.
+        if let Some(reader) = HintReader::current().to_header().and_then(|value| HeaderValue::from_bytes(&value).ok()) {
+            head.headers.insert(HintReader::HEADER, reader);
+        }
         // The pool keeps connections by these two. They are not sent.
         let mut uri = head.uri.into_parts();
         (uri.scheme, uri.authority) = (Some(Scheme::HTTP), Some(Authority::from_static("daemon")));

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::transfer::Transfer;
 use crate::{ByteStream, DesiredVolume, Host, HostError, HostFuture, NoSource, StepContext, VolumeId};
-use seedbed_model::{Key, ReasonCode, Revision, Version};
+use seedbed_model::{Key, ReasonCode, Revision, Version, suggest};
 
 /// The replicas on one machine. A replica consists of pieces, which never change and have the same ids on all members. The
 /// sender and the receiver both keep them, as the base of the next increment.
@@ -180,7 +180,7 @@ impl ReplicationServices for NoSource {
 /// The error of a container that would run without a lease.
 pub fn no_lease(doing: impl Into<String>) -> HostError {
     HostError::transient(doing, ReasonCode::NoLease, "its lease has ended, so its standby may take over")
-        .hinting("to see why: seedbed failover list")
+        .hinting(format!("to see why: {}", suggest!("failover list")))
 }
 
 /// A machine without replication, such as a simulated one.

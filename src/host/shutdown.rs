@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{ContainerStep, DesiredContainer, Host, HostError, Power, VolumeId};
 use crate::{MemberServices, Prerequisites};
-use seedbed_model::ReasonCode;
+use seedbed_model::{ReasonCode, suggest};
 
 /// How long one attempt waits for instances to detach a volume.
 const DETACH_MAX: Duration = Duration::from_secs(10);
@@ -53,7 +53,7 @@ async fn await_detached(instances: &dyn Prerequisites, volume: &VolumeId) -> Res
     let deadline = Instant::now() + DETACH_MAX;
     while let Some(user) = instances.detaching(volume)? {
         if Instant::now() >= deadline {
-            let cause = format!("{user} has not detached it yet; see: seedbed status {user}");
+            let cause = format!("{user} has not detached it yet; see: {}", suggest!("status {}", user));
             return Err(HostError::transient(format!("change the volume `{volume}`"), ReasonCode::AwaitsOthers, cause));
         }
         sleep(POLL_INTERVAL).await;

@@ -13,7 +13,7 @@ use crate::records::maintenance::Evacuation;
 use crate::replication::{ReplicatedPart, Replication, ReplicationSettings};
 use crate::{Resource as _, effective_key_of};
 use seedbed_host::{DesiredVolume, VolumeId, VolumeKind};
-use seedbed_model::{ClusterState, CollectMap as _, Config, Key, MemberName, Object, Phase};
+use seedbed_model::{ClusterState, CollectMap as _, Config, Key, MemberName, Object, Phase, suggest};
 use serde_json::Value;
 
 /// An instance with its keys and devices, and the volumes that it has attached.
@@ -139,7 +139,7 @@ impl<'a> InstanceFiles<'a> {
             return Some(format!("{standby} is not a member of the cluster"));
         }
         if Evacuation::of(state, standby).is_some_and(|it| it.is_cordoned()) {
-            return Some(format!("{standby} is evacuated (to end that: seedbed cluster restore {standby})"));
+            return Some(format!("{standby} is evacuated (to end that: {})", suggest!("cluster restore {}", standby)));
         }
         let architecture = |name| {
             Some(state.get(&Key::member(name))?.spec.read::<Member>().ok()?.architecture).filter(|it| !it.is_empty())

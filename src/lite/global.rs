@@ -10,8 +10,8 @@ use crate::session::Session;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::options::OutputArgs;
+use seedbed_terminal::process;
 use seedbed_terminal::screen::ListOptions;
-use seedbed_terminal::{process, remote_hints};
 
 /// Options of every command.
 #[derive(Args, Clone, Debug)]
@@ -47,8 +47,8 @@ impl Global {
     /// Runs a command on a runtime of this kind, shows its failure, and returns its exit code.
     pub fn run(self, mut runtime: Builder, command: impl AsyncFnOnce(&Session) -> Result<Exit, Failure>) -> Exit {
         let screen = self.output.screen(self.list);
-        if let Some(arguments) = self.remote.arguments() {
-            remote_hints::declare(&arguments);
+        if let Some(server) = self.remote.server_options() {
+            server.declare();
         }
         let session = match Session::open(&self.state_dir, self.remote.or_environment(), screen) {
             Ok(session) => session,

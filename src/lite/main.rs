@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-use seedbed_terminal::{remote_hints, usage};
+use seedbed_terminal::usage;
 
 use seedbed_lite::command::ManifestVerb;
 use seedbed_lite::global::Global;
@@ -15,7 +15,7 @@ use seedbed_terminal::failure::Failure;
 use seedbed_terminal::process::{self, exit_codes};
 use seedbed_terminal::screen::with_list_options;
 
-const PROGRAM: &str = env!("CARGO_BIN_NAME");
+const PROGRAM: &str = program::LITE;
 
 /// Validates manifests, and applies them to Seedbed, LXD or Incus. The daemon is in the full program `seedbed`.
 #[derive(Parser)]
@@ -42,7 +42,6 @@ enum LiteVerb {
 fn main() -> ExitCode {
     process::report_panics();
     program::declare_name(PROGRAM);
-    remote_hints::declare_commands(|word| ManifestVerb::has_subcommand(word) || ["explain", "schema"].contains(&word));
     let matches = usage::matches(
         &Vec::from_iter(std::env::args_os()),
         &|| with_list_options(help::explained(LiteCommandLine::command())),
@@ -63,8 +62,9 @@ async fn run(verb: &LiteVerb, session: &Session) -> Result<Exit, Failure> {
         LiteVerb::Schema(args) => schema::run(args, session.screen),
         LiteVerb::Other(words) => {
             let word = words.first().map_or("", String::as_str);
-            let hint = usage::command_hint(word)
-                .unwrap_or("the daemon and the commands for single objects are in the full program: seedbed --help");
+            let hint = usage::command_hint(word).unwrap_or_else(|| {
+                "the daemon and the commands for single objects are in the full program: seedbed --help".to_owned()
+            });
             Err(Failure::usage(format!("{PROGRAM} has no command `{word}`: see {PROGRAM} --help")).hint(hint))
         }
     }

@@ -1,18 +1,15 @@
 //! `--remote`: a Seedbed cluster, an LXD or an Incus, instead of the daemon of this machine.
 
-use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 
 use seedbed_client::{Client, ClientError, Identity};
-use seedbed_model::{split_address, text_file};
-use seedbed_plan::Plan;
+use seedbed_model::{ServerOptions, split_address, suggest, text_file};
 use seedbed_remote::MemberRemotes;
 use seedbed_remote::known::Remotes;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
-use seedbed_terminal::remote_hints::with_remote;
 
 /// The remotes that the environment of this process leads to.
 pub(crate) const REMOTES: Remotes<'static> = Remotes { variable: &named_path };
@@ -58,17 +55,15 @@ impl RemoteArgs {
         Self { remote_url: name.or(self.remote_url), ..self }
     }
 
-    /// The arguments with which another command reaches the same server; `None` without `--remote`.
-    pub fn arguments(&self) -> Option<Vec<String>> {
-        let files = [
-            ("--cluster-cert", &self.cluster_cert),
-            ("--client-cert", &self.client_cert),
-            ("--client-key", &self.client_key),
-        ];
-        let given = files
-            .into_iter()
-            .filter_map(|(option, file)| Some([option.to_owned(), file.as_ref()?.display().to_string()]));
-        Some(["--remote".to_owned(), self.remote_url.clone()?].into_iter().chain(given.flatten()).collect())
+    /// The options with which another command reaches the same server; `None` without `--remote`.
+    pub fn server_options(&self) -> Option<ServerOptions> {
+        let shown = |file: &Option<PathBuf>| file.as_ref().map(|path| path.display().to_string());
+        Some(ServerOptions {
+            remote: self.remote_url.clone()?,
+            cluster_cert: shown(&self.cluster_cert),
+            client_cert: shown(&self.client_cert),
+            client_key: shown(&self.client_key),
+        })
     }
 
     /// Whether a client certificate or its key is given.
@@ -88,8 +83,11 @@ impl RemoteArgs {
             self.client(place)
         } else {
             Err(Failure::usage(format!("--client-cert and --client-key are needed to query {place}"))
-                .hint("on a member, trust the certificate: seedbed config trust add FILE")
-                .hint(format!("or enrol with a token: seedbed remote add NAME {place} --token TOKEN")))
+                .hint(format!("on a member, trust the certificate: {}", suggest!("config trust add FILE")))
+                .hint(format!(
+                    "or enrol with a token: {}",
+                    suggest!("remote add NAME {} --token TOKEN", place).without_remote()
+                )))
         };
         client.map(Some)
     }
@@ -140,17 +138,6 @@ fn client_of(place: &str) -> Result<Client, Failure> {
 /// The remotes that the members of a manifest can name.
 pub(crate) fn of_members() -> MemberRemotes {
     MemberRemotes { connect: |place| client_of(place).map_err(|failure| failure.message), pins: REMOTES.cluster_pins() }
-}
-
-/// A plan for people: the commands in its notes get the `--remote` of this process. Its values stay as they are.
-pub fn with_remote_hints(plan: &Plan) -> Cow<'_, Plan> {
-    let mut shown = Cow::Borrowed(plan);
-    for (at, note) in plan.notes.iter().enumerate() {
-        if let Cow::Owned(message) = with_remote(&note.message) {
-            shown.to_mut().notes[at].message = message;
-        }
-    }
-    shown
 }
 
 /// Whether a remote is given by its address. No name has a colon.

@@ -18,7 +18,7 @@ use seedbed_kinds::certificate::PLAN_TYPE;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::sites::SiteProduct;
 use seedbed_manifest::{self as manifest, Options, Source};
-use seedbed_model::{Outdated, StaleReason};
+use seedbed_model::{Outdated, StaleReason, suggest};
 use seedbed_remote::info::Info;
 use seedbed_remote::{LxdTarget, product};
 use seedbed_sync::TargetErrorKind::{PartlyDone, Refused, Stale, TrialFailed, Unavailable};
@@ -113,7 +113,10 @@ impl Session {
         if !info.is_trusted {
             return Err(Failure::new(Exit::Refused, format!("{place} does not trust this client"))
                 .hint("make a token there with `lxc config trust add` or `incus config trust add NAME`")
-                .hint("then: seedbed remote add NAME https://HOST:PORT --token TOKEN"));
+                .hint(format!(
+                    "then: {}",
+                    suggest!("remote add NAME https://HOST:PORT --token TOKEN").without_remote()
+                )));
         }
         let hint = match info.product == "incus" {
             true => "Incus is not running: start its service",
@@ -164,7 +167,9 @@ impl Session {
     pub(crate) async fn release(&self) -> Result<(), Failure> {
         match self.lxd() {
             Some(lxd) => lxd.release().await.map_err(failure),
-            None => Err(Failure::usage("name the LXD or Incus to release: seedbed remote release NAME")),
+            None => {
+                Err(Failure::usage(format!("name the LXD or Incus to release: {}", suggest!("remote release NAME"))))
+            }
         }
     }
 
@@ -304,9 +309,9 @@ fn unanswered(place: &str, error: ClientError) -> Failure {
             let is_denied = cause.kind() == std::io::ErrorKind::PermissionDenied;
             let hint =
                 if is_denied { "join the group of the socket, or run this as root" } else { "is its daemon running?" };
-            (format!("cannot reach {}: {cause}", socket.display()), hint)
+            (format!("cannot reach {}: {cause}", socket.display()), hint.to_owned())
         }
-        error => (error.to_string(), "check its address: seedbed remote list"),
+        error => (error.to_string(), format!("check its address: {}", suggest!("remote list").without_remote())),
     };
     Failure::new(Exit::NotConverged, format!("the state of {place} is unknown: {cause}")).hint(hint)
 }
@@ -361,8 +366,10 @@ fn described(error: TargetError) -> Failure {
     match kind {
         Stale => failure.hint("it was changed in the meantime: check it and try again"),
         Unavailable(Outage::NoDaemon(hint)) => failure.hint(hint),
-        Unavailable(Outage::TimedOut) => failure.hint("the result is unknown: check it with `seedbed status`"),
-        TrialFailed => failure.hint("to see the state now: seedbed status --watch"),
+        Unavailable(Outage::TimedOut) => {
+            failure.hint(format!("the result is unknown: check it with `{}`", suggest!("status")))
+        }
+        TrialFailed => failure.hint(format!("to see the state now: {}", suggest!("status --watch"))),
         Refused(_) | PartlyDone(_) | Unavailable(Outage::Failed | Outage::NotReady) => failure,
     }
 }

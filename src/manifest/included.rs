@@ -18,7 +18,7 @@ use crate::sops_file::SopsFile;
 use seedbed_kinds::image_spec::FILE;
 use seedbed_kinds::instance::service::files::{self, CONTENT, FILE_BYTES_MAX, FROM};
 use seedbed_kinds::secrets::{self, ENCRYPTED, FILES, SECRET};
-use seedbed_model::{Code, Desired, Finding, Spec, ciphertext, decode, printable};
+use seedbed_model::{Code, Desired, Finding, Spec, ciphertext, decode, printable, words};
 
 const ENCRYPTED_BYTES_MAX: usize = 256 << 10;
 
@@ -95,7 +95,7 @@ fn wrongly_encrypted(path: &str, text: &str, is_decrypted: bool) -> Option<Findi
     (ciphertext::is_in(text) != is_decrypted).then(|| match is_decrypted {
         true => Code::UnencryptedSecret
             .error(format!("`{path}` is not encrypted with SOPS"))
-            .helping(format!("before you commit it: sops --encrypt --in-place {path}")),
+            .helping(format!("before you commit it: {}", words!("sops --encrypt --in-place {}", path).line())),
         false => Code::Ciphertext
             .warning(format!("`{path}` is encrypted with SOPS, and `from` does not decrypt it"))
             .helping("unless the instance decrypts it, write: secret: {sops: FILE}"),

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::set::cluster::ClusterNode;
 use seedbed_kinds::secrets::placeholder::is_placeholder;
 use seedbed_kinds::token::admits;
-use seedbed_model::{Code, Finding, Secret, Timestamp};
+use seedbed_model::{Code, Finding, Secret, Timestamp, suggest};
 
 /// The content of a token, as LXD, Incus and Seedbed write it.
 #[derive(Deserialize)]
@@ -29,7 +29,7 @@ pub(super) fn check(section: &ClusterNode<'_>, now: Option<Timestamp>) -> Vec<Fi
         return Vec::new();
     }
     let at = |message: String| Code::InvalidToken.error(message).at(section.key_place(&["cluster_token"]));
-    let again = |name: &str| format!("ask a member for a new one: seedbed cluster add {name}");
+    let again = |name: &str| format!("ask a member for a new one: {}", suggest!("cluster add {}", name));
     let Some(token) = read(text) else {
         let finding = at("the join token is incomplete".to_owned());
         return vec![finding.helping("copy the whole token, which is one line of base64")];

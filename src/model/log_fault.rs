@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::health::{MemberCondition, MemberConditionReason};
 use super::name::MemberName;
+use crate::suggest;
 
 /// Why a reachable member does not follow the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -71,8 +72,9 @@ impl LogFault {
     pub fn remedy(&self, member: &MemberName) -> String {
         match self {
             Self::PutBack { .. } => format!(
-                "Whether anything was lost: seedbed audit verify. If its disk is not to be trusted: seedbed cluster remove \
-                 {member}, and let it join again"
+                "Whether anything was lost: {}. If its disk is not to be trusted: {}, and let it join again",
+                suggest!("audit verify"),
+                suggest!("cluster remove {}", member)
             ),
             Self::Refused { .. } => format!("If its daemon ends at every start, on {member}: seedbed cluster resync"),
             Self::Stuck { .. } => {

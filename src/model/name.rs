@@ -6,6 +6,8 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::{ShellWords, words};
+
 macro_rules! name {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
@@ -78,9 +80,9 @@ impl ProjectName {
         self.0 == Self::DEFAULT
     }
 
-    /// What a command in a hint needs at its end to mean this project: ` --project shop`, or nothing.
-    pub fn option(&self) -> String {
-        if self.is_default() { String::new() } else { format!(" --project {self}") }
+    /// What a command in a hint needs to mean this project: `--project shop`, or nothing.
+    pub fn option_words(&self) -> ShellWords {
+        if self.is_default() { ShellWords::default() } else { words!("--project {}", self) }
     }
 }
 

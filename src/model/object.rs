@@ -17,6 +17,7 @@ use super::prior_action::PriorAction;
 use super::spec::Spec;
 use super::text::masked_debug;
 use crate::CollectMap as _;
+use crate::suggest;
 
 /// An object that a manifest declared or a client created, with its placements.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -256,9 +257,12 @@ impl Object {
         let (member, _) =
             self.placements.iter().find(|(_, placement)| placement.assignment == Assignment::Withdrawn)?;
         let (key, name) = (&self.key, &self.key.name);
-        let project = key.project.option();
+        let project = key.project.option_words();
         (self.is_lost() && self.is_moving()).then(|| {
-            format!("{key} was moving to a member that has left; {member} may still have it: seedbed move {name} --target {member}{project}")
+            format!(
+                "{key} was moving to a member that has left; {member} may still have it: {}",
+                suggest!("move {} --target {} {}", name, member, project)
+            )
         })
     }
 

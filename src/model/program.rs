@@ -4,6 +4,11 @@
 
 use std::sync::OnceLock;
 
+/// The name of the program with the daemon.
+pub const FULL: &str = "seedbed";
+/// The name of the program that has only the commands for manifests.
+pub const LITE: &str = "seedbed-lite";
+
 static NAME: OnceLock<&'static str> = OnceLock::new();
 static COMMIT: OnceLock<&'static str> = OnceLock::new();
 static FULL_VERSION: OnceLock<String> = OnceLock::new();
@@ -15,7 +20,7 @@ pub fn declare_name(name: &'static str) {
 
 /// The name under which hints call this program.
 pub fn name() -> &'static str {
-    NAME.get().copied().unwrap_or("seedbed")
+    NAME.get().copied().unwrap_or(FULL)
 }
 
 /// Declares the commit, if the build knew it. The first declaration stays.

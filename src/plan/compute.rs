@@ -31,7 +31,9 @@ use crate::rules::violations;
 use seedbed_kinds::hold::Hold;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _, Rng, variant};
-use seedbed_model::{Change, ClusterState, Code, Declared, Desired, Expect, Finding, Key, PlacementPolicy, Severity};
+use seedbed_model::{
+    Change, ClusterState, Code, Declared, Desired, Expect, Finding, Key, PlacementPolicy, Severity, suggest,
+};
 
 /// Computes the changes that turn `state` into `desired`.
 ///
@@ -261,7 +263,7 @@ fn input<'a>(
 
 fn unknown_source(input: &PlanInput<'_>) -> Option<Finding> {
     let source = input.context.source().filter(|source| !ownership::source_exists(source, input.state))?;
-    let help = format!("to let the cluster follow these manifests: seedbed source add {source} --path DIR");
+    let help = format!("to let the cluster follow these manifests: {}", suggest!("source add {} --path DIR", source));
     Some(Code::UnknownReference.error(format!("there is no source `{source}`")).helping(help))
 }
 

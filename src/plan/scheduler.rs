@@ -10,7 +10,9 @@ use seedbed_kinds::cluster_group::{ClusterGroup, naming};
 use seedbed_kinds::member::{Member, Scheduling};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::{Requirements, Resource as _};
-use seedbed_model::{Assignment, ClusterState, Key, KindName, Liveness, MemberName, Object, PlacementPolicy, ReadSet};
+use seedbed_model::{
+    Assignment, ClusterState, Key, KindName, Liveness, MemberName, Object, PlacementPolicy, ReadSet, suggest,
+};
 
 /// The cluster that objects are placed in.
 #[derive(Clone, Copy)]
@@ -139,7 +141,7 @@ pub fn choose(request: &Request<'_>, candidates: &[PlacementCandidate]) -> Resul
         }
         let is_new = |member: &MemberName| request.stored.is_none_or(|stored| !stored.placements.contains_key(member));
         if let Some(it) = candidates.iter().find(|it| it.is_evacuated && named.contains(&it.name) && is_new(&it.name)) {
-            return Err(format!("{0} is evacuated (to end that: seedbed cluster restore {0})", it.name));
+            return Err(format!("{} is evacuated (to end that: {})", it.name, suggest!("cluster restore {}", it.name)));
         }
         let mut named_ones = candidates.iter().filter(|candidate| named.contains(&candidate.name));
         let unfit = named_ones.find_map(|it| Some(format!("{} {}", it.name, misfit(it, &request.requirements)?)));

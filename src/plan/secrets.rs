@@ -15,7 +15,7 @@ use super::rules::ownership;
 use seedbed_kinds::directives::{self, SECRETS};
 use seedbed_kinds::instance::service::files::{self, DeclaredFile};
 use seedbed_kinds::{self as kinds, Problem};
-use seedbed_model::{ClusterState, Code, Config, Declared, Finding, Key, Object, Severity, Spec};
+use seedbed_model::{ClusterState, Code, Config, Declared, Finding, Key, Object, Severity, Spec, suggest};
 
 /// A shorter value is only masked between quotes, because it may be part of any word.
 const UNQUOTED_BYTES_MIN: usize = 8;
@@ -36,7 +36,7 @@ pub fn unresolved(spec: &Spec) -> Vec<Problem> {
     let refusal = |path: &[&str]| {
         let text = format!("`{}` names another file, which was not read", path.join("."));
         Problem::in_value(Code::UnreadableFile, path, text)
-            .helping("apply the manifest with `seedbed apply`, or from a source")
+            .helping(format!("apply the manifest with `{}`, or from a source", suggest!("apply")))
     };
     let keys = spec.config_entries().filter(|(_, value)| is_encrypted(value)).map(|(key, _)| refusal(&["config", key]));
     let is_unread =

@@ -18,7 +18,7 @@ use seedbed_kinds::member::id_of;
 use seedbed_membership::error::api_error;
 use seedbed_membership::state_dir::StateDir;
 use seedbed_membership::{certificate, initial_records};
-use seedbed_model::{ClusterState, Key, Level, MemberName, Object, Revision, Timestamp};
+use seedbed_model::{ClusterState, Key, Level, MemberName, Object, Revision, Timestamp, suggest};
 use seedbed_plan::{RestoreRecord, RestoreStates};
 use seedbed_service::objects::lost_revisions::LostRevisions;
 use seedbed_service::{CLUSTER_CERTIFICATE, CLUSTER_ID, Pair, store_failed};
@@ -201,8 +201,9 @@ impl Preparer<'_> {
         let describe = |name: MemberName| match answers.iter().any(|answer| answer.member == name) {
             true => format!("{name} answers, and follows by itself."),
             false => format!(
-                "{name} does not answer, and follows when it is back. Make sure that it is off, and not just cut off. \
-                 If it is permanently lost: seedbed cluster remove {name} --force"
+                "{name} does not answer, and follows when it is back. Make sure that it is off, and not just cut \
+                 off. If it is permanently lost: {}",
+                suggest!("cluster remove {} --force", name)
             ),
         };
         members(state).into_iter().filter(|member| !self.is_me(member)).map(name_of).map(describe).collect()
@@ -231,11 +232,11 @@ impl Preparer<'_> {
         draft
             .losses
             .push("The files of instances, volumes and images: they are not in a backup of the database.".to_owned());
-        draft.effects.push(
-            "The old machines do not know this one, and would continue as a second cluster: never start them again. Further \
-             new machines take their places with: seedbed cluster replace NAME"
-                .to_owned(),
-        );
+        draft.effects.push(format!(
+            "The old machines do not know this one, and would continue as a second cluster: never start them \
+             again. Further new machines take their places with: {}",
+            suggest!("cluster replace NAME")
+        ));
         let name = name_of(&me);
         draft.state.objects.insert(me.key.clone(), me);
         draft.state = changed(std::mem::take(&mut draft.state), changes, self.now);
@@ -262,11 +263,10 @@ impl Preparer<'_> {
         if !record.is_empty() {
             let recorded = record.changes(&state, self.now, self.by);
             state = changed(state, recorded, self.now);
-            effects.push(
-                "The renames, moves and rebuilds of later applies become one entry of the history; to undo them: \
-                 seedbed rollback"
-                    .to_owned(),
-            );
+            effects.push(format!(
+                "The renames, moves and rebuilds of later applies become one entry of the history; to undo them: {}",
+                suggest!("rollback")
+            ));
         }
         effects.extend(cancel_open_requests(&mut state, self.now));
         let files = if KeptRecord::all(&state).any(|record| record.kept.is_to_be_collected()) {
@@ -285,7 +285,7 @@ impl Preparer<'_> {
         let mut staged = Staged::new(self.dir, scratch, &copy, &me)?;
         staged.pair = pair;
         effects.push(files.to_owned());
-        effects.push("Each member keeps the database that it had: seedbed backup list".to_owned());
+        effects.push(format!("Each member keeps the database that it had: {}", suggest!("backup list")));
         Ok(PreparedRecovery {
             report: RecoveryReport { member: name_of(&me), revision: from, losses, effects },
             staged,

@@ -8,6 +8,7 @@ use super::scratch::Scratch;
 use crate::report::divergence;
 use crate::rewrite::members;
 use seedbed_api::{ApiError, RecoveryReport};
+use seedbed_model::suggest;
 use seedbed_service::store_failed;
 
 impl Preparer<'_> {
@@ -27,7 +28,7 @@ impl Preparer<'_> {
         }
         let effects = vec![
             "This member keeps its name, its roles, and the files of its instances and volumes.".to_owned(),
-            "It keeps the database that it had: seedbed backup list".to_owned(),
+            format!("It keeps the database that it had: {}", suggest!("backup list")),
         ];
         let (revision, losses) = (copy.state().revision, divergence(own.state(), copy.state()));
         Ok(PreparedRecovery { report: RecoveryReport { member, revision, losses, effects }, staged })

@@ -10,7 +10,7 @@ use seedbed_kinds::token::Token;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
     Change, ClusterState, Command, Key, Level, MemberName, Object, Phase, PlacementPolicy, Revision, Spec, Timestamp,
-    Version, Write,
+    Version, Write, suggest,
 };
 use seedbed_plan::Migration;
 use seedbed_plan::kept::cancelled;
@@ -64,7 +64,7 @@ pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<Str
         notes.push("All tokens are revoked.".to_owned());
     }
     if KeptRecord::all(state).any(|it| it.kept != it.kept.pinned()) {
-        notes.push("Kept data no longer expires; to see it: seedbed kept list".to_owned());
+        notes.push(format!("Kept data no longer expires; to see it: {}", suggest!("kept list")));
     }
     notes.extend(return_pruned(state));
     for object in state.objects.values_mut() {

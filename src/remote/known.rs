@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::formation::pins::ClusterPins;
 use seedbed_client::{Client, ClientError, Identity};
-use seedbed_model::{split_address, text_file};
+use seedbed_model::{split_address, suggest, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -134,12 +134,14 @@ impl Remotes<'_> {
         let found: Vec<KnownRemote> = self.all()?.into_iter().filter(|remote| remote.name == name).collect();
         match found.as_slice() {
             [] => Err(Failure::usage(format!("there is no remote `{name}`"))
-                .hint("list them: seedbed remote list")
+                .hint(format!("list them: {}", suggest!("remote list").without_remote()))
                 .hint("--remote also takes https://HOST:PORT, or the path of a socket")),
             [one, other] if one.address != other.address => {
                 let text = format!("`{name}` is {} for lxc, and {} for incus", one.address, other.address);
-                Err(Failure::usage(text)
-                    .hint("give the one that you mean a name of its own: seedbed remote add NAME ADDRESS"))
+                Err(Failure::usage(text).hint(format!(
+                    "give the one that you mean a name of its own: {}",
+                    suggest!("remote add NAME ADDRESS").without_remote()
+                )))
             }
             [first, ..] => Ok(first.clone()),
         }
@@ -164,7 +166,9 @@ impl Remotes<'_> {
             self.own_dir().ok_or_else(|| Failure::usage("HOME is not set").hint("name a directory in SEEDBED_CONF"))?;
         if dir.join(name).exists() {
             let failure = Failure::new(Exit::Refused, format!("the remote `{name}` exists"));
-            return Err(failure.hint(format!("remove it first: seedbed remote remove {name}")));
+            return Err(
+                failure.hint(format!("remove it first: {}", suggest!("remote remove {}", name).without_remote()))
+            );
         }
         Ok(dir.join(name))
     }
@@ -294,8 +298,12 @@ impl KnownRemote {
         let address = if has_port { address.to_owned() } else { format!("{address}:443") };
         let [server, certificate, key] = self.files.each_ref().map(|file| {
             text_file::read(file).map_err(|cause| {
-                Failure::because(format!("read {} for the remote `{}`", file.display(), self.name), &cause)
-                    .hint(format!("to give Seedbed a certificate of its own: seedbed remote add NAME {}", self.address))
+                Failure::because(format!("read {} for the remote `{}`", file.display(), self.name), &cause).hint(
+                    format!(
+                        "to give Seedbed a certificate of its own: {}",
+                        suggest!("remote add NAME {}", self.address).without_remote()
+                    ),
+                )
             })
         });
         let unusable = |error| Failure::because(format!("use the remote `{}`", self.name), &error);

@@ -9,7 +9,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::{Key, Spec};
+use seedbed_model::{Key, Spec, suggest};
 
 /// A sentence for each kind that a whole export leaves out.
 pub fn of_kinds(snapshot: &ServerSnapshot, unmanaged: Vec<UnmanagedObjects>) -> Vec<String> {
@@ -27,7 +27,7 @@ pub fn of_kinds(snapshot: &ServerSnapshot, unmanaged: Vec<UnmanagedObjects>) -> 
         lines.push(format!("the imported images are left out; declare each under `images` with its `file`: {aliases}"));
     }
     if of_kind(Certificate::KIND).next().is_some() {
-        lines.push("the trust store is left out; to print it: seedbed export certificate".to_owned());
+        lines.push(format!("the trust store is left out; to print it: {}", suggest!("export certificate")));
     }
     let mut users = of_kind(StoragePool::KIND).filter_map(|(_, pool)| pool.shared["used_by"].as_array()).flatten();
     if users.any(|url| url.as_str().is_some_and(|url| url.contains("/snapshots/"))) {

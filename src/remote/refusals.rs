@@ -24,7 +24,9 @@ use seedbed_kinds::network_acl::{self, NetworkAcl};
 use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity, read_bool};
+use seedbed_model::{
+    ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity, read_bool, words,
+};
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange, effective};
 use seedbed_sync::target::TargetError;
 
@@ -267,7 +269,10 @@ fn blocked_target(change: &PlannedChange, state: &ClusterState, snapshot: &Serve
             .error(format!(
                 "{key}: the plan has to choose its member, but restricted clients may not do so in the project {project}"
             ))
-            .helping(format!("an administrator can allow it: {client} project set {project} {CLUSTER_TARGET}=allow"))
+            .helping(format!(
+                "an administrator can allow it: {}",
+                words!("{} project set {} {}=allow", client, project, CLUSTER_TARGET).line()
+            ))
     })
 }
 
@@ -282,7 +287,8 @@ fn pull_by_address(change: &PlannedChange, desired: &Desired, snapshot: &ServerS
     let name = if is_instance { spec.text(IMAGE) } else { spec.text("source") };
     let RemoteImage { server, alias, .. } = name.parse::<RemoteImage>().ok()?;
     Some(Code::ServerCannotCreate.warning(format!(
-        "{key}: the server uses image registries, and may not pull from {server}; if it fails, use a local alias: lxc image copy REGISTRY:{alias} REMOTE: --alias NAME"
+        "{key}: the server uses image registries, and may not pull from {server}; if it fails, use a local alias: {}",
+        words!("lxc image copy REGISTRY:{} REMOTE: --alias NAME", alias).line()
     )))
 }
 

@@ -10,7 +10,7 @@ use seedbed_host::{ByteStream, Host};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::{KeptData, KeptRecord, KeptStage};
 use seedbed_kinds::replication::ReplicatedPart;
-use seedbed_model::{CollectMap, Expect, Key, Object};
+use seedbed_model::{CollectMap, Expect, Key, Object, suggest};
 use seedbed_service::blocking::block_in_place;
 use seedbed_service::commit::{self, Consistency, Decision, commit_changes};
 use seedbed_service::machine::failed;
@@ -27,7 +27,9 @@ const RELEASE_MAX: Duration = Duration::from_secs(10);
 pub fn find(server: &ServerCore, id: &str) -> Result<(Object, KeptData), ApiError> {
     let record = server.replica.store().get(&Key::new(KeptData::KIND, id)).map_err(store_failed)?;
     let found = record.and_then(|record| Some((KeptData::of(&record)?, record))).map(|(kept, record)| (record, kept));
-    found.ok_or_else(|| ApiError::not_found(format!("there is no kept data `{id}`; to see all: seedbed kept list")))
+    found.ok_or_else(|| {
+        ApiError::not_found(format!("there is no kept data `{id}`; to see all: {}", suggest!("kept list")))
+    })
 }
 
 /// Asks the member to delete the data.
@@ -35,7 +37,10 @@ pub async fn delete(server: &ServerCore, id: &str, by: &str) -> Result<(), ApiEr
     let decide = || {
         let (record, kept) = find(server, id)?;
         if kept.stage == KeptStage::Restoring {
-            return Err(ApiError::conflict(format!("{id} is being restored, and stays; to see where: seedbed status")));
+            return Err(ApiError::conflict(format!(
+                "{id} is being restored, and stays; to see where: {}",
+                suggest!("status")
+            )));
         }
         Ok((vec![Expect::unchanged(&record)], vec![kept.in_stage(KeptStage::Deleting).put()]))
     };
@@ -68,7 +73,7 @@ pub async fn restore(
 pub async fn until_restored(server: &ServerCore, id: &str, keys: &[Key], handle: &OperationHandle) -> Outcome {
     for key in keys {
         let unfinished = |error: ApiError| ApiError {
-            message: format!("{}; its member tries again: seedbed status {key}", error.message),
+            message: format!("{}; its member tries again: {}", error.message, suggest!("status {}", key)),
             ..error
         };
         follow(server, key, handle).await.map_err(unfinished)?;
@@ -99,11 +104,13 @@ pub fn name_of(part: &ReplicatedPart) -> String {
 pub async fn export(host: &Host, kept: &KeptData, volume: &str) -> Result<ByteStream, ApiError> {
     if kept.stage != KeptStage::Kept {
         return Err(ApiError::conflict(format!(
-            "{} is still renaming, restoring or deleting the data; see: seedbed kept list",
-            kept.member
+            "{} is still renaming, restoring or deleting the data; see: {}",
+            kept.member,
+            suggest!("kept list")
         )));
     }
-    let missing = || ApiError::not_found(format!("the kept data has no volume `{volume}`; see: seedbed kept list"));
+    let missing =
+        || ApiError::not_found(format!("the kept data has no volume `{volume}`; see: {}", suggest!("kept list")));
     let part = kept.parts.iter().find(|part| volume.is_empty() || name_of(part) == volume).ok_or_else(missing)?;
     let export = VolumeExport { sections: vec![Section::volume("kept")], ..VolumeExport::default() };
     host.volumes.export(&kept.volume(part), export, ExportMode::Live).await.map_err(failed)

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seedbed_kinds::replication::{Replication, ReplicationPhase, Takeover};
-use seedbed_model::{ClusterState, CollectMap as _, Key, OrderBy as _, millis};
+use seedbed_model::{ClusterState, CollectMap as _, Key, OrderBy as _, millis, suggest};
 use serde::{Deserialize, Serialize};
 
 use crate::kept;
@@ -111,7 +111,7 @@ fn failed_start(service: &ReplicationService, record: &Replication) -> Option<(S
     let (member, cause) = (&record.active, records::start_failure(&instance)?);
     Some((
         format!("{} has failed over to {member}, and does not start: {cause}", instance.key),
-        format!("To switch it back to {}: seedbed failover {}", record.standby, record.arguments()),
+        format!("To switch it back to {}: {}", record.standby, suggest!("failover {}", record.argument_words())),
     ))
 }
 
@@ -122,14 +122,15 @@ fn problem(
     age: Option<Duration>,
     voters: usize,
 ) -> Option<(String, String)> {
-    let (Replication { instance, active, standby, .. }, arguments) = (record, record.arguments());
+    let (Replication { instance, active, standby, .. }, arguments) = (record, record.argument_words());
     let advised = |problem: String, advice: &str| Some((problem, advice.to_owned()));
     if of_active.is_some_and(|it| it.frozen.contains(instance)) {
         let problem = format!("{instance} is frozen on {active}, which has no lease from the quorum or from {standby}");
         return advised(
             problem,
             &format!(
-                "It continues with the next lease. If {standby} is switched off, run on {active}: seedbed failover resume {arguments} --alone"
+                "It continues with the next lease. If {standby} is switched off, run on {active}: {}",
+                suggest!("failover resume {} --alone", arguments).plain()
             ),
         );
     }
@@ -142,14 +143,17 @@ fn problem(
             failure.map(|it| format!(": {it}")).unwrap_or_default()
         );
         return match is_only_stale {
-            true => advised(problem, &format!("To accept the loss: seedbed failover {arguments} --force")),
+            true => advised(problem, &format!("To accept the loss: {}", suggest!("failover {} --force", arguments))),
             false => advised(problem, "Remove the cause, or name another standby in `replication.members`"),
         };
     }
     let Some(of_standby) = of_standby else {
         return advised(
             format!("{instance} is unprotected: its standby {standby} does not answer"),
-            "A further member in `replication.members` replaces it after a minute. To see the members: seedbed cluster list",
+            &format!(
+                "A further member in `replication.members` replaces it after a minute. To see the members: {}",
+                suggest!("cluster list")
+            ),
         );
     };
     if let Some((_, failure)) = of_standby.takeover_failures.iter().find(|(key, _)| key == instance) {
@@ -166,13 +170,13 @@ fn problem(
         let cause = failure.map_or("its round is still running", String::as_str);
         return advised(
             format!("the replica of {instance} on {standby} is {shown_age}: {cause}"),
-            "The standby tries again by itself. For details: seedbed logs",
+            &format!("The standby tries again by itself. For details: {}", suggest!("logs")),
         );
     }
     if let Some(failure) = &of_active.lease_failure {
         return advised(
             format!("{active} does not renew the lease or the address of {instance}: {failure}"),
-            "For details: seedbed logs",
+            &format!("For details: {}", suggest!("logs")),
         );
     }
     advised(record.lack_of_voters(voters)?, "Add a member, or set `failover.mode` to manual")
@@ -182,7 +186,9 @@ fn advice_after_loss(record: &Replication) -> String {
     let Replication { active, standby, .. } = record;
     match record.phase {
         ReplicationPhase::Seeding => format!("It can run again when {active} is back, or from a backup"),
-        ReplicationPhase::Ready => format!("If {active} is switched off: seedbed failover {}", record.arguments()),
+        ReplicationPhase::Ready => {
+            format!("If {active} is switched off: {}", suggest!("failover {}", record.argument_words()))
+        }
         ReplicationPhase::Armed => format!("{standby} takes over by itself"),
         ReplicationPhase::Claimed => format!("{standby} takes over when the lease has ended"),
     }

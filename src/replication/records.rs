@@ -5,7 +5,7 @@ use seedbed_kinds::replication::{MEMBERS, Replication, ReplicationPhase, Replica
 use seedbed_kinds::standby::InstanceFiles;
 use seedbed_model::{
     Change, ClusterState, CollectMap as _, Expect, Generation, Key, MemberName, Object, PlacementPhase, ReadSet,
-    ReasonCode, Spec,
+    ReasonCode, Spec, suggest,
 };
 use serde::Serialize;
 use serde_json::json;
@@ -68,14 +68,17 @@ impl StoredReplication {
     /// The record of an instance that a user has named.
     pub fn named(instance: &Key, state: &ClusterState) -> Result<Self, ApiError> {
         if state.get(instance).is_none() {
-            return Err(ApiError::not_found(format!("there is no {instance}; to see all: seedbed list")));
+            return Err(ApiError::not_found(format!("there is no {instance}; to see all: {}", suggest!("list"))));
         }
         let is_declared = || ReplicationSettings::of(&InstanceFiles::of(state.get(instance)?, state)?.expanded.config);
         let text = || match is_declared() {
             Some(_) => {
-                format!("{instance} has no replica while it is being created or moved; see: seedbed status {instance}")
+                format!(
+                    "{instance} has no replica while it is being created or moved; see: {}",
+                    suggest!("status {}", instance)
+                )
             }
-            None => format!("{instance} has no replica: set `{MEMBERS}`, and see: seedbed failover list"),
+            None => format!("{instance} has no replica: set `{MEMBERS}`, and see: {}", suggest!("failover list")),
         };
         state.get(&Replication::key(instance)).and_then(Self::of).ok_or_else(|| ApiError::bad_request(text()))
     }

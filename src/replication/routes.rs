@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use seedbed_kinds::replication::{Replication, ReplicationPhase};
-use seedbed_model::{Key, MemberName, Revision};
+use seedbed_model::{Key, MemberName, Revision, suggest};
 use tokio::sync::Semaphore;
 
 use crate::failover::{self, FailoverManner, pause, rehearsal, switchover};
@@ -62,9 +62,10 @@ async fn forwarded(
         return None;
     }
     if matches!(caller, Caller::Forwarded { .. }) {
-        return Some(Err(ApiError::conflict(
-            "the members have changed their roles meanwhile; see: seedbed failover list",
-        )));
+        return Some(Err(ApiError::conflict(format!(
+            "the members have changed their roles meanwhile; see: {}",
+            suggest!("failover list")
+        ))));
     }
     Some(forwarding::to_member(&service.server, member, caller, request).await)
 }
@@ -77,7 +78,8 @@ async fn promotable(service: &ReplicationService, instance: &str) -> Result<Stor
     let Replication { instance, standby, phase, .. } = &stored.it;
     if *phase == ReplicationPhase::Seeding {
         return Err(ApiError::conflict(format!(
-            "{instance} cannot fail over to {standby}: its first replica is not complete; see: seedbed failover list"
+            "{instance} cannot fail over to {standby}: its first replica is not complete; see: {}",
+            suggest!("failover list")
         )));
     }
     Ok(stored)
@@ -109,9 +111,10 @@ async fn fail_over((State(service), Extension(caller)): RouteInput, request: Req
         false => FailoverManner::AfterLoss,
     };
     if manner == FailoverManner::AfterLoss && !accept_loss && !force {
-        let (active, arguments) = (&stored.it.active, stored.it.arguments());
+        let (active, arguments) = (&stored.it.active, stored.it.argument_words());
         return Err(ApiError::conflict(format!(
-            "{active} does not answer, so the latest writes would be missing; to accept that: seedbed failover {arguments}"
+            "{active} does not answer, so the latest writes would be missing; to accept that: {}",
+            suggest!("failover {}", arguments)
         )));
     }
     let work = async move |handle| Box::pin(failover::run(&service, &stored, (&caller.audit(), manner), &handle)).await;

@@ -14,7 +14,7 @@ use crate::requests::{RoundFacts, admitted_commit, find, set_source_status, set_
 use seedbed_api::ApiError;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceStatus};
-use seedbed_model::{Change, Timestamp, millis};
+use seedbed_model::{Change, Timestamp, millis, suggest};
 use seedbed_service::commit::{Changes, commit_changes};
 use seedbed_service::objects::records;
 use seedbed_service::plans::trial;
@@ -55,7 +55,8 @@ impl ControllerLeases {
         let spec: SourceSpec = typed(&find(&server.replica.store(), name)?)?;
         if !spec.is_read_by_client() {
             return Err(ApiError::conflict(format!(
-                "the cluster follows the source {name} by itself; to use a controller instead: seedbed source remove {name}"
+                "the cluster follows the source {name} by itself; to use a controller instead: {}",
+                suggest!("source remove {}", name)
             )));
         }
         let status = source_status(&server.replica.store(), name)?;

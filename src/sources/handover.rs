@@ -9,7 +9,9 @@ use super::manifests;
 use super::requests::{set_source_status, source_status, with_request};
 use seedbed_api::{ApiError, PlanRequest};
 use seedbed_kinds::source::SourceSpec;
-use seedbed_model::{Change, Code, Desired, Expect, Finding, Key, Management, MemberName, Object, Phase, SyncPolicy};
+use seedbed_model::{
+    Change, Code, Desired, Expect, Finding, Key, Management, MemberName, Object, Phase, ShellWords, SyncPolicy, suggest,
+};
 use seedbed_plan::{Action, with_management};
 use seedbed_service::target::StoreTarget;
 use seedbed_service::{ServerCore, commit_once, store_failed, typed};
@@ -160,22 +162,24 @@ fn refusal(key: &Key, other: &str, is_certain: bool) -> Finding {
     match is_certain {
         true => Code::NotPruned
             .error(format!("{key} would be deleted with its data, but the source `{other}` declares it"))
-            .helping(format!("to hand it over: seedbed adopt {key} --source {other}")),
+            .helping(format!("to hand it over: {}", suggest!("adopt {} --source {}", key, other))),
         false => Code::NotPruned
             .error(format!("{key} may have moved to the source `{other}`, whose manifests cannot be read"))
-            .helping(format!("if it has: seedbed adopt {key} --source {other}"))
-            .helping(format!("otherwise correct that source first: seedbed source sync {other}")),
+            .helping(format!("if it has: {}", suggest!("adopt {} --source {}", key, other)))
+            .helping(format!("otherwise correct that source first: {}", suggest!("source sync {}", other))),
     }
 }
 
 fn postponement(key: &Key, other: &str) -> Finding {
     let mut warning = Code::NotPruned
         .warning(format!("nothing is pruned until the source `{other}` can be read: {key} may have moved there"))
-        .helping(format!("to see what that source lacks: seedbed source sync {other}"))
-        .helping(format!("if the object has moved: seedbed adopt {key} --source {other}"));
+        .helping(format!("to see what that source lacks: {}", suggest!("source sync {}", other)))
+        .helping(format!("if the object has moved: {}", suggest!("adopt {} --source {}", key, other)));
     if let Some(kind) = seedbed_kinds::of(key) {
-        warning =
-            warning.helping(format!("to delete it now: seedbed {} delete {}", kind.words().noun, kind.arguments(key)));
+        warning = warning.helping(format!(
+            "to delete it now: {}",
+            suggest!("{} delete {}", ShellWords::fixed(kind.words().noun), kind.argument_words(key))
+        ));
     }
     warning
 }

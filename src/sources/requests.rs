@@ -6,7 +6,7 @@ use seedbed_kinds::source::access::HOOK_SECRET;
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::manual_apply::ManualApply;
 use seedbed_kinds::source::{ADMITTED_COMMIT, SourceKind, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{Change, MemberName, Object, ProjectName, Timestamp};
+use seedbed_model::{Change, MemberName, Object, ProjectName, Timestamp, suggest};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::{Changes, commit_changes};
 use seedbed_service::error::store_failed;
@@ -144,7 +144,8 @@ pub async fn retry(server: &ServerCore, caller: &Caller, name: &str) -> Result<S
             .filter(|(_, it)| matches!(it.verdict, Some(TrialVerdict::RolledBack { .. })));
         let (record, _) = failed.ok_or_else(|| {
             ApiError::conflict(format!(
-                "source {name} has no set that was rolled back; to read it again: seedbed source sync {name}"
+                "source {name} has no set that was rolled back; to read it again: {}",
+                suggest!("source sync {}", name)
             ))
         })?;
         Ok((vec![records::unchanged(&record)], vec![Change::Forget { key: record.key }]))

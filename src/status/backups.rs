@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::time::{DisplayTime, rfc3339};
 use seedbed_kinds::backups::{BackupActivity, BackupStatus};
-use seedbed_model::{Key, Object, Phase, Timestamp, plural};
+use seedbed_model::{Key, Object, Phase, Timestamp, plural, suggest};
 
 /// The backups of all objects that have a target.
 #[derive(Clone, Debug, Default)]
@@ -98,25 +98,27 @@ impl BackupRow {
     }
 
     fn problems(&self, display_time: &DisplayTime) -> Vec<(String, String)> {
-        let (status, name, arguments) = (&self.status, self.name(), self.status.arguments());
+        let (status, name, arguments) = (&self.status, self.name(), self.status.argument_words());
         let last = format!("last good backup: {}", self.age(display_time));
         if self.is_lost {
             let advice = format!(
-                "To restore it: seedbed backup restore {}",
-                seedbed_kinds::backups::arguments(&status.object.unlocated())
+                "To restore it: {}",
+                suggest!("backup restore {}", seedbed_kinds::backups::argument_words(&status.object.unlocated()))
             );
             return Vec::from_iter(
                 status.last.is_some().then(|| (format!("{name} was lost with its member; {last}"), advice)),
             );
         }
-        let check_again = || format!("After a repair with restic: seedbed backup target check {}", status.target);
+        let check_again =
+            || format!("After a repair with restic: {}", suggest!("backup target check {}", status.target));
         let unlisted =
             status.listing_error.clone().filter(|_| !status.failures.contains_key(&BackupActivity::Verification));
         let missing = status.last.as_ref().filter(|last| last.is_missing).map(|last| {
-            let subject = status.within.as_ref().map_or_else(|| arguments.clone(), seedbed_kinds::backups::arguments);
+            let subject =
+                status.within.as_ref().map_or_else(|| arguments.clone(), seedbed_kinds::backups::argument_words);
             (
                 format!("{}, the last backup of {name}, is missing from {}", last.id, status.target),
-                format!("To make another: seedbed backup create {subject}"),
+                format!("To make another: {}", suggest!("backup create {}", subject)),
             )
         });
         let failed = status.failures.iter().map(|(activity, failure)| {
@@ -124,23 +126,24 @@ impl BackupRow {
             let (what, advice) = match activity {
                 BackupActivity::Backup => (
                     format!("backup of {name} to {target}"),
-                    format!("To try again: seedbed backup create {arguments}"),
+                    format!("To try again: {}", suggest!("backup create {}", arguments)),
                 ),
                 BackupActivity::Verification if status.is_of_database() => {
                     (format!("check of {target}"), check_again())
                 }
-                BackupActivity::Verification => {
-                    (format!("verification of {name}"), format!("To try again: seedbed backup verify {arguments}"))
-                }
+                BackupActivity::Verification => (
+                    format!("verification of {name}"),
+                    format!("To try again: {}", suggest!("backup verify {}", arguments)),
+                ),
                 BackupActivity::Retention => {
-                    (format!("deletion of old backups in {target}"), "For details: seedbed logs".to_owned())
+                    (format!("deletion of old backups in {target}"), format!("For details: {}", suggest!("logs")))
                 }
             };
             (format!("the {what} has been failing for {since}, {last}; {error}"), advice)
         });
         let is_overdue = status.failures.is_empty() && status.is_overdue(display_time.moment());
         let overdue = status.due.filter(|_| is_overdue).map(|due| {
-            let advice = "To see whether it is running: seedbed operation list".to_owned();
+            let advice = format!("To see whether it is running: {}", suggest!("operation list"));
             (format!("the backup of {name} has been due for {}, {last}", display_time.since(due)), advice)
         });
         failed.chain(missing).chain(unlisted.map(|error| (error, check_again()))).chain(overdue).collect()

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Cell, DisplayTime, Row, RowStates, State, StatusView};
 use seedbed_model::{
-    FirewallBlock, MemberName, OrderBy as _, Phase, ReasonCode, Revision, natural_order, plural, some_members,
+    FirewallBlock, MemberName, OrderBy as _, Phase, ReasonCode, Revision, natural_order, plural, some_members, suggest,
 };
 
 /// When more members than this report one reason for an object, only the message of the first is shown.
@@ -85,7 +85,8 @@ impl StatusView {
                 lines.extend(complaint(row, member, cell));
                 let (others, key) = (some_members(alike[1..].iter().copied()), &row.key);
                 lines.push(format!(
-                    "  For the same reason on {others}. To see each: seedbed status {key} --format yaml"
+                    "  For the same reason on {others}. To see each: {}",
+                    suggest!("status {} --format yaml", key)
                 ));
             }
         }
@@ -125,7 +126,11 @@ impl StatusView {
             let kept = if kept.is_empty() { String::new() } else { format!("; {} {keep}", some_members(kept)) };
             lines.push(format!("{} stopped after {failures} on {failed}{kept}.", keys.join(", ")));
             lines.push(format!("  It continues once {failed} can do it: apply a fixed manifest, or fix the host."));
-            lines.push("  To continue anyway: seedbed apply --resume PATH · to roll back: seedbed rollback".to_owned());
+            lines.push(format!(
+                "  To continue anyway: {} · to roll back: {}",
+                suggest!("apply --resume PATH"),
+                suggest!("rollback")
+            ));
         }
         lines
     }
@@ -147,7 +152,7 @@ impl StatusView {
         }
         // Its removal is refused until these have failed over.
         if self.rows.iter().any(|row| row.cells.get(member).is_some_and(|cell| cell.can_fail_over)) {
-            return "  Some of its instances have replicas. To see them: seedbed failover list".to_owned();
+            return format!("  Some of its instances have replicas. To see them: {}", suggest!("failover list"));
         }
         let is_only_there = |row: &&Row| {
             let has_files = |cell: &Cell| row.cells.len() == 1 || cell.reason == ReasonCode::OnlyCopy;
@@ -159,7 +164,7 @@ impl StatusView {
             true => ", which loses all that only it has".to_owned(),
             false => format!(", which loses {}; switch the machine off first", lost.join(", ")),
         };
-        format!("  To continue without it: seedbed cluster remove {member} --force{first}")
+        format!("  To continue without it: {}{first}", suggest!("cluster remove {} --force", member))
     }
 }
 

@@ -6,6 +6,7 @@ mod notice;
 pub mod problems;
 mod row_state;
 pub mod source_health;
+mod source_message;
 pub mod upgrade;
 mod verdict;
 mod wire;
@@ -25,6 +26,7 @@ use seedbed_plan::turns;
 pub use cell::{Cell, HELD_BACK, State};
 pub use notice::StatusNotice;
 pub use row_state::{RowState, RowStates};
+pub use source_message::source_message;
 pub use time::{DisplayTime, Skew, rfc3339, spoken};
 pub use verdict::ObjectVerdict;
 

@@ -12,7 +12,7 @@ use seedbed_kinds::hold::{self, HoldSpec};
 use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation, RemainingChange};
 use seedbed_kinds::source::{SourceKind, SourceState, SourceStatus};
 use seedbed_kinds::webhook::WebhookStatus;
-use seedbed_model::{Key, LastSeen, MemberName, Object, Phase, Timestamp};
+use seedbed_model::{HintReader, Key, LastSeen, MemberName, Object, Phase, Timestamp, suggest};
 
 /// A notice.
 #[derive(Clone, Debug)]
@@ -98,26 +98,26 @@ impl StatusNotice {
                     "source {name}: {:?} for {}: {}",
                     status.state,
                     display_time.since(status.since),
-                    status.message
+                    crate::source_message(name, &status.message, &HintReader::current())
                 ),
-                format!("  For details: seedbed source show {name}"),
+                format!("  For details: {}", suggest!("source show {}", name)),
             ],
             Self::Hold { key, hold } => vec![
                 format!("{key} is held until {}: {}", display_time.when(hold.until), hold.description),
-                format!("  To end it: seedbed hold release {key}"),
+                format!("  To end it: {}", suggest!("hold release {}", key)),
             ],
             Self::Webhook { name, since, error } => vec![
                 format!("webhook {name} has accepted no messages for {}: {error}", display_time.since(*since)),
-                format!("  To try it: seedbed webhook test {name}"),
+                format!("  To try it: {}", suggest!("webhook test {}", name)),
             ],
             Self::Pending(pending) => vec![
                 format!("At {} {} is rolled back.", display_time.when(pending.until), pending.description()),
-                "  To keep it: seedbed confirm. To roll it back now: seedbed confirm --revert".to_owned(),
+                format!("  To keep it: {}. To roll it back now: {}", suggest!("confirm"), suggest!("confirm --revert")),
             ],
             Self::Left(rest) => {
                 let described =
                     rest.iter().map(|RemainingChange { key, why }| format!("{key} could not be rolled back: {why}"));
-                described.chain(["  To hide this: seedbed confirm --dismiss".to_owned()]).collect()
+                described.chain([format!("  To hide this: {}", suggest!("confirm --dismiss"))]).collect()
             }
         }
     }

@@ -9,7 +9,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::data::KeptData;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::replication::{Replication, ReplicationPhase};
-use seedbed_model::{ByteSize, Key, Object, plural};
+use seedbed_model::{ByteSize, Key, Object, plural, suggest};
 
 /// Whether a cluster with these objects has anything to show.
 pub fn is_in_use(objects: &[Object]) -> bool {
@@ -63,7 +63,7 @@ pub fn retired_summary(ReplicationOverview { retired, .. }: &ReplicationOverview
     let size = mebibytes(retired.iter().filter_map(|it| it.bytes).sum());
     let at_least = if retired.iter().any(|it| it.bytes.is_none()) { "at least " } else { "" };
     let count = plural(retired.len(), "item");
-    (!retired.is_empty()).then(|| format!("kept data: {count} with {at_least}{size}; see: seedbed kept list"))
+    (!retired.is_empty()).then(|| format!("kept data: {count} with {at_least}{size}; see: {}", suggest!("kept list")))
 }
 
 /// One line with the age of the oldest replica; `None` without any.
@@ -94,7 +94,11 @@ fn pinned_problem(kept: &KeptStatus) -> (String, String) {
     let problem = format!("{member} keeps the {cause} files of {instance} until you decide (size: {})", size(kept));
     (
         problem,
-        format!("To restore them: seedbed kept restore {id} [--as NAME] · to delete them: seedbed kept delete {id}"),
+        format!(
+            "To restore them: {} · to delete them: {}",
+            suggest!("kept restore {} [--as NAME]", id),
+            suggest!("kept delete {}", id)
+        ),
     )
 }
 
@@ -108,13 +112,16 @@ fn kept_problem(kept: &KeptStatus) -> (String, String) {
         "Pending" => (
             String::new(),
             format!(
-                "{member} keeps that data aside when it is back. Before a removal of {member}: seedbed kept delete {id}"
+                "{member} keeps that data aside when it is back. Before a removal of {member}: {}",
+                suggest!("kept delete {}", id)
             ),
         ),
         _ => (
             format!(" (size: {})", size(kept)),
             format!(
-                "To read it: seedbed kept export {id} --file kept.tar{to_read_volumes} · to delete it: seedbed kept delete {id}"
+                "To read it: {}{to_read_volumes} · to delete it: {}",
+                suggest!("kept export {} --file kept.tar", id),
+                suggest!("kept delete {}", id)
             ),
         ),
     };

@@ -1,7 +1,7 @@
 //! What is said of the members during an upgrade.
 
 use seedbed_api::maintenance::{MemberRelease, UpgradeStatus};
-use seedbed_model::Level;
+use seedbed_model::{Level, suggest};
 
 /// Orders releases: a pre-release comes before its version.
 pub fn rank(member: &MemberRelease) -> (Level, Vec<u64>, bool) {
@@ -15,7 +15,11 @@ pub fn state(member: &MemberRelease, newest: &MemberRelease, status: &UpgradeSta
         return format!("to upgrade: install {} there, and restart its daemon", newest.version);
     }
     if rank(member) < rank(newest) {
-        return format!("to upgrade: install {} there, then: seedbed cluster upgrade {}", newest.version, member.name);
+        return format!(
+            "to upgrade: install {} there, then: {}",
+            newest.version,
+            suggest!("cluster upgrade {}", member.name)
+        );
     }
     if member.level <= status.level {
         return "up to date".to_owned();
@@ -30,7 +34,7 @@ pub fn downgrade_hint(status: &UpgradeStatus) -> Option<String> {
     let lagging = status.members.iter().filter(|member| member.level <= status.level);
     let lagging: Vec<&str> = lagging.map(|member| member.name.as_str()).collect();
     let follow = match lagging.len() {
-        _ if status.manual => return Some("once all have it: seedbed cluster upgrade --finalize".to_owned()),
+        _ if status.manual => return Some(format!("once all have it: {}", suggest!("cluster upgrade --finalize"))),
         0 => return None,
         1 => "follows",
         _ => "follow",

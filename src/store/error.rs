@@ -3,7 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
-use seedbed_model::{Level, MemberId};
+use seedbed_model::{Level, MemberId, suggest};
 
 /// A failure of the store.
 #[derive(Debug, thiserror::Error)]
@@ -85,8 +85,9 @@ pub enum StoreError {
     NotFormed,
     /// No leader answers this member.
     #[error(
-        "no leader answers this member, whose data is at least {} s old: most voters must be reachable; see `seedbed cluster list`",
-        .age.as_secs()
+        "no leader answers this member, whose data is at least {} s old: most voters must be reachable; see `{}`",
+        .age.as_secs(),
+        suggest!("cluster list")
     )]
     NoLeader {
         /// The time since this member's copy was last current, or since its start.

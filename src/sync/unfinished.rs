@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::scan::ScanFailure;
 use seedbed_manifest::{open_regular, read_at_most};
+use seedbed_model::words;
 
 /// How long files may stay unfinished before that is an error.
 pub const UNSETTLED_MAX: Duration = Duration::from_secs(60);
@@ -71,7 +72,8 @@ pub(crate) fn git_at_work(real: &Path) -> Option<ScanFailure> {
         let top = tree.top.display();
         return Some(if is_old(&tree.git_dir.join(marker)) {
             ScanFailure::Locked(format!(
-                "{name} has been open for more than {limit} s: finish or abort it; to see how: git -C {top} status"
+                "{name} has been open for more than {limit} s: finish or abort it; to see how: {}",
+                words!("git -C {} status", top).line()
             ))
         } else {
             ScanFailure::Moving(format!("git is in the middle of {name} in {top}"))

@@ -4,7 +4,6 @@ use std::error::Error;
 use std::fmt;
 
 use super::exit::Exit;
-use super::remote_hints::with_remote;
 use super::screen::Palette;
 use seedbed_model::with_causes;
 
@@ -72,15 +71,15 @@ impl Failure {
     /// The failure as it is printed, with a line end.
     pub fn render(&self, palette: Palette) -> String {
         let Self { exit: _, message, details, untouched, hints, cause: _ } = self;
-        let mut text = format!("{} {}\n", palette.error("error:"), palette.strong(&with_remote(message)));
+        let mut text = format!("{} {}\n", palette.error("error:"), palette.strong(message));
         for line in details {
-            text.push_str(&format!("  {}\n", with_remote(line)));
+            text.push_str(&format!("  {line}\n"));
         }
         if let Some(sentence) = untouched {
             text.push_str(&format!("{sentence}\n"));
         }
         for line in hints {
-            text.push_str(&format!("{} {}\n", palette.hint("hint:"), with_remote(line)));
+            text.push_str(&format!("{} {line}\n", palette.hint("hint:")));
         }
         text
     }

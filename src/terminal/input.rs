@@ -9,7 +9,7 @@ use super::screen::{Palette, Screen};
 use seedbed_manifest::included::{self, FileStamps, IncludeScope};
 use seedbed_manifest::{self as manifest, Dialect, Layers, Loaded, Options, Source, Sources, Variables};
 pub use seedbed_model::plural;
-use seedbed_model::{Code, Finding, Severity, Timestamp};
+use seedbed_model::{Code, Finding, Severity, ShellWords, Timestamp, suggest};
 
 /// Manifests that were read, and what they declare.
 #[derive(Debug)]
@@ -244,7 +244,7 @@ impl Input {
         let errors = count(findings, Severity::Error);
         Err(Failure::new(Exit::Failed, format!("the manifest has {}", plural(errors, "error")))
             .untouched("Nothing was sent to the cluster.")
-            .hint(format!("fix that and check again: seedbed validate {}", paths.join(" "))))
+            .hint(format!("fix that and check again: {}", suggest!("validate {}", ShellWords::each(paths)))))
     }
 
     /// Renders all findings for people.

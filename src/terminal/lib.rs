@@ -6,6 +6,5 @@ pub mod input;
 pub mod layers;
 pub mod options;
 pub mod process;
-pub mod remote_hints;
 pub mod screen;
 pub mod usage;

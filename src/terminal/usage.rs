@@ -7,6 +7,8 @@ use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgAction, ArgMatches, Command};
 
+use seedbed_model::suggest;
+
 /// The options that `-h` shows of the commands with many, and of their subcommands.
 const COMMON_OPTIONS: [(&str, &str); 5] = [
     ("validate", "dialect strict fix diff overlay var report"),
@@ -91,20 +93,27 @@ fn with_bare_switches(arguments: &[OsString], program: &dyn Fn() -> Command) -> 
 }
 
 /// What to run instead of a command that other programs have.
-pub fn command_hint(command: &str) -> Option<&'static str> {
+pub fn command_hint(command: &str) -> Option<String> {
     match command {
-        "version" => Some("the version is an option: --version"),
-        "check" | "lint" => Some("to check manifests: seedbed validate PATH"),
-        "sync" | "reconcile" => Some("to apply a source now: seedbed source sync NAME; for files: seedbed apply PATH"),
-        "undo" | "revert" => Some("to undo the last apply: seedbed rollback"),
-        "init" => Some("to apply a preseed to an LXD or Incus: seedbed apply FILE --remote NAME"),
-        "import" => Some("to write manifests for what a server has: seedbed export"),
+        "version" => Some("the version is an option: --version".to_owned()),
+        "check" | "lint" => Some(format!("to check manifests: {}", suggest!("validate PATH"))),
+        "sync" | "reconcile" => Some(format!(
+            "to apply a source now: {}; for files: {}",
+            suggest!("source sync NAME"),
+            suggest!("apply PATH")
+        )),
+        "undo" | "revert" => Some(format!("to undo the last apply: {}", suggest!("rollback"))),
+        "init" => Some(format!(
+            "to apply a preseed to an LXD or Incus: {}",
+            suggest!("apply FILE --remote NAME").without_remote()
+        )),
+        "import" => Some(format!("to write manifests for what a server has: {}", suggest!("export"))),
         _ => None,
     }
 }
 
 /// What to write instead of a form that other programs have.
-fn hint(error: &clap::Error, arguments: &[OsString]) -> Option<&'static str> {
+fn hint(error: &clap::Error, arguments: &[OsString]) -> Option<String> {
     let has = |words: &[&str]| words.iter().any(|word| arguments.iter().any(|it| it == word));
     if let Some(command) = error.get(ContextKind::InvalidSubcommand) {
         let is_top_level = arguments.get(1).is_some_and(|first| *first == *command.to_string());
@@ -114,19 +123,27 @@ fn hint(error: &clap::Error, arguments: &[OsString]) -> Option<&'static str> {
     let is_short_format = refused.starts_with("--format") && has(&["-f"]);
     match refused.as_str() {
         _ if is_short_format && has(&["delete", "rm", "remove", "stop", "restart"]) => {
-            Some("-f is --format; to force it, write --force")
+            Some("-f is --format; to force it, write --force".to_owned())
         }
         _ if is_short_format && has(&["validate", "plan", "diff", "apply"]) => {
-            Some("-f is --format; name the manifests without it")
+            Some("-f is --format; name the manifests without it".to_owned())
         }
-        "--dry-run" if has(&["apply"]) => Some("to see the changes without applying them: seedbed plan"),
-        "--preseed" if has(&["validate", "plan", "apply"]) => Some("a preseed is a manifest: name the file without it"),
-        "--dry-run" if has(&["rollback"]) => Some("at a terminal, it shows its plan and asks first"),
+        "--dry-run" if has(&["apply"]) => {
+            Some(format!("to see the changes without applying them: {}", suggest!("plan")))
+        }
+        "--preseed" if has(&["validate", "plan", "apply"]) => {
+            Some("a preseed is a manifest: name the file without it".to_owned())
+        }
+        "--dry-run" if has(&["rollback"]) => Some("at a terminal, it shows its plan and asks first".to_owned()),
         _ if has(&["restore"])
             && error.kind() != ErrorKind::UnknownArgument
             && arguments.iter().skip(2).any(|it| Path::new(it).is_file()) =>
         {
-            Some("to restore the database: seedbed restore --database FILE; an export: seedbed backup import FILE")
+            Some(format!(
+                "to restore the database: {}; an export: {}",
+                suggest!("restore --database FILE"),
+                suggest!("backup import FILE")
+            ))
         }
         _ => None,
     }

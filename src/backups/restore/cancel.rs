@@ -8,8 +8,8 @@ use crate::records;
 use crate::search::NamedObject;
 use seedbed_api::ApiError;
 use seedbed_api::backup_targets::RestoreCancelPost;
-use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, arguments};
-use seedbed_model::{Change, ClusterState, Expect, Key, Object, Revision, Version};
+use seedbed_kinds::backups::{AwaitedRestore, BackupRestore, BackupStatus, argument_words};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, Revision, Version, suggest};
 use seedbed_service::commit::commit_changes;
 use seedbed_service::objects::records::revised;
 use seedbed_service::{Caller, ServerCore};
@@ -30,9 +30,10 @@ pub async fn cancel(server: &ServerCore, caller: &Caller, post: &RestoreCancelPo
             if stored.is_none_or(|object| !has_files(object)) {
                 changes.extend(records_of(key, &state).map(records::forget));
                 if changes.len() > earlier && !post.start_empty {
-                    let name = arguments(&named.key);
+                    let name = argument_words(&named.key);
                     let text = format!(
-                        "{key} has no files yet; to begin without them: seedbed backup cancel {name} --start-empty"
+                        "{key} has no files yet; to begin without them: {}",
+                        suggest!("backup cancel {} --start-empty", name)
                     );
                     return Err(ApiError::conflict(text));
                 }
@@ -40,8 +41,9 @@ pub async fn cancel(server: &ServerCore, caller: &Caller, post: &RestoreCancelPo
         }
         if changes.is_empty() {
             let text = format!(
-                "{} is not waiting for a restore; to cancel a running backup, see: seedbed operation list",
-                named.key
+                "{} is not waiting for a restore; to cancel a running backup, see: {}",
+                named.key,
+                suggest!("operation list")
             );
             return Err(ApiError::bad_request(text));
         }

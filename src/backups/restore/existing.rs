@@ -5,11 +5,11 @@ use crate::coverage::{self, BackupSet, has_files, is_instance, with_data};
 use crate::search::{ChosenBackup, NamedObject};
 use seedbed_api::ApiError;
 use seedbed_api::backup_targets::BackupRestorePost;
-use seedbed_kinds::backups::arguments;
+use seedbed_kinds::backups::argument_words;
 use seedbed_kinds::data::DELETE_PROTECTION;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::power::is_up;
-use seedbed_model::{ClusterState, Key, Object, read_bool};
+use seedbed_model::{ClusterState, Key, Object, read_bool, suggest};
 use seedbed_plan::AcceptedLosses;
 use seedbed_service::commit::commit_losing;
 use seedbed_service::objects::records::not_protected;
@@ -17,7 +17,7 @@ use seedbed_service::{Caller, ServerCore};
 
 /// Refuses a request that would not fit an object, or replace its files without saying so.
 pub fn must_allow(object: &Object, post: &BackupRestorePost) -> Result<(), ApiError> {
-    let (key, name) = (&object.key, arguments(&object.key));
+    let (key, name) = (&object.key, argument_words(&object.key));
     let text = if object.is_lost() {
         format!("{key} was lost with its member: give it another one in its manifest, or delete it; then restore it")
     } else if object.is_moving() || matches!(FollowUp::of(&object.spec), Some(FollowUp::Replaces { .. })) {
@@ -26,7 +26,8 @@ pub fn must_allow(object: &Object, post: &BackupRestorePost) -> Result<(), ApiEr
         format!("{key} exists, so its member and its pool are given; to restore a copy elsewhere, add --as NAME")
     } else if has_files(object) && !post.overwrite {
         format!(
-            "{key} exists; to replace its files: seedbed backup restore {name} --overwrite; for a copy, add --as NAME"
+            "{key} exists; to replace its files: {}; for a copy, add --as NAME",
+            suggest!("backup restore {} --overwrite", name)
         )
     } else {
         return if has_files(object) { not_protected(object) } else { Ok(()) };
@@ -84,8 +85,9 @@ pub async fn restore(
 /// What forbids a rebuild of an instance forbids replacing its files too.
 fn must_be_deletable(object: &Object, state: &ClusterState) -> Result<(), ApiError> {
     if has_files(object) && BackupSet::of(object, state).value(DELETE_PROTECTION).and_then(read_bool) == Some(true) {
-        let (key, name) = (&object.key, arguments(&object.key));
-        let text = format!("{key} is protected; to allow it: seedbed config set {name} {DELETE_PROTECTION}=false");
+        let (key, name) = (&object.key, argument_words(&object.key));
+        let text =
+            format!("{key} is protected; to allow it: {}", suggest!("config set {} {}=false", name, DELETE_PROTECTION));
         return Err(ApiError::new(403, text));
     }
     Ok(())
@@ -101,9 +103,9 @@ fn must_be_unused(volume: &Object, subject: &Object, state: &ClusterState) -> Re
         with_data(state).filter(|it| is_instance(&it.key) && it.key != subject.key && has_files(volume)).find(uses);
     user.map_or(Ok(()), |Object { key: user, .. }| {
         Err(ApiError::conflict(format!(
-            "{user} is running with {}; stop it first: seedbed stop {}",
+            "{user} is running with {}; stop it first: {}",
             volume.key,
-            arguments(user)
+            suggest!("stop {}", argument_words(user))
         )))
     })
 }

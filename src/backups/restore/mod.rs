@@ -7,7 +7,7 @@ pub mod site;
 
 use seedbed_host::backups::BackupRepository;
 use seedbed_kinds::data::DataState;
-use seedbed_model::{Change, ClusterState, Expect, Key, Object, Timestamp};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, ShellWords, Timestamp, suggest, words};
 use serde_json::json;
 
 use crate::coverage::{self, has_files, with_data};
@@ -16,7 +16,7 @@ use crate::records;
 use crate::search::{self, NamedObject};
 use seedbed_api::ApiError;
 use seedbed_api::backup_targets::{BackupRestorePost, TargetBackup};
-use seedbed_kinds::backups::{BackupRestore, BackupStatus, arguments};
+use seedbed_kinds::backups::{BackupRestore, BackupStatus, argument_words};
 use seedbed_kinds::instance::{is_fingerprint, power};
 use seedbed_service::objects::records::revised;
 use seedbed_service::operations::follow::follow;
@@ -37,8 +37,11 @@ pub async fn begin(server: &ServerCore, caller: &Caller, post: &BackupRestorePos
     let state = coverage::read(&server.replica)?;
     let object = NamedObject::of(&post.selector.object, &state)?;
     if object.key == database_key() {
-        let text =
-            "to restore the database: seedbed backup pull --database --file FILE, then seedbed restore --database FILE";
+        let text = format!(
+            "to restore the database: {}, then {}",
+            suggest!("backup pull --database --file FILE"),
+            suggest!("restore --database FILE")
+        );
         return Err(ApiError::bad_request(text));
     }
     let stored = object.stored.filter(|_| post.name.is_empty());
@@ -85,10 +88,11 @@ impl Restoration {
                 }
             };
             let stored = server.replica.store().get(key).ok().flatten();
-            let empty = if stored.as_ref().is_some_and(has_files) { "" } else { " --start-empty" };
+            let empty =
+                if stored.as_ref().is_some_and(has_files) { ShellWords::default() } else { words!("--start-empty") };
             let next = format!(
-                "its member tries again; to give up the restore: seedbed backup cancel {}{empty}",
-                arguments(key)
+                "its member tries again; to give up the restore: {}",
+                suggest!("backup cancel {} {}", argument_words(key), empty)
             );
             ended.map_err(|error| ApiError { message: format!("{}; {next}", error.message), ..error })?;
         }

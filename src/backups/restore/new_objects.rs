@@ -16,7 +16,7 @@ use seedbed_kinds::backup_target::BackupTarget;
 use seedbed_kinds::backups::{BackupRestore, TARGET};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::{Resource as _, secrets};
-use seedbed_model::{Change, ClusterState, Command, Config, Key, MemberName, PartialState, Spec};
+use seedbed_model::{Change, ClusterState, Command, Config, Key, MemberName, PartialState, Spec, suggest};
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::commit::commit_changes;
 use seedbed_service::objects::change;
@@ -89,10 +89,8 @@ fn address_warnings(copy: &Key, spec: &Spec) -> Vec<String> {
         for key in ["hwaddr", "ipv4.address", "ipv6.address"] {
             if let Some(address) = device[key].as_str().filter(|it| !matches!(*it, "" | "none")) {
                 warnings.push(format!(
-                    "{copy} has the address {address} of its original; before both run: \
-                     seedbed config device unset {} {name} {key}{}",
-                    copy.name,
-                    copy.project.option()
+                    "{copy} has the address {address} of its original; before both run: {}",
+                    suggest!("config device unset {} {} {} {}", copy.name, name, key, copy.project.option_words())
                 ));
             }
         }

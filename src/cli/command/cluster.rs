@@ -22,7 +22,7 @@ use super::cluster_group::{self, GroupVerb};
 use crate::session::{Session, failure};
 use seedbed_api::{ClusterCertificatePut, ClusterMember, ClusterPut, JoinToken, Operation, paths};
 use seedbed_client::Force;
-use seedbed_model::{MemberName, OrderBy as _, Secret, decode, printable, text_file};
+use seedbed_model::{MemberName, OrderBy as _, Secret, decode, printable, suggest, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -164,7 +164,7 @@ async fn clustered(session: &Session) -> Result<(), Failure> {
         return Err(notice.lines().fold(alone, Failure::detail));
     }
     Err(Failure::new(Exit::Failed, "this daemon is not part of a cluster")
-        .hint("form one: seedbed cluster enable NAME, or seedbed init --preseed FILE"))
+        .hint(format!("form one: {}, or seedbed init --preseed FILE", suggest!("cluster enable NAME"))))
 }
 
 /// The join token of an operation, encoded as text.
@@ -206,7 +206,8 @@ async fn remove(member: &str, force: bool, yes: bool, session: &Session) -> Resu
     }
     for source in unread {
         session.screen.say(&format!(
-            "The source {source} was read by {member}, and is no longer read; its objects stay. To remove it: seedbed source remove {source}"
+            "The source {source} was read by {member}, and is no longer read; its objects stay. To remove it: {}",
+            suggest!("source remove {}", source)
         ));
     }
     Ok(Exit::Done)
@@ -251,7 +252,7 @@ async fn revoke(member: &str, session: &Session) -> Result<(), Failure> {
     let tokens = tokens(session).await?;
     let Some(operation) = tokens.iter().find(|operation| metadata(operation, "serverName") == member) else {
         return Err(Failure::new(Exit::Failed, format!("there is no unused token for `{member}`"))
-            .hint("list them: seedbed cluster list-tokens"));
+            .hint(format!("list them: {}", suggest!("cluster list-tokens"))));
     };
     session.change(Method::DELETE, &paths::operation(&operation.id), &Value::Null, None).await?;
     session.screen.say(&format!("Token of {member} revoked"));

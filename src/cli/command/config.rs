@@ -12,7 +12,7 @@ use crate::session::Session;
 use crate::without_effect;
 use seedbed_api::paths;
 use seedbed_kinds::tables::key_table;
-use seedbed_model::{Key, text_file};
+use seedbed_model::{Key, suggest, text_file};
 use seedbed_plan::hazards;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -115,7 +115,11 @@ pub async fn run(args: &ConfigArgs, session: &Session) -> Result<Exit, Failure> 
             let value = match named_instance(words, target, place, session).await? {
                 (Some(read), [key]) => read.instance.put.config.value(key).unwrap_or_default().to_owned(),
                 (None, [key]) => text(fetch(session, target).await?.0.get(key)),
-                _ => return Err(Failure::usage("`get` prints one key").hint("to see all: seedbed config show")),
+                _ => {
+                    return Err(
+                        Failure::usage("`get` prints one key").hint(format!("to see all: {}", suggest!("config show")))
+                    );
+                }
             };
             session.screen.write_one(&format!("{value}\n"))?;
         }

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use crate::instance::{InProject, operate};
 use crate::session::Session;
 use seedbed_api::{InstanceSource, SourceType, paths};
+use seedbed_model::suggest;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -80,7 +81,9 @@ pub async fn run(args: &CopyArgs, session: &Session) -> Result<Exit, Failure> {
     }
     let query = Vec::from_iter(target.iter().map(|target| format!("target={}", paths::escape(target))));
     operate(session, (Method::POST, &place.all(&query)), &body, &format!("Copying {from}")).await?;
-    session.screen.say(&format!("{to} is a copy of {from}; to start it: seedbed start {to}{}", place.option()));
+    session
+        .screen
+        .say(&format!("{to} is a copy of {from}; to start it: {}", suggest!("start {} {}", to, place.option_words())));
     Ok(Exit::Done)
 }
 
@@ -109,7 +112,7 @@ pub async fn relocate(args: &MoveArgs, session: &Session) -> Result<Exit, Failur
     let place = InProject { project: target_project.clone().or_else(|| place.project.clone()) };
     let (shown, _) = session.fetch(&place.one(name, "", &[])).await?;
     let member = shown["location"].as_str().filter(|member| *member != "none").unwrap_or("this server");
-    let start = format!("; to start it: seedbed start {name}{}", place.option());
+    let start = format!("; to start it: {}", suggest!("start {} {}", name, place.option_words()));
     session.screen.say(&format!("{name} is on {member}{}", if shown["status"] == "Stopped" { &start } else { "" }));
     Ok(Exit::Done)
 }

@@ -13,7 +13,7 @@ use seedbed_api::replication::{FailoverPausePost, FailoverPost, FailoverTestPost
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::replication::{ReplicatedPart, Replication};
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::Object;
+use seedbed_model::{Object, suggest, words};
 use seedbed_status::replicas;
 use seedbed_status::time::spoken;
 use seedbed_terminal::exit::Exit;
@@ -90,16 +90,21 @@ pub async fn run(args: &FailoverArgs, session: &Session) -> Result<Exit, Failure
         }
         Some(FailoverVerb::Pause(instances)) => {
             instances.request(FailoverPausePost { paused: true, ..FailoverPausePost::default() }, session).await?;
-            let name =
-                instances.name.as_ref().map(|name| format!(" {name}{}", instances.place.key(name).project.option()));
+            let name = instances
+                .name
+                .as_ref()
+                .map(|name| words!("{} {}", name, instances.place.key(name).project.option_words()));
             let name = name.unwrap_or_default();
-            session.screen.say(&format!("Automatic failover is paused; to resume it: seedbed failover resume{name}"));
+            session
+                .screen
+                .say(&format!("Automatic failover is paused; to resume it: {}", suggest!("failover resume {}", name)));
         }
         Some(FailoverVerb::Resume { instances, alone: false, .. }) => {
             instances.request(FailoverPausePost::default(), session).await?;
-            session.screen.say(
-                "Automatic failover is resumed where the member of the instance answers; see: seedbed failover list",
-            );
+            session.screen.say(&format!(
+                "Automatic failover is resumed where the member of the instance answers; see: {}",
+                suggest!("failover list")
+            ));
         }
         Some(FailoverVerb::Resume { instances, alone: true, yes }) => {
             session

@@ -18,6 +18,7 @@ use seedbed_kinds::tables::key_table;
 use seedbed_kinds::token::Token;
 use seedbed_kinds::webhook::Webhook;
 use seedbed_kinds::{Kind, Resource as _};
+use seedbed_model::suggest;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -90,10 +91,8 @@ async fn show(other: Other, name: Option<String>, place: &InProject, session: &S
         (Other::Image, None) => image::list(place, session).await,
         (Other::Image, Some(name)) => image::show(&name, place, session).await,
         (Other::Token, None) => cluster::list_tokens(session).await,
-        (Other::Token, Some(_)) => {
-            Err(Failure::usage("a token is shown once, when it is made")
-                .hint("list the unused tokens: seedbed get tokens"))
-        }
+        (Other::Token, Some(_)) => Err(Failure::usage("a token is shown once, when it is made")
+            .hint(format!("list the unused tokens: {}", suggest!("get tokens")))),
     }
 }
 

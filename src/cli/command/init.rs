@@ -22,7 +22,7 @@ use crate::duration;
 use crate::session::{Session, failure_in};
 use seedbed_api::{ClusterSection, DeclaredMember, InitOutcome, InitReply, InitRequest, MemberConfigKey};
 use seedbed_manifest::{self as manifest, DeclaredCluster, Source};
-use seedbed_model::{millis, text_file};
+use seedbed_model::{millis, suggest, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -142,9 +142,11 @@ pub fn outcome_line(reply: &InitReply) -> String {
     let InitReply { outcome, server_name, revision } = reply;
     let at = revision.map(|revision| format!(" at revision {revision}")).unwrap_or_default();
     match outcome {
-        InitOutcome::Bootstrapped => format!("{server_name} has formed a cluster{at}. Next: seedbed cluster add NAME"),
-        InitOutcome::Joined => format!("{server_name} has joined the cluster{at}. Next: seedbed cluster list"),
-        InitOutcome::Applied => format!("Applied{at}. Next: seedbed status"),
+        InitOutcome::Bootstrapped => {
+            format!("{server_name} has formed a cluster{at}. Next: {}", suggest!("cluster add NAME"))
+        }
+        InitOutcome::Joined => format!("{server_name} has joined the cluster{at}. Next: {}", suggest!("cluster list")),
+        InitOutcome::Applied => format!("Applied{at}. Next: {}", suggest!("status")),
         InitOutcome::Unchanged => {
             "Nothing to do: the server has all that the file declares. A preseed removes no keys; seedbed apply does."
                 .to_owned()

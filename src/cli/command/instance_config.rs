@@ -8,7 +8,7 @@ use super::noun::pairs;
 use crate::instance::{InProject, say_warnings};
 use crate::session::{Session, failure};
 use seedbed_api::{Instance, InstancePut};
-use seedbed_model::{Config, decode};
+use seedbed_model::{Config, ShellWords, decode, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -92,7 +92,7 @@ pub struct InstanceConfig {
     pub instance: Instance,
     path: String,
     /// The option for its project, for hints.
-    project: String,
+    project: ShellWords,
     etag: Option<String>,
 }
 
@@ -105,7 +105,7 @@ impl InstanceConfig {
         let path = place.one(name, "", &[]);
         let (shown, etag) = session.fetch(&path).await?;
         let instance = decode::value(&shown).map_err(|cause| Failure::because("read the instance", &cause))?;
-        Ok(Self { instance, path, project: place.option(), etag })
+        Ok(Self { instance, path, project: place.option_words(), etag })
     }
 
     /// Its keys and devices together with those of its profiles.
@@ -130,8 +130,10 @@ impl InstanceConfig {
 
     fn own_device(&mut self, DeviceName { name, device }: &DeviceName) -> Result<&mut Config, Failure> {
         let hint = match self.instance.expanded_devices.contains_key(device) {
-            true => format!("a profile has it: seedbed config device override {name} {device}{}", self.project),
-            false => format!("see its devices: seedbed config device list {name}{}", self.project),
+            true => {
+                format!("a profile has it: {}", suggest!("config device override {} {} {}", name, device, self.project))
+            }
+            false => format!("see its devices: {}", suggest!("config device list {} {}", name, self.project)),
         };
         let missing = || refusal(format!("{name} has no device `{device}` of its own")).hint(hint);
         self.instance.put.devices.get_mut(device).ok_or_else(missing)
@@ -150,8 +152,10 @@ impl InstanceConfig {
         keys.extend(pairs(words)?);
         match self.instance.put.devices.insert(device.clone(), keys) {
             None => Ok(()),
-            Some(_) => Err(refusal(format!("{name} has a device `{device}` already"))
-                .hint(format!("to change it: seedbed config device set {name} {device} KEY=VALUE{}", self.project))),
+            Some(_) => Err(refusal(format!("{name} has a device `{device}` already")).hint(format!(
+                "to change it: {}",
+                suggest!("config device set {} {} KEY=VALUE {}", name, device, self.project)
+            ))),
         }
     }
 }

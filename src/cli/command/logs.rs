@@ -10,7 +10,7 @@ use crate::duration;
 use crate::session::{Session, failure};
 use crate::status_view::{DisplayTime, Skew, rfc3339};
 use seedbed_api::{LogLevel, LogRecord, MemberLog, paths};
-use seedbed_model::{MemberName, OrderBy as _, Timestamp, printable_json};
+use seedbed_model::{MemberName, OrderBy as _, Timestamp, printable_json, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Format, Screen, Table};
@@ -58,7 +58,7 @@ pub async fn run(args: &LogsArgs, session: &Session) -> Result<Exit, Failure> {
     let logs = reader.fetch(limit).await?;
     if let Some(name) = args.members.iter().find(|name| logs.iter().all(|log| log.member.0 != **name)) {
         return Err(Failure::new(Exit::Failed, format!("there is no member {name}"))
-            .hint("list the members: seedbed cluster list"));
+            .hint(format!("list the members: {}", suggest!("cluster list"))));
     }
     reader.print(&logs, limit)?;
     for log in &logs {

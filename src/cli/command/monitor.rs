@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::instance::InProjects;
 use crate::session::{Session, failure};
 use seedbed_api::{Event, SocketMessage, paths};
-use seedbed_model::{decode, printable_json};
+use seedbed_model::{decode, printable_json, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Format;
@@ -37,7 +37,7 @@ pub async fn run(args: &MonitorArgs, session: &Session) -> Result<Exit, Failure>
     while args.count.is_none_or(|count| shown < count) {
         let Some(Ok(message)) = socket.next().await else {
             return Err(Failure::new(Exit::Failed, "the daemon has ended the stream of events")
-                .hint("to see what has changed since: seedbed audit"));
+                .hint(format!("to see what has changed since: {}", suggest!("audit"))));
         };
         let SocketMessage::Text(text) = message else { continue };
         let event: Event = decode::text(&text).map_err(|cause| Failure::because("read an event", &cause))?;

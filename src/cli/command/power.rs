@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::instance::{InProject, operate};
 use crate::session::Session;
-use seedbed_model::{read_bool, read_duration};
+use seedbed_model::{ShellWords, read_bool, read_duration, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -80,7 +80,10 @@ pub async fn start(
 pub async fn pause(args: &InstancesArgs, session: &Session) -> Result<Exit, Failure> {
     each(args, session, async |name: &str| {
         switch(args, session, name, &json!({"action": "freeze"}), "Pausing").await?;
-        session.screen.say(&format!("{name} is frozen; to resume it: seedbed start {name}{}", args.place.option()));
+        session.screen.say(&format!(
+            "{name} is frozen; to resume it: {}",
+            suggest!("start {} {}", name, args.place.option_words())
+        ));
         Ok(())
     })
     .await
@@ -124,11 +127,16 @@ pub async fn restart(
 pub async fn delete(args: &DeleteArgs, session: &Session) -> Result<Exit, Failure> {
     let instances = &args.instances;
     each(instances, session, async |name: &str| {
-        let (path, option) = (instances.place.one(name, "", &[]), instances.place.option());
+        let (path, option) = (instances.place.one(name, "", &[]), instances.place.option_words());
         let (shown, _) = session.fetch(&path).await.map_err(|failure| match name.split_once('/') {
             Some((first, second)) => failure.hint(match seedbed_kinds::find(first) {
-                Some(kind) => format!("to delete that object: seedbed {} delete {second}{option}", kind.words().noun),
-                None => format!("to delete a snapshot: seedbed snapshot {first} {second} --delete{option}"),
+                Some(kind) => format!(
+                    "to delete that object: {}",
+                    suggest!("{} delete {} {}", ShellWords::fixed(kind.words().noun), second, option)
+                ),
+                None => {
+                    format!("to delete a snapshot: {}", suggest!("snapshot {} {} --delete {}", first, second, option))
+                }
             }),
             None => failure,
         })?;
@@ -136,13 +144,13 @@ pub async fn delete(args: &DeleteArgs, session: &Session) -> Result<Exit, Failur
         if is_up && !args.force {
             return Err(Failure::new(Exit::Refused, format!("{name} is running"))
                 .untouched("Nothing was deleted.")
-                .hint(format!("stop it first, or use: seedbed delete {name} --force{option}")));
+                .hint(format!("stop it first, or use: {}", suggest!("delete {} --force {}", name, option))));
         }
         // The server checks this only after the stop.
         if is_up && shown["expanded_config"][PROTECTION].as_str().and_then(read_bool) == Some(true) {
             return Err(Failure::new(Exit::Failed, format!("{name} is protected by {PROTECTION}"))
                 .untouched("Nothing was stopped or deleted.")
-                .hint(format!("to allow it: seedbed config set {name} {PROTECTION}=false{option}")));
+                .hint(format!("to allow it: {}", suggest!("config set {} {}=false {}", name, PROTECTION, option))));
         }
         if is_up {
             switch(instances, session, name, &json!({"action": "stop", "force": true}), "Stopping").await?;

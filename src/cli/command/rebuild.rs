@@ -7,6 +7,7 @@ use serde_json::json;
 use crate::instance::{InProject, image_source, naming_image, operate};
 use crate::session::Session;
 use seedbed_api::InstanceRebuildPost;
+use seedbed_model::suggest;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -33,7 +34,10 @@ pub async fn run(RebuildArgs { image, name, place }: &RebuildArgs, session: &Ses
     if session.screen.format.is_for_programs() {
         session.screen.write_value(&session.fetch(&place.one(name, "", &[])).await?.0)?;
     } else {
-        session.screen.say(&format!("{name} has a new root; to start it: seedbed start {name}{}", place.option()));
+        session.screen.say(&format!(
+            "{name} has a new root; to start it: {}",
+            suggest!("start {} {}", name, place.option_words())
+        ));
     }
     Ok(Exit::Done)
 }

@@ -8,6 +8,7 @@ use super::database::restore::DatabaseRestore;
 use crate::instance::{InProject, operate};
 use crate::session::Session;
 use seedbed_api::{NEVER, paths};
+use seedbed_model::suggest;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -65,7 +66,9 @@ pub async fn run(args: &SnapshotArgs, session: &Session) -> Result<Exit, Failure
     let listed = session.fetch(&place.one(name, "/snapshots", &["recursion=1".to_owned()])).await;
     let newest = listed.ok().and_then(|(all, _)| Some(all.as_array()?.last()?["expires_at"].as_str()?.to_owned()));
     let expiry = newest.filter(|at| at != NEVER).map(|at| format!(", and expires at {at}")).unwrap_or_default();
-    session.screen.say(&format!("Snapshot created{expiry}; to see all: seedbed info {name}{}", place.option()));
+    session
+        .screen
+        .say(&format!("Snapshot created{expiry}; to see all: {}", suggest!("info {} {}", name, place.option_words())));
     Ok(Exit::Done)
 }
 

@@ -13,7 +13,7 @@ use crate::instance::InProjects;
 use crate::session::{Session, failure};
 use seedbed_api::{Certificate, CertificateAdd, CertificateToken, Operation, paths};
 use seedbed_client::der_of;
-use seedbed_model::{decode, text_file};
+use seedbed_model::{decode, suggest, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -163,7 +163,7 @@ async fn revoke(name: &str, session: &Session) -> Result<(), Failure> {
     all.retain(|operation| token_of(operation).is_some_and(|token| token.client_name == name));
     if all.is_empty() {
         return Err(Failure::new(Exit::Failed, format!("there is no unused token for `{name}`"))
-            .hint("list them: seedbed config trust list-tokens"));
+            .hint(format!("list them: {}", suggest!("config trust list-tokens"))));
     }
     for operation in all {
         session.change(Method::DELETE, &paths::operation(&operation.id), &Value::Null, None).await?;

@@ -12,7 +12,7 @@ use super::noun::{change_config, pairs};
 use crate::instance::InProject;
 use crate::session::{Session, failure};
 use seedbed_api::{StorageVolume, paths};
-use seedbed_model::decode;
+use seedbed_model::{decode, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -246,7 +246,10 @@ fn unset(volume: &NamedVolume, keys: &[String], config: &mut Map<String, Value>)
     if let Some(key) = keys.iter().find(|key| !config.contains_key(*key)) {
         return Err(Failure::new(Exit::Failed, format!("`{key}` is not set on the volume `{name}`"))
             .untouched("Nothing was changed.")
-            .hint(format!("see its keys: seedbed storage volume show {pool} {name}{}", place.project.option())));
+            .hint(format!(
+                "see its keys: {}",
+                suggest!("storage volume show {} {} {}", pool, name, place.project.option_words())
+            )));
     }
     config.retain(|key, _| !keys.contains(key));
     Ok(())
@@ -280,7 +283,7 @@ async fn detach(device: &AttachmentArgs, session: &Session) -> Result<(), Failur
         if !devices.values().any(is_it) {
             return Err(Failure::new(Exit::Failed, format!("{instance} has no device with the volume `{volume}`"))
                 .untouched("Nothing was changed.")
-                .hint("it may have it from a profile: see `seedbed storage volume show`"));
+                .hint(format!("it may have it from a profile: see `{}`", suggest!("storage volume show"))));
         }
         devices.retain(|_, device| !is_it(device));
         Ok(())

@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use crate::session::Session;
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_api::paths;
-use seedbed_model::{ciphertext, decode, text_file};
+use seedbed_model::{ciphertext, decode, suggest, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Format, Table};
@@ -125,7 +125,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
         session.screen.write(&format!("{secret}\n"))?;
         session.screen.say("This is the secret that messages are signed with: keep it, it is not shown again.");
     }
-    session.screen.say(&format!("Webhook {} added. To try it: seedbed webhook test {0}", args.name));
+    session.screen.say(&format!("Webhook {} added. To try it: {}", args.name, suggest!("webhook test {}", args.name)));
     Ok(())
 }
 

@@ -9,6 +9,7 @@ use crate::duration;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::Image;
 use seedbed_linux::{Runner as _, ToolCommand, Tools};
+use seedbed_model::{ShellWords, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Screen;
@@ -70,8 +71,9 @@ pub async fn lack(member: &SandboxMember) -> Option<&'static str> {
 
 /// Shows a command, and runs it on a member.
 pub async fn type_in(screen: Screen, member: &SandboxMember, words: &[&str]) -> Result<(), Failure> {
-    screen.say(&format!("{}# seedbed {}", member.name, words.join(" ")));
-    let doing = format!("run `seedbed {}` on {}", words.join(" "), member.name);
+    let shown = suggest!("{}", ShellWords::each(words)).plain();
+    screen.say(&format!("{}# {shown}", member.name));
+    let doing = format!("run `{shown}` on {}", member.name);
     let failed = |cause: std::io::Error| Failure::because(doing.clone(), &cause);
     let mut command = tokio::process::Command::new(std::env::current_exe().map_err(failed)?);
     command.args(words).env("SEEDBED_DIR", &member.state_dir).kill_on_drop(true);

@@ -88,7 +88,7 @@ pub async fn run(args: &SandboxArgs, screen: Screen) -> Result<Exit, Failure> {
     }
     record.tear_down(&dir).await?;
     if played.is_ok() {
-        show::gone(screen, args.file.as_deref().unwrap_or_default());
+        show::gone(screen, args.file.as_deref());
     }
     played.map_err(|failure| failure.untouched("The sandbox was removed: nothing of it is left on this machine."))
 }

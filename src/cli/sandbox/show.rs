@@ -11,7 +11,7 @@ use crate::command::status;
 use crate::duration;
 use crate::session::{Session, failure};
 use seedbed_api::ClusterMember;
-use seedbed_model::Key;
+use seedbed_model::{Key, ShellWords, suggest, words};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
@@ -113,13 +113,16 @@ pub fn kept(screen: Screen, sandbox_dir: &Path, record: &SandboxRecord) {
     let dir = state_dir.display();
     screen.say("");
     screen.say("It keeps running. To use it:");
-    screen.say(&format!("  export SEEDBED_DIR={dir} LXD_DIR={dir}"));
+    screen.say(&format!("  {}", words!("export SEEDBED_DIR={} LXD_DIR={}", dir, dir).line()));
     screen.say("  seedbed status --watch · seedbed plan FILE · seedbed cluster list · lxc cluster list");
-    screen.say(&format!("To end it: seedbed sandbox --stop {}", sandbox_dir.display()));
+    screen.say(&format!("To end it: {}", suggest!("sandbox --stop {}", sandbox_dir.display()).plain()));
 }
 
 /// Says that nothing is left.
-pub fn gone(screen: Screen, file: &str) {
+pub fn gone(screen: Screen, file: Option<&str>) {
     screen.say("");
-    screen.say(&format!("The sandbox was removed. To keep it running: seedbed sandbox --keep {file}"));
+    screen.say(&format!(
+        "The sandbox was removed. To keep it running: {}",
+        suggest!("sandbox --keep {}", ShellWords::each(file)).plain()
+    ));
 }

@@ -5,6 +5,7 @@ mod events;
 mod extensions;
 mod forming;
 mod freshness;
+mod hints;
 mod images;
 mod instances;
 mod lxd_api;

@@ -27,7 +27,7 @@ use crate::server::frontend::Frontend;
 use crate::server::main_runtime::AbortOnDrop;
 use seedbed_api::{ApiError, MEMBER_NAME, internal};
 use seedbed_host::task;
-use seedbed_model::Origin;
+use seedbed_model::{HintReader, Origin};
 use seedbed_service::access::caller::{Caller, PeerCertificate};
 use seedbed_service::access::summary::EventSummary;
 use seedbed_service::peers::connections::ON_BEHALF;
@@ -190,7 +190,8 @@ async fn serve<S>(
         let is_foreign =
             is_between_stores && matches!(connection_info, ConnectionInfo::Tls { is_for_member: false, .. });
         request.extensions_mut().insert(caller);
-        let answer = request_origin::within(from, router.clone().oneshot(request));
+        let reader = request.headers().get(HintReader::HEADER).map(|value| HintReader::from_header(value.as_bytes()));
+        let answer = request_origin::within(from, reader.unwrap_or_default().within(router.clone().oneshot(request)));
         let elsewhere = elsewhere.clone().filter(|_| !is_between_stores);
         async move {
             if is_foreign {

@@ -8,6 +8,7 @@ use axum::response::{IntoResponse as _, Response};
 
 use seedbed_api::{ApiError, internal};
 use seedbed_host::task;
+use seedbed_model::HintReader;
 use seedbed_service::peers::request_origin;
 
 /// Runs a write in a task of its own, which survives the connection.
@@ -18,7 +19,8 @@ pub async fn run_to_end(request: Request, next: Next) -> Response {
         return next.run(request).await;
     }
     let origin = request_origin::now().unwrap_or_default();
-    match task::spawn(request_origin::within(origin, next.run(request))).await {
+    let answer = HintReader::current().within(next.run(request));
+    match task::spawn(request_origin::within(origin, answer)).await {
         Ok(response) => response,
         Err(_) => ApiError::unavailable("the daemon is shutting down").into_response(),
     }

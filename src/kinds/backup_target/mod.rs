@@ -10,7 +10,7 @@ use super::registry::{CellFormat, Column, Handling, KindNames, Problem, Resource
 use super::tables::cron::Cron;
 use super::tables::value;
 use seedbed_host::backups::BackupRepository;
-use seedbed_model::{Code, CollectMap as _, Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Code, CollectMap as _, Config, Key, MemberName, PlacementPolicy, Spec, suggest};
 
 /// The stores of restic, as the prefixes of their addresses.
 const STORES: [&str; 8] = ["sftp", "rest", "s3", "swift", "b2", "azure", "gs", "rclone"];
@@ -135,7 +135,7 @@ impl Resource for BackupTarget {
             (8..=64).contains(&text.len()) && text.bytes().all(|it| matches!(it, b'0'..=b'9' | b'a'..=b'f'))
         };
         let malformed = spec.protected_backups.iter().filter(|text| !is_id(text)).map(|text| {
-            let text = format!("`{text}` is not the id of a backup; to see them: seedbed backup list --all");
+            let text = format!("`{text}` is not the id of a backup; to see them: {}", suggest!("backup list --all"));
             Problem::in_value(Code::InvalidServerValue, &["protected_backups"], text)
         });
         name.into_iter().chain(missing).chain(invalid).chain(malformed).chain(unknown).collect()

@@ -8,7 +8,7 @@ mod status;
 use crate::custom_volume::VolumeName;
 use crate::registry::{Need, Problem};
 use crate::tables::cron::Cron;
-use seedbed_model::{Code, Config, Key, Timestamp};
+use seedbed_model::{Code, Config, Key, ShellWords, Timestamp, words};
 
 pub use restore::{AwaitedRestore, BackupRestore};
 pub use retention::Retention;
@@ -43,11 +43,13 @@ pub fn need(config: &Config) -> Option<Need> {
 }
 
 /// The arguments with which the commands of `seedbed backup` name an instance or a volume.
-pub fn arguments(key: &Key) -> String {
-    let member = key.location.as_ref().map(|member| format!("@{member}")).unwrap_or_default();
-    let name =
-        VolumeName::of(key).map_or_else(|| key.name.clone(), |it| format!("--volume {}/{}{member}", it.pool, it.name));
-    format!("{name}{}", key.project.option())
+pub fn argument_words(key: &Key) -> ShellWords {
+    let name = match (VolumeName::of(key), &key.location) {
+        (Some(volume), Some(member)) => words!("--volume {}/{}@{}", volume.pool, volume.name, member),
+        (Some(volume), None) => words!("--volume {}/{}", volume.pool, volume.name),
+        (None, _) => words!("{}", key.name),
+    };
+    words!("{} {}", name, key.project.option_words())
 }
 
 /// The name of a record about an object. A name cannot contain the separators of a key.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::data::DataId;
-use seedbed_model::{Key, MemberName, Object, Revision, Timestamp};
+use seedbed_model::{Key, MemberName, Object, Revision, ShellWords, Timestamp, words};
 
 /// A backup that is this late is overdue.
 const OVERDUE_MS: u64 = 3_600_000;
@@ -204,11 +204,11 @@ impl BackupStatus {
     }
 
     /// The arguments with which the commands of `seedbed backup` name the object.
-    pub fn arguments(&self) -> String {
+    pub fn argument_words(&self) -> ShellWords {
         if self.is_of_database() {
-            format!("--database --from {}", self.target)
+            words!("--database --from {}", self.target)
         } else {
-            super::arguments(&self.object)
+            super::argument_words(&self.object)
         }
     }
 }

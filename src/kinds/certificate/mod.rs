@@ -10,7 +10,7 @@ use super::registry::{
     Export, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem, Prune, Resource, Routes, UnknownFields,
     lenient,
 };
-use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec, is_sha256_hex};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec, is_sha256_hex, suggest};
 
 /// The kind.
 pub struct Certificate;
@@ -108,10 +108,10 @@ impl Resource for Certificate {
             return Vec::new();
         }
         let problem = Problem::in_value(Code::ImpossibleChange, &["type"], "it is already trusted with another type");
-        vec![
-            problem
-                .helping("use another certificate, or remove this one first: seedbed config trust remove FINGERPRINT"),
-        ]
+        vec![problem.helping(format!(
+            "use another certificate, or remove this one first: {}",
+            suggest!("config trust remove FINGERPRINT")
+        ))]
     }
 
     fn needs(&self, _: &Key, spec: &CertificateSpec) -> Vec<Need> {

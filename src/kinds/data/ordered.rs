@@ -7,7 +7,7 @@ use super::kept::{KeptRecord, KeptStage};
 use super::order::{DataFate, DeletionOrders};
 use super::state::DataState;
 use seedbed_host::{DesiredVolume, HostError};
-use seedbed_model::{Assignment, ClusterState, Key, MemberName, Object, Phase, ReasonCode, Revision};
+use seedbed_model::{Assignment, ClusterState, Key, MemberName, Object, Phase, ReasonCode, Revision, suggest};
 
 /// The files that an actuator is about to give up.
 #[derive(Clone, Copy, Debug)]
@@ -53,7 +53,10 @@ pub fn destination(
     };
     let hint = match request {
         Some(_) => "they stay as they are; to replace them, repeat the command".to_owned(),
-        None => format!("they stay as they are; run `seedbed undelete {key}`, and delete it again if you want that"),
+        None => format!(
+            "they stay as they are; run `{}`, and delete it again if you want that",
+            suggest!("undelete {}", key)
+        ),
     };
     Err(HostError::permanent(doing, ReasonCode::Protected, cause).hinting(hint))
 }

@@ -15,7 +15,7 @@ use crate::tables::{key_table, value};
 use crate::unsupported::refused_field;
 use crate::{device, replication};
 use seedbed_host::{Cidr, RemoteImage};
-use seedbed_model::{ClusterState, Code, Config, Key};
+use seedbed_model::{ClusterState, Code, Config, Key, words};
 
 /// All problems of an instance that are visible without the cluster.
 pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
@@ -65,7 +65,10 @@ pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -
     {
         let text = format!("{missing}: `{}`", spec.image);
         let problem = Problem::in_value(Code::UnknownReference, &["image"], text).as_warning();
-        problems.push(problem.helping(format!("import it first: lxc image import FILE --alias {}", spec.image)));
+        problems.push(
+            problem
+                .helping(format!("import it first: {}", words!("lxc image import FILE --alias {}", spec.image).line())),
+        );
     }
     problems
 }

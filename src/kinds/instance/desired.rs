@@ -26,7 +26,7 @@ use seedbed_host::{
     Bandwidth, DesiredContainer, DesiredVolume, Device, DirectNic, Disk, DiskSource, HostError, IdRange, Limits, Mac,
     Nic, NicFilter, Reservation, VolumeId, VolumeKind,
 };
-use seedbed_model::{CollectMap as _, Condition, Config, Object, ReasonCode};
+use seedbed_model::{CollectMap as _, Condition, Config, Object, ReasonCode, suggest};
 
 /// The reason of an instance whose root is in another storage pool than its root disk names.
 pub const ROOT_ELSEWHERE: ReasonCode = ReasonCode::CannotChange;
@@ -268,8 +268,14 @@ fn volume_id(local: &Local<InstanceSpec>, volume: VolumeName<'_>, required: bool
         let (VolumeName { pool, name }, member) = (volume, &local.member);
         let cause = format!("{member} has no volume `{name}` in the storage pool `{pool}`");
         return Err(HostError::permanent(doing(local), ReasonCode::VolumeMissing, cause).hinting(format!(
-            "create it: seedbed storage volume create {pool} {name} --target {member}{}",
-            local.key.project.option()
+            "create it: {}",
+            suggest!(
+                "storage volume create {} {} --target {} {}",
+                pool,
+                name,
+                member,
+                local.key.project.option_words()
+            )
         )));
     }
     Ok(volume.id(input.map_or(&local.key.project, |input| &input.key.project)))

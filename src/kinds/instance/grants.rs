@@ -4,7 +4,7 @@ use super::expand::Expanded;
 use crate::registry::inputs::WithheldAccess;
 use crate::registry::{Inputs, Notice};
 use seedbed_host::HostError;
-use seedbed_model::ReasonCode;
+use seedbed_model::{ReasonCode, suggest};
 
 /// The one key that is left out instead of refused: release a5b9871b ran such instances without the modules.
 const KERNEL_MODULES: &str = "linux.kernel_modules";
@@ -36,6 +36,7 @@ fn cause(access: &WithheldAccess) -> String {
 
 fn remedy(WithheldAccess { source, .. }: &WithheldAccess) -> String {
     format!(
-        "remove it, or give root access to everyone who may change {source}: seedbed source set {source} --allow-raw"
+        "remove it, or give root access to everyone who may change {source}: {}",
+        suggest!("source set {} --allow-raw", source)
     )
 }

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::data::{IMAGE_KEYS, without_image_keys};
 use seedbed_host::HostError;
-use seedbed_model::{CollectMap as _, Config, Key, Object, ReasonCode, read_bool};
+use seedbed_model::{CollectMap as _, Config, Key, Object, ReasonCode, read_bool, words};
 
 /// The keys that an image gives to its instances.
 pub fn keys_of_image(image: &Object) -> Config {
@@ -31,22 +31,24 @@ pub(super) fn check_requirements(instance: &Key, config: &Config, has_cgroup_v1:
     let name = &instance.name;
     let unmet =
         |cause: &str| HostError::permanent(format!("start the instance `{name}`"), ReasonCode::ImageRequirement, cause);
-    let project =
-        if instance.project.is_default() { String::new() } else { format!(" --project {}", instance.project) };
+    let project = instance.project.option_words();
     let flags = ["image.requirements.nesting", "security.nesting"].map(|key| config.value(key).and_then(read_bool));
     if matches!(flags, [Some(true), Some(false) | None]) {
-        return Err(unmet("its image requires nesting")
-            .hinting(format!("allow that: lxc config set {name} security.nesting=true{project}")));
+        return Err(unmet("its image requires nesting").hinting(format!(
+            "allow that: {}",
+            words!("lxc config set {} security.nesting=true {}", name, project).line()
+        )));
     }
     let flags =
         ["image.requirements.privileged", "security.privileged"].map(|key| config.value(key).and_then(read_bool));
     if flags == [Some(false), Some(true)] {
         return Err(unmet("its image does not run in a privileged container")
-            .hinting(format!("lxc config set {name} security.privileged=false{project}")));
+            .hinting(words!("lxc config set {} security.privileged=false {}", name, project).line()));
     }
     if config.value("image.requirements.cgroup") == Some("v1") && !has_cgroup_v1 {
         return Err(unmet("its image requires cgroup v1, and this member has only cgroup v2").hinting(format!(
-            "use a newer image; to try it anyway: lxc config unset {name} image.requirements.cgroup{project}"
+            "use a newer image; to try it anyway: {}",
+            words!("lxc config unset {} image.requirements.cgroup {}", name, project).line()
         )));
     }
     Ok(())

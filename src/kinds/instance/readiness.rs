@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::follow_up::InstanceTurn;
 use seedbed_host::{ContainerState, FoundContent, Host, HostError, Link, Power, Reach, Stability};
-use seedbed_model::{Key, ReasonCode};
+use seedbed_model::{Key, ReasonCode, suggest};
 
 /// How long it must have stayed up.
 const UPTIME_MIN: Duration = Duration::from_secs(3);
@@ -44,10 +44,10 @@ pub enum Unready {
 /// The error of a running instance that keeps ending. The backoff after it delays the next start.
 pub fn crash_loop(key: &Key, Stability { uptime, early_exits }: Stability) -> Option<HostError> {
     (early_exits >= CRASH_LOOP_EXITS && uptime < Stability::STABLE_AFTER).then(|| {
-        let (name, project, stable_s) = (&key.name, key.project.option(), Stability::STABLE_AFTER.as_secs());
+        let (name, project, stable_s) = (&key.name, key.project.option_words(), Stability::STABLE_AFTER.as_secs());
         let cause = format!("it keeps ending within {stable_s} s of its start");
         HostError::permanent(format!("keep the instance `{name}` running"), ReasonCode::CrashLoop, cause)
-            .hinting(format!("see its output: seedbed console {name} --show-log{project}"))
+            .hinting(format!("see its output: {}", suggest!("console {} --show-log {}", name, project)))
     })
 }
 

@@ -13,7 +13,7 @@ use super::expand::Expanded;
 use crate::custom_volume::{KIND, VolumeName};
 use crate::registry::{ContentInput, Inputs, Problem, lenient};
 use crate::tables::value::read_bool;
-use seedbed_model::{ClusterState, Code, Config, Key, MemberName, Object, Phase, Spec};
+use seedbed_model::{ClusterState, Code, Config, Key, MemberName, Object, Phase, Spec, suggest, words};
 
 /// The description and user keys of an instance's root volume. Snapshots, copies and backups keep them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -117,11 +117,11 @@ fn missing(instance: &Key, volume: &UsedVolume, here: Option<&MemberName>) -> Pr
         }
         Some(_) | None => format!("there is no volume `{name}` in the storage pool `{pool}`"),
     };
-    let target = here.map(|here| format!(" --target {here}")).unwrap_or_default();
+    let target = here.map(|here| words!("--target {}", here)).unwrap_or_default();
     Problem::in_value(Code::UnknownReference, &["devices", device, "source"], format!("device `{device}`: {text}"))
         .helping(format!(
-            "create one there: seedbed storage volume create {pool} {name}{target}{}",
-            instance.project.option()
+            "create one there: {}",
+            suggest!("storage volume create {} {} {} {}", pool, name, target, instance.project.option_words())
         ))
 }
 

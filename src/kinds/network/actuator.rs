@@ -14,7 +14,7 @@ use seedbed_host::{
     BridgeMedium, BridgePart, BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, MemberServices,
     ObservedBridge, RejectedSetting, StepContext,
 };
-use seedbed_model::{CollectMap as _, Config, Key, ReasonCode};
+use seedbed_model::{CollectMap as _, Config, Key, ReasonCode, suggest};
 
 /// Creates, changes and removes networks on one member.
 pub struct NetworkActuator;
@@ -242,10 +242,13 @@ fn without_parent(local: &Local<NetworkSpec>) -> HostError {
     match parent(local) {
         None => HostError::permanent(doing, ReasonCode::ParentMissing, "the member has no `parent` for it").hinting(
             format!(
-                "name the member's interface: seedbed network set {} parent=… --target {}{}",
-                local.key.name,
-                local.member,
-                local.key.project.option()
+                "name the member's interface: {}",
+                suggest!(
+                    "network set {} parent=… --target {} {}",
+                    local.key.name,
+                    local.member,
+                    local.key.project.option_words()
+                )
             ),
         ),
         Some(name) => HostError::permanent(doing, ReasonCode::ParentMissing, format!("there is no interface `{name}`"))

@@ -9,7 +9,7 @@ use super::NetworkSpec;
 use super::settings::{Settings, Wrong};
 use crate::registry::Local;
 use seedbed_host::{Cidr, Family, HostError, Link, Reach, Tunnel, TunnelEnds};
-use seedbed_model::{Code, CollectMap as _, Config, MemberName, Object, ReasonCode};
+use seedbed_model::{Code, CollectMap as _, Config, MemberName, Object, ReasonCode, suggest};
 
 /// The subnet that carries the overlay.
 pub const UNDERLAY: &str = "fan.underlay_subnet";
@@ -137,7 +137,10 @@ impl FanPlace {
                 ReasonCode::NoUnderlay,
                 format!("the member has no IPv4 address{within}"),
             )
-            .hinting(format!("name a subnet that all members are in: seedbed network set {name} {UNDERLAY}=…")));
+            .hinting(format!(
+                "name a subnet that all members are in: {}",
+                suggest!("network set {} {}=…", name, UNDERLAY)
+            )));
         };
         let prefix = underlay.map_or(found.cidr.prefix.max(overlay.prefix + 8), |underlay| underlay.prefix);
         let most = link.mtu.saturating_sub(OVERHEAD_BYTES);

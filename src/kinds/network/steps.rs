@@ -6,7 +6,7 @@ use crate::registry::Intent;
 use seedbed_host::{
     BridgeFacts, BridgeMedium, BridgePart, BridgeStep, DesiredBridge, HostError, ObservedBridge, ServiceState,
 };
-use seedbed_model::ReasonCode;
+use seedbed_model::{ReasonCode, words};
 
 /// A step that changes a network.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,7 +62,7 @@ fn taken(desired: &DesiredBridge, what: &str) -> HostError {
         ReasonCode::InterfaceTaken,
         format!("`{name}` exists already: {what}"),
     )
-    .hinting(format!("choose another name, or remove the interface: ip link delete {name}"))
+    .hinting(format!("choose another name, or remove the interface: {}", words!("ip link delete {}", name).line()))
 }
 
 fn making(desired: &DesiredBridge, have: &ObservedBridge) -> Vec<BridgeStep> {

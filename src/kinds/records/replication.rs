@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use seedbed_host::DesiredVolume;
-use seedbed_model::{Key, MemberName, Object, Revision};
+use seedbed_model::{Key, MemberName, Object, Revision, ShellWords, words};
 
 /// The replication of one instance. The leader derives it from the keys, and its two members change the phase. A round does
 /// not write it.
@@ -125,7 +125,7 @@ impl Replication {
     }
 
     /// The arguments with which commands name the instance.
-    pub fn arguments(&self) -> String {
-        format!("{}{}", self.instance.name, self.instance.project.option())
+    pub fn argument_words(&self) -> ShellWords {
+        words!("{} {}", self.instance.name, self.instance.project.option_words())
     }
 }

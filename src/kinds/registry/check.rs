@@ -8,8 +8,7 @@ use super::problem::Problem;
 use crate::tables::capability::is_about_seedbed;
 use crate::tables::incus_values::IncusValues;
 use crate::tables::key_table::{self, Edit, KeyInfo, KeyScope};
-use seedbed_model::program;
-use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec, with_article};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec, suggest, with_article};
 
 /// The number of reported problems per object. It is bounded because each unknown key is compared with the whole table.
 const PROBLEMS_MAX: usize = 1_000;
@@ -202,7 +201,7 @@ fn unknown(kind: &dyn Kind, entities: &[&str], name: &str, path: &[&str]) -> Pro
     match key_table::suggest(entities, name) {
         Some(meant) => {
             let place = entities.first().copied().unwrap_or_default();
-            problem.suggesting(meant).helping(format!("{} explain {place}.{meant}", program::name()))
+            problem.suggesting(meant).helping(suggest!("explain {}.{}", place, meant).without_remote().to_string())
         }
         None => problem,
     }

@@ -19,7 +19,7 @@ use super::resource::{Resource, VisibilityRule};
 use super::unknown_fields;
 use crate::declared_object::DeclaredObject;
 use seedbed_model::{
-    ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec, Timestamp,
+    ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, ShellWords, Spec, Timestamp,
 };
 
 /// A kind in the registry. The methods are documented at [`Resource`]. For a spec that does not parse they return an
@@ -118,8 +118,8 @@ pub trait Kind: Send + Sync {
     fn rename_member(&self, key: &mut Key, spec: &mut Spec, from: &MemberName, to: &MemberName);
     /// See [`Resource::after_recovery`].
     fn after_recovery(&self, object: &mut Object, now: Timestamp) -> Option<String>;
-    /// See [`Resource::arguments`].
-    fn arguments(&self, key: &Key) -> String;
+    /// See [`Resource::argument_words`].
+    fn argument_words(&self, key: &Key) -> ShellWords;
     /// See [`Resource::visibility`].
     fn visibility(&self) -> Option<VisibilityRule>;
     /// See [`Resource::shown`].
@@ -363,8 +363,8 @@ impl<R: Resource> Kind for R {
         Resource::after_recovery(self, object, now)
     }
 
-    fn arguments(&self, key: &Key) -> String {
-        Resource::arguments(self, key)
+    fn argument_words(&self, key: &Key) -> ShellWords {
+        Resource::argument_words(self, key)
     }
 
     fn visibility(&self) -> Option<VisibilityRule> {

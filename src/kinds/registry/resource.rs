@@ -18,7 +18,8 @@ use super::problem::Problem;
 use super::requirements::Requirements;
 use crate::declared_object::DeclaredObject;
 use seedbed_model::{
-    ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec, Timestamp,
+    ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, ShellWords, Spec, Timestamp,
+    words,
 };
 
 /// A resource kind with its spec as a type.
@@ -250,8 +251,8 @@ pub trait Resource: Send + Sync + 'static {
     }
 
     /// How commands name the object, after the noun of its kind: with its project, so that no namesake is meant.
-    fn arguments(&self, key: &Key) -> String {
-        format!("{}{}", key.name, key.project.option())
+    fn argument_words(&self, key: &Key) -> ShellWords {
+        words!("{} {}", key.name, key.project.option_words())
     }
 
     /// Fields that LXD's API shows of each object and that its spec does not have.

@@ -11,13 +11,13 @@ use std::collections::BTreeMap;
 use super::image_spec::{DeclaredImageSpec, alias_fault};
 use super::registry::{AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Resource, Scope};
 use super::unsupported::refused_field;
-use seedbed_model::{Code, CollectMap as _, Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Code, CollectMap as _, Config, Key, MemberName, PlacementPolicy, Spec, suggest};
 
 /// The problems of an entry whose image comes from a file.
 fn of_file(spec: &DeclaredImageSpec) -> Vec<Problem> {
     let text = "a Seedbed cluster reads no image from a file: that is for LXD and Incus, with --remote";
     let refusal = Problem::in_value(Code::UnsupportedKind, &["name"], text);
-    let mut problems = vec![refusal.helping("import it: seedbed image import FILE --alias NAME")];
+    let mut problems = vec![refusal.helping(format!("import it: {}", suggest!("image import FILE --alias NAME")))];
     for (field, is_set) in [
         ("source", !spec.source.is_empty() && !spec.source.starts_with(BY_FINGERPRINT)),
         ("certificate", !spec.certificate.is_empty()),

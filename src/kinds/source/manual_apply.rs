@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::status::{Reason, SourceState, SourceStatus};
-use seedbed_model::{Spec, Timestamp};
+use seedbed_model::{Spec, Timestamp, suggest};
 
 const FIELD: &str = "manual_apply";
 
@@ -38,8 +38,9 @@ impl ManualApply {
             return status;
         }
         let message = format!(
-            "{} has changed its objects with `apply --source`; to apply its own manifests again: seedbed source sync {name}",
-            self.by
+            "{} has changed its objects with `apply --source`; to apply its own manifests again: {}",
+            self.by,
+            suggest!("source sync {}", name).plain()
         );
         status.state(SourceState::Stalled, Reason::Refused, &message, self.at)
     }

@@ -24,7 +24,7 @@ use super::records::trial::Trial;
 use super::registry::{Handling, KindNames, Need, Problem, Resource, UnknownFields, lenient};
 use seedbed_model::{
     Canary, CollectMap as _, Config, Heal, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp, millis,
-    read_duration,
+    read_duration, suggest,
 };
 use window::Window;
 
@@ -235,7 +235,7 @@ impl Resource for SourceKind {
 
     fn after_recovery(&self, object: &mut Object, now: Timestamp) -> Option<String> {
         Self::suspend_until_resumed(&mut object.spec, now);
-        Some(format!("{} is suspended until: seedbed source resume {}", object.key, object.key.name))
+        Some(format!("{} is suspended until: {}", object.key, suggest!("source resume {}", object.key.name)))
     }
 
     fn example(&self) -> Spec {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::{SourceSpec, access, forge};
 use crate::registry::Problem;
-use seedbed_model::Code;
+use seedbed_model::{Code, suggest};
 
 /// The reasons why no source may change `old` into `new`.
 pub fn beyond_sources(old: Option<&SourceSpec>, new: &SourceSpec) -> Vec<Problem> {
@@ -38,7 +38,7 @@ const WEAKENS: &str = "would accept commits without a signature of a trusted sig
 
 fn refuse(field: &str, what: &str) -> Problem {
     Problem::in_value(Code::GrantBySource, &[field], format!("`{field}` {what}"))
-        .helping("apply this one yourself: seedbed apply FILE")
+        .helping(format!("apply this one yourself: {}", suggest!("apply FILE")))
 }
 
 /// The grants that `new` has and `old` does not.

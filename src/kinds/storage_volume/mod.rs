@@ -22,7 +22,7 @@ use super::snapshots::SnapshotRecord;
 use super::tables::{key_table, value};
 use super::unsupported::{refused, refused_field, without_effect};
 use crate::data::DataState;
-use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, ProjectName, ShellWords, Spec, words};
 
 pub use origin::{OtherVolume, VolumeOrigin};
 
@@ -147,10 +147,13 @@ impl Resource for StorageVolume {
         Spec::of(&StorageVolumeSpec { description, config, ..StorageVolumeSpec::default() }).ok()
     }
 
-    fn arguments(&self, key: &Key) -> String {
-        let target = key.location.as_ref().map(|member| format!(" --target {member}")).unwrap_or_default();
-        let name = VolumeName::of(key).map_or_else(|| key.name.clone(), |it| format!("{} {}", it.pool, it.name));
-        format!("{name}{target}{}", key.project.option())
+    fn argument_words(&self, key: &Key) -> ShellWords {
+        let target = key.location.as_ref().map(|member| words!("--target {}", member)).unwrap_or_default();
+        let name = match VolumeName::of(key) {
+            Some(volume) => words!("{} {}", volume.pool, volume.name),
+            None => words!("{}", key.name),
+        };
+        words!("{} {} {}", name, target, key.project.option_words())
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
@@ -233,7 +236,7 @@ mod tests {
     #[test]
     fn commands_name_a_volume_by_pool_name_and_member() {
         let key: Key = "storage-volume/data/custom/home@node1".parse().expect("a key");
-        assert_eq!(Kind::arguments(&StorageVolume, &key), "data home --target node1");
+        assert_eq!(Kind::argument_words(&StorageVolume, &key).line(), "data home --target node1");
         let needs = Kind::needs(&StorageVolume, &key, &Spec::default());
         assert_eq!(needs.iter().map(|need| need.key.to_string()).collect::<Vec<_>>(), ["storage-pool/data"]);
     }

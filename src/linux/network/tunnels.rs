@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{LinuxNetwork, digest, sysctl};
 use crate::ToolCommand;
 use seedbed_host::{Cidr, HostError, Link, Mac, Tunnel, TunnelEnds};
-use seedbed_model::{ReasonCode, decode};
+use seedbed_model::{ReasonCode, decode, words};
 
 /// The interfaces that the daemon has made for a bridge. It never removes others.
 const RECORD: &str = "tunnels.json";
@@ -74,7 +74,10 @@ impl LinuxNetwork {
         let found = self.kernel.find(&tunnel.name).await?;
         if found.as_ref().is_some_and(|link| link.alias != Some(mark(tunnel))) {
             return Err(HostError::permanent(doing, ReasonCode::InterfaceTaken, "another interface has this name")
-                .hinting(format!("choose another name, or remove the interface: ip link delete {}", tunnel.name)));
+                .hinting(format!(
+                    "choose another name, or remove the interface: {}",
+                    words!("ip link delete {}", tunnel.name).line()
+                )));
         }
         self.files(bridge).add_to(RECORD, &tunnel.name)?;
         if let Some(link) = found {

@@ -12,7 +12,7 @@ use crate::background::in_background;
 use crate::mounts::{self, mount_points};
 use crate::{Doing, Runner, ToolCommand};
 use seedbed_host::{DesiredPool, Fingerprint, HostError, PoolMedium, PoolUsage, StepContext, is_default_source_of_lxd};
-use seedbed_model::{ByteSize, ReasonCode};
+use seedbed_model::{ByteSize, ReasonCode, suggest};
 
 /// LXD's subdirectories of a pool, which have the volumes.
 pub const SUBDIRECTORIES: [&str; 7] = [
@@ -89,7 +89,7 @@ impl<'a> PoolContext<'a> {
             if path.is_dir() { names_in(path)?.iter().any(|it| it != LOST_AND_FOUND) } else { path.is_file() };
         Ok(is_taken.then(|| PoolMedium::Foreign {
             what: format!("`{}` holds a storage pool of LXD or Incus", path.display()),
-            hint: "leave `source` out, and copy the instances with seedbed migrate".to_owned(),
+            hint: format!("leave `source` out, and copy the instances with {}", suggest!("migrate")),
         }))
     }
 

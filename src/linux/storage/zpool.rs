@@ -8,6 +8,7 @@ use super::context::{PoolContext, names_in};
 use super::record::{Backing, KnownDevice, PoolRecord};
 use crate::ToolCommand;
 use seedbed_host::HostError;
+use seedbed_model::words;
 
 /// The data set property with the token of the pool that owns it.
 pub const OWNER: &str = "seedbed:pool";
@@ -32,7 +33,10 @@ pub async fn import(site: &PoolContext<'_>, record: &PoolRecord, dataset: &str) 
         return owner(site, dataset).await;
     }
     let in_use = |error: HostError| match error.cause.contains("another system") {
-        true => error.hinting(format!("if no other machine has it imported, run: zpool import -f {zpool}")),
+        true => error.hinting(format!(
+            "if no other machine has it imported, run: {}",
+            words!("zpool import -f {}", zpool).line()
+        )),
         false => error,
     };
     site.run("zpool", ["import", "-N", "-o", "readonly=on", "-o", "cachefile=none", zpool]).await.map_err(in_use)?;

@@ -10,7 +10,7 @@ use seedbed_kinds::secrets::WITHHELD;
 use seedbed_kinds::source::{SourceLayers, SourceSpec};
 use seedbed_manifest::included::check_encrypted;
 use seedbed_manifest::{self as manifest, IGNORE_FILE, Loaded, Source, Variables};
-use seedbed_model::{Code, Finding, Severity};
+use seedbed_model::{Code, Finding, Severity, suggest};
 use seedbed_sync::child_protocol::LoadedSet;
 use seedbed_sync::git::leave_out_submodules;
 use seedbed_sync::target::Capability;
@@ -78,7 +78,7 @@ impl NamedSet {
                 warnings.push(
                     Code::UnlikeSource
                         .warning(text)
-                        .helping(format!("to keep it: seedbed source set NAME --var {name}=VALUE")),
+                        .helping(format!("to keep it: {}", suggest!("source set NAME --var {}=VALUE", name))),
                 );
             }
         }
@@ -228,7 +228,8 @@ pub async fn gather(paths: &[String], layers: &LayerArgs, how: &How, session: &S
         && !input.loaded.is_usable()
     {
         let text = format!("there is no source `{name}`, so none of its variables and layers are used");
-        warnings.push(Code::UnlikeSource.warning(text).helping("list the sources: seedbed source list"));
+        warnings
+            .push(Code::UnlikeSource.warning(text).helping(format!("list the sources: {}", suggest!("source list"))));
     }
     input.loaded.findings.splice(0..0, warnings);
     Ok(input)

@@ -15,7 +15,7 @@ use crate::session::Session;
 use crate::status_view::{DisplayTime, RenderStatus as _, StatusView, rfc3339};
 use seedbed_api::{ApplyReply, ApplyRequest};
 use seedbed_kinds::instance::service::AFTER;
-use seedbed_model::{Key, Revision, Timestamp, millis};
+use seedbed_model::{Key, Revision, ShellWords, Timestamp, millis, suggest};
 use seedbed_plan::Plan;
 use seedbed_sync::target::Capability;
 use seedbed_terminal::exit::Exit;
@@ -185,11 +185,12 @@ fn unfinished(view: &StatusView, ended: Ended, exit: Exit) -> String {
     };
     let keys: Vec<String> =
         view.rows.iter().filter(|row| !row.is_converged).take(3).map(|row| row.key.to_string()).collect();
-    let keys = if open <= 3 { format!(" {}", keys.join(" ")) } else { String::new() };
+    let keys = if open <= 3 { ShellWords::each(keys) } else { ShellWords::default() };
     let objects = plural(all, "object");
     format!(
-        "{why}{} of {objects} converged, {open} {wait} (exit {}). Watch it: seedbed status{keys} --watch",
+        "{why}{} of {objects} converged, {open} {wait} (exit {}). Watch it: {}",
         view.converged(),
-        exit.code()
+        exit.code(),
+        suggest!("status {} --watch", keys)
     )
 }

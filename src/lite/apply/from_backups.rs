@@ -4,7 +4,8 @@ use super::Invocation;
 use crate::session::{Session, failure};
 use seedbed_api::backup_targets::{SiteRestoreItem, SiteRestorePost};
 use seedbed_api::paths;
-use seedbed_kinds::backups::{TARGET_KIND, arguments};
+use seedbed_kinds::backups::{TARGET_KIND, argument_words};
+use seedbed_model::suggest;
 use seedbed_plan::{Action, Plan};
 use seedbed_terminal::failure::Failure;
 
@@ -61,7 +62,8 @@ impl SiteRestore {
             });
             warning.iter().for_each(|it| session.screen.say(&format!("warning: {it}; to choose, add --from-cluster")));
             if let Some((it, key)) = newer.as_ref().zip(object.parse().ok()) {
-                let command = format!("seedbed backup restore {} --overwrite --backup {}", arguments(&key), it.id);
+                let command =
+                    suggest!("backup restore {} --overwrite --backup {}", argument_words(&key), it.id).to_string();
                 session.screen.say(&format!(
                     "  It has a newer backup of {}, without its instance; to use that afterwards: {command}",
                     it.taken_at

@@ -7,7 +7,6 @@ use super::not_in_force;
 use super::refusal::refused;
 use super::trial::rollback_warnings;
 use crate::duration;
-use crate::remote::with_remote_hints;
 use crate::session::Session;
 use seedbed_model::Code;
 use seedbed_plan::{Plan, RenderOptions, Style};
@@ -115,7 +114,7 @@ pub fn show(plan: &Plan, title: &str, screen: Screen) -> Result<(), Failure> {
 /// Renders a plan for people.
 pub fn text(plan: &Plan, title: &str, screen: Screen) -> String {
     let paint = |meaning: Style, text: &str| painted(screen.data, meaning, text);
-    with_remote_hints(plan).render(&RenderOptions { title, width: screen.width, paint: &paint })
+    plan.render(&RenderOptions { title, width: screen.width, paint: &paint })
 }
 
 fn painted(palette: Palette, meaning: Style, text: &str) -> String {

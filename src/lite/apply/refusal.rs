@@ -2,6 +2,7 @@
 
 use crate::session::failure_in;
 use seedbed_manifest::Source;
+use seedbed_model::suggest;
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::failure::Failure;
 
@@ -12,7 +13,7 @@ pub fn refused(error: TargetError, sources: &[Source]) -> Failure {
     match kind {
         TargetErrorKind::Stale => Failure { hints: Vec::new(), ..failed }
             .untouched("Nothing was changed.")
-            .hint("review the new plan: seedbed plan PATH, and apply again"),
+            .hint(format!("review the new plan: {}, and apply again", suggest!("plan PATH"))),
         TargetErrorKind::Refused(RefusalKind::Locked) => locked(failed),
         // The headline above findings says that nothing was changed.
         TargetErrorKind::Refused(_) if has_findings => failed,
@@ -23,9 +24,11 @@ pub fn refused(error: TargetError, sources: &[Source]) -> Failure {
 
 /// The failure while another apply waits for its confirmation.
 pub fn locked(failed: Failure) -> Failure {
-    failed
-        .untouched("Nothing was changed.")
-        .hint("to keep the waiting apply: seedbed confirm; to roll it back now: seedbed confirm --revert")
+    failed.untouched("Nothing was changed.").hint(format!(
+        "to keep the waiting apply: {}; to roll it back now: {}",
+        suggest!("confirm"),
+        suggest!("confirm --revert")
+    ))
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use crate::session::Session;
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_api::PlanRequest;
 use seedbed_kinds::{self as kinds, secrets};
-use seedbed_model::{Desired, Finding, Key, Timestamp, decode, text_file};
+use seedbed_model::{Desired, Finding, Key, Timestamp, decode, suggest, text_file};
 use seedbed_plan::Plan;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -84,9 +84,9 @@ pub fn keep(
     saved::write(path, &value).map_err(|cause| Failure::because(format!("write {}", path.display()), &cause))?;
     let remote = session.remote.remote_url.as_deref().unwrap_or_default();
     session.screen.say(&format!(
-        "Saved, valid until {}: seedbed apply {} --remote {remote}",
+        "Saved, valid until {}: {}",
         rfc3339(expires_at),
-        path.display()
+        suggest!("apply {} --remote {}", path.display(), remote).without_remote()
     ));
     Ok(())
 }
@@ -134,5 +134,5 @@ fn deleted_data(plan: &Plan) -> Vec<String> {
 fn stale(exit: Exit, message: String) -> Failure {
     Failure::new(exit, message)
         .untouched("Nothing was changed.")
-        .hint("make a new plan: seedbed plan PATH --out FILE --remote NAME")
+        .hint(format!("make a new plan: {}", suggest!("plan PATH --out FILE --remote NAME").without_remote()))
 }

@@ -18,7 +18,7 @@ use crate::follow::{Goal, follow};
 use crate::session::{Session, failure};
 use seedbed_api::{ApplyReply, SavePlanRequest, paths};
 use seedbed_client::{BufferedResponse, ClientError};
-use seedbed_model::{Key, decode, millis, text_file};
+use seedbed_model::{Key, decode, millis, suggest, text_file};
 use seedbed_plan::Plan;
 use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::failure::Failure;
@@ -66,9 +66,9 @@ pub fn keep(file: &File, path: Option<&Path>, session: &Session) -> Result<(), F
     let way = match path {
         Some(path) => {
             write(path, &file.value).map_err(|cause| Failure::because(format!("write {}", path.display()), &cause))?;
-            format!("seedbed apply {}", path.display())
+            suggest!("apply {}", path.display()).to_string()
         }
-        None => format!("seedbed apply --plan {}", file.name),
+        None => suggest!("apply --plan {}", file.name).to_string(),
     };
     session.screen.say(&format!("Saved as {}, valid once until {until}: {way}", file.name));
     Ok(())
@@ -147,7 +147,7 @@ fn refused(error: ClientError) -> Failure {
         TargetErrorKind::Stale => Failure { hints: Vec::new(), ..failed },
         TargetErrorKind::Refused(_) => failed,
     };
-    failed.untouched("Nothing was changed.").hint("make a new plan: seedbed plan PATH --out FILE")
+    failed.untouched("Nothing was changed.").hint(format!("make a new plan: {}", suggest!("plan PATH --out FILE")))
 }
 
 /// Prints the saved plans.

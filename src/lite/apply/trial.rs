@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use seedbed_model::{Finding, Revision};
+use seedbed_model::{Finding, Revision, suggest};
 use seedbed_plan::{Plan, TrialLosses};
 use seedbed_sync::target::Capability;
 use seedbed_sync::{TargetError, TrialRollback};
@@ -63,7 +63,7 @@ pub async fn passed(revision: Revision, session: &Session) -> Result<(), Failure
         }
         let Some(trial) = reply.objects.first().and_then(|record| record.spec.read::<Trial>().ok()) else {
             let message = format!("revision {revision} was committed, but the cluster has no record of its trial");
-            return Err(Failure::new(Exit::Failed, message).hint("to undo it: seedbed rollback"));
+            return Err(Failure::new(Exit::Failed, message).hint(format!("to undo it: {}", suggest!("rollback"))));
         };
         match trial.verdict {
             None => seen = reply.revision,

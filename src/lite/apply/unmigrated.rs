@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use seedbed_model::suggest;
 use seedbed_plan::{Action, Plan};
 
 /// The file in which a migration records its progress.
@@ -20,8 +21,9 @@ pub fn warnings(plan: &Plan) -> Vec<String> {
         let progress: &Value = read.entry(place.file.clone()).or_insert_with(|| progress_beside(&place.file));
         if progress["uncopied"].as_array().is_some_and(|all| all.contains(&json!(change.key.unlocated()))) {
             warnings.push(format!(
-                "warning: {} is not migrated yet, and this apply creates it empty; to copy it instead: seedbed migrate --from REMOTE",
-                change.key
+                "warning: {} is not migrated yet, and this apply creates it empty; to copy it instead: {}",
+                change.key,
+                suggest!("migrate --from REMOTE")
             ));
         }
     }

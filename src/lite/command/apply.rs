@@ -16,7 +16,7 @@ use crate::duration;
 use crate::session::Session;
 use crate::site::{self, LocalSites, server};
 use seedbed_kinds::records::history::checked_reason;
-use seedbed_model::{Code, Revision};
+use seedbed_model::{Code, Revision, suggest};
 use seedbed_plan::Summary;
 use seedbed_sync::open_git_operation;
 use seedbed_sync::target::Capability;
@@ -147,9 +147,10 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     }
     let exit = apply::report(&done, session)?;
     if args.how.merge && !session.can(Capability::ComparesMergedValues) {
-        screen.say(
-            "note: `drift` and `status` do not compare merged values. To find a changed one: seedbed plan PATH --merge",
-        );
+        screen.say(&format!(
+            "note: `drift` and `status` do not compare merged values. To find a changed one: {}",
+            suggest!("plan PATH --merge")
+        ));
     }
     match done.confirm_until {
         Some(until) => confirm::ask(until, !args.commit.yes, exit, session).await,

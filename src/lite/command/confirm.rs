@@ -17,12 +17,11 @@ use crate::session::{Session, failure};
 use crate::status_view::Skew;
 use seedbed_api::{ConfirmState, LeftApply, PendingApply, paths};
 use seedbed_kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN};
-use seedbed_model::{Key, Revision, Timestamp};
+use seedbed_model::{Key, Revision, Timestamp, suggest};
 use seedbed_plan::effective::is_instance;
 use seedbed_sync::target::{SecretsInPlan, TargetErrorKind};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
-use seedbed_terminal::remote_hints::with_remote;
 
 /// How long a terminal waits for the end of a rollback. The cluster rolls back without it.
 const ROLLBACK_LIMIT: Duration = Duration::from_secs(30);
@@ -102,7 +101,7 @@ async fn status(session: &Session) -> Result<(), Failure> {
         (None, None) => "No apply waits for its confirmation.\n".to_owned(),
     };
     text.push_str(&state.left.as_ref().map(|rest| left(rest, skew)).unwrap_or_default());
-    screen.write_advice(&text)
+    screen.write(&text)
 }
 
 fn waits(pending: &PendingApply, skew: Skew) -> String {
@@ -112,11 +111,13 @@ fn waits(pending: &PendingApply, skew: Skew) -> String {
         None => "the state before it".to_owned(),
     };
     format!(
-        "{}{from} at revision {} waits for its confirmation until {}.\nOtherwise it is rolled back to {back}. \
-         To keep it: seedbed confirm. To roll it back now: seedbed confirm --revert\n",
+        "{}{from} at revision {} waits for its confirmation until {}.\nOtherwise it is rolled back to {back}. To \
+         keep it: {}. To roll it back now: {}\n",
         capital(&described(pending)),
         pending.revision,
-        when(&pending.until, skew)
+        when(&pending.until, skew),
+        suggest!("confirm"),
+        suggest!("confirm --revert")
     )
 }
 
@@ -125,7 +126,7 @@ fn left(left: &LeftApply, skew: Skew) -> String {
     for object in &left.objects {
         text.push_str(&format!("  {}  {}\n", object.key, object.why));
     }
-    text + "To hide this: seedbed confirm --dismiss\n"
+    format!("{text}To hide this: {}\n", suggest!("confirm --dismiss"))
 }
 
 fn described(pending: &PendingApply) -> String {
@@ -154,7 +155,7 @@ pub async fn ask(until: Timestamp, is_asking: bool, exit: Exit, session: &Sessio
     let clock = skew.display_time().when(until);
     let is_terminal = std::io::stdin().is_terminal() && screen.is_live;
     if !is_asking || !is_terminal || screen.is_quiet || screen.format.is_for_programs() {
-        screen.say(&format!("It is rolled back at {clock} unless you confirm it: seedbed confirm"));
+        screen.say(&format!("It is rolled back at {clock} unless you confirm it: {}", suggest!("confirm")));
         return Ok(exit);
     }
     match wait(until, skew, session).await {
@@ -169,7 +170,9 @@ pub async fn ask(until: Timestamp, is_asking: bool, exit: Exit, session: &Sessio
         UserAnswer::Late => Ok(rolled_back(session, None).await.max(Exit::Timeout)),
         UserAnswer::Left => {
             screen.say(&format!(
-                "\nIt is rolled back at {clock} unless you confirm it: seedbed confirm. To roll it back now: seedbed confirm --revert"
+                "\nIt is rolled back at {clock} unless you confirm it: {}. To roll it back now: {}",
+                suggest!("confirm"),
+                suggest!("confirm --revert")
             ));
             Ok(Exit::NotConverged)
         }
@@ -232,21 +235,22 @@ async fn rolled_back(session: &Session, earlier: Option<&LeftApply>) -> Exit {
                 let cause = error.message;
                 session
                     .screen
-                    .say(&format!("The state of its instances is unknown: {cause}. To see it: seedbed status"));
+                    .say(&format!("The state of its instances is unknown: {cause}. To see it: {}", suggest!("status")));
                 Exit::NotConverged
             });
             let at = revision.map_or_else(String::new, |revision| format!(" at revision {revision}"));
             session.screen.say(&format!("Rolled back{at}."));
             if let Some(rest) = rest {
-                session.screen.print_talk(&with_remote(&left(&rest, session.skew().await)));
+                session.screen.print_talk(&left(&rest, session.skew().await));
                 return Exit::NotConverged;
             }
             exit
         }
         Err(_) => {
-            session
-                .screen
-                .say("It is not rolled back yet; the cluster keeps trying. To see its state: seedbed confirm --status");
+            session.screen.say(&format!(
+                "It is not rolled back yet; the cluster keeps trying. To see its state: {}",
+                suggest!("confirm --status")
+            ));
             Exit::Timeout
         }
     }

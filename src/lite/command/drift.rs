@@ -12,7 +12,7 @@ use crate::site::{self, LocalSites, server};
 use crate::status_view::{DisplayTime, add_merged, add_uncompared, merged_objects, say_uncompared, warn_of_merged};
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
-use seedbed_model::Key;
+use seedbed_model::{Key, suggest};
 use seedbed_sync::target::{Capability, ServerDrift, UncomparedSecret};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -156,8 +156,8 @@ async fn declared(args: &DriftArgs, session: &Session) -> Result<Option<Declared
 }
 
 async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Result<Exit, Failure> {
-    let alternative = "change the manifest or leave it, and apply it: seedbed apply PATH --only KEY";
-    session.require(Capability::ResolvesDrift, "this option", alternative)?;
+    let alternative = format!("change the manifest or leave it, and apply it: {}", suggest!("apply PATH --only KEY"));
+    session.require(Capability::ResolvesDrift, "this option", &alternative)?;
     let request = DriftResolution { key: key.clone(), generation: None };
     session.client.post::<serde_json::Value>(path, &request).await.map_err(failure)?;
     session.screen.say(&format!("{key} {outcome}"));
@@ -206,9 +206,10 @@ fn summarize(report: &DriftReport, uncompared: &Uncompared, has_manifests: bool,
     say_unsettled(report, screen);
     let mut declared = report.drift.iter().filter_map(|item| item.declared.as_deref());
     if !has_manifests && declared.any(|value| value.starts_with("sha256:")) {
-        screen.say(
-            "The server has only digests of the declared values. To see them, name the manifests: seedbed drift PATH",
-        );
+        screen.say(&format!(
+            "The server has only digests of the declared values. To see them, name the manifests: {}",
+            suggest!("drift PATH")
+        ));
     }
     let expected = report.drift.len() - report.unexpected().count();
     let objects = report.objects().len();

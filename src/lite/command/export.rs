@@ -18,7 +18,7 @@ use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{self as kinds, Kind, Resource as _};
 use seedbed_kinds::{directives, secrets};
 use seedbed_manifest::{self as manifest, EmitOptions, Options, Source, emit};
-use seedbed_model::{ApplyMode, ClusterState, Code, Declared, Key, Object, Phase, PlacementPolicy, printable};
+use seedbed_model::{ApplyMode, ClusterState, Code, Declared, Key, Object, Phase, PlacementPolicy, printable, suggest};
 use seedbed_plan::{ExportedManifest, export};
 use seedbed_remote::snapshot::ServerSnapshot;
 use seedbed_terminal::exit::Exit;
@@ -246,9 +246,11 @@ fn warn_if_invalid(text: &str, session: &Session) {
     let is_taken = |code: Code| dialect.leaves_out(code) || session.lxd().is_some() && code == Code::UnknownKey;
     let errors = loaded.findings.iter().filter(|finding| finding.is_error() && !is_taken(finding.code)).count();
     if errors > 0 {
-        session
-            .screen
-            .say(&format!("warning: this manifest has {}: check it with `seedbed validate`", plural(errors, "error")));
+        session.screen.say(&format!(
+            "warning: this manifest has {}: check it with `{}`",
+            plural(errors, "error"),
+            suggest!("validate")
+        ));
     }
 }
 
@@ -275,7 +277,7 @@ impl Choice {
             Some(name) => format!("there is no {spoken} `{name}`"),
             None => format!("there is no {spoken}"),
         };
-        Failure::new(Exit::Failed, text).hint("list all objects: seedbed status")
+        Failure::new(Exit::Failed, text).hint(format!("list all objects: {}", suggest!("status")))
     }
 }
 

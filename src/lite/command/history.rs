@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
-use seedbed_model::{PriorAction, Revision, Timestamp};
+use seedbed_model::{PriorAction, Revision, Timestamp, suggest};
 use seedbed_plan::AppliedChange;
 use seedbed_sync::target::{HistoryEntry, SecretsInPlan};
 use seedbed_terminal::exit::Exit;
@@ -62,9 +62,11 @@ async fn list(session: &Session) -> Result<(), Failure> {
     }
     session.screen.write_table(&table, &json!(applies))?;
     if session.screen.format == Format::Table {
-        session
-            .screen
-            .say("To see its changes: seedbed history show REVISION. To roll back to it: seedbed rollback REVISION");
+        session.screen.say(&format!(
+            "To see its changes: {}. To roll back to it: {}",
+            suggest!("history show REVISION"),
+            suggest!("rollback REVISION")
+        ));
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use crate::duration;
 use crate::session::{Session, failure};
 use crate::status_view::rfc3339;
 use seedbed_kinds::hold::HoldSpec;
-use seedbed_model::Key;
+use seedbed_model::{Key, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -58,7 +58,10 @@ pub async fn run(args: &HoldArgs, session: &Session) -> Result<Exit, Failure> {
         }
         (None, Some(key), Some(time), Some(reason)) => hold(key, time, reason, session).await?,
         (None, ..) => {
-            return Err(Failure::usage("an object to hold is missing: seedbed hold KEY --for 4h --reason TEXT"));
+            return Err(Failure::usage(format!(
+                "an object to hold is missing: {}",
+                suggest!("hold KEY --for 4h --reason TEXT")
+            )));
         }
     }
     Ok(Exit::Done)
@@ -77,14 +80,15 @@ async fn hold(key: &Key, time: Duration, reason: &str, session: &Session) -> Res
             let until = display_time.when(hold.until);
             let why = &hold.description;
             return Err(Failure::new(Exit::Refused, format!("{key} is held already until {until}: {why}"))
-                .hint(format!("to change that, release it first: seedbed hold release {key}")));
+                .hint(format!("to change that, release it first: {}", suggest!("hold release {}", key))));
         }
         None => {}
     }
     session.target().hold(key, until, reason).await.map_err(failure)?;
     session.screen.say(&format!(
-        "{key} is held until {}: no source changes or deletes it, and its members repair nothing. To end it: seedbed hold release {key}",
-        display_time.when(until)
+        "{key} is held until {}: no source changes or deletes it, and its members repair nothing. To end it: {}",
+        display_time.when(until),
+        suggest!("hold release {}", key)
     ));
     Ok(())
 }
@@ -106,7 +110,8 @@ async fn selected(only: Option<&str>, session: &Session) -> Result<Vec<HoldSpec>
     let Some(key) = only else { return Ok(holds) };
     holds.retain(|hold| hold.key == key);
     if holds.is_empty() {
-        return Err(Failure::new(Exit::Failed, format!("{key} is not held")).hint("list the holds: seedbed hold list"));
+        return Err(Failure::new(Exit::Failed, format!("{key} is not held"))
+            .hint(format!("list the holds: {}", suggest!("hold list"))));
     }
     Ok(holds)
 }

@@ -24,7 +24,6 @@ use crate::session::Session;
 use crate::site::{LocalSites, server};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
-use seedbed_terminal::remote_hints;
 
 /// One of these commands.
 #[derive(Subcommand, Debug)]
@@ -73,7 +72,9 @@ impl ManifestVerb {
         let Some((name, paths)) = self.site_on_its_server() else { return self.run_on(session).await };
         let sites = LocalSites::open(paths, session.screen).await?;
         let session = server::session_for(sites.site(name, session.screen)?, session)?;
-        session.remote.arguments().iter().for_each(|arguments| remote_hints::declare(arguments));
+        if let Some(server) = session.remote.server_options() {
+            server.declare();
+        }
         self.run_on(&session).await.map(|exit| session.ended(exit))
     }
 
@@ -111,5 +112,18 @@ impl ManifestVerb {
             Self::Export(args) => export::run(args, session).await,
             Self::Source(args) => source::run(args, session).await,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hints_know_the_commands_of_the_small_program() {
+        let program = ManifestVerb::augment_subcommands(clap::Command::new("seedbed-lite"));
+        let mut commands: Vec<&str> = program.get_subcommands().map(clap::Command::get_name).collect();
+        commands.extend(["explain", "schema"]);
+        assert_eq!(commands, seedbed_model::LITE_COMMANDS);
     }
 }

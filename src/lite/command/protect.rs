@@ -4,7 +4,7 @@ use clap::Args;
 
 use crate::session::{Session, failure};
 use seedbed_api::ManageRequest;
-use seedbed_model::Key;
+use seedbed_model::{Key, suggest};
 use seedbed_sync::target::Capability;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -34,7 +34,8 @@ pub async fn run(args: &ProtectArgs, session: &Session) -> Result<Exit, Failure>
                 format!("{key} is protected: Seedbed does not prune it")
             }
             false => format!(
-                "{key} is protected: nobody can delete it. To remove the protection: seedbed protect {key} --off"
+                "{key} is protected: nobody can delete it. To remove the protection: {}",
+                suggest!("protect {} --off", key)
             ),
         });
     }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::remote::{REMOTES, RemoteArgs, socket_of};
 use crate::session::{Session, failure};
 use seedbed_client::{Client, Identity, fetch_certificate, fingerprint};
-use seedbed_model::{Secret, split_address, text_file};
+use seedbed_model::{Secret, split_address, suggest, text_file};
 use seedbed_remote::enrol::{self, TrustProof};
 use seedbed_remote::info::Info;
 use seedbed_remote::known::{self, KnownRemote};
@@ -120,9 +120,10 @@ async fn add(args: &AddRemoteArgs, session: &Session) -> Result<(), Failure> {
         None => add_https(args, session).await?,
     };
     session.screen.say(&format!(
-        "Added {name}: {} on {}. Next: seedbed export --remote {name}",
+        "Added {name}: {} on {}. Next: {}",
         info.display_name(),
-        info.name
+        info.name,
+        suggest!("export --remote {}", name).without_remote()
     ));
     Ok(())
 }

@@ -6,6 +6,7 @@ use super::apply::{self, ApplyArgs, CommitArgs};
 use crate::session::{Session, failure};
 use crate::status_view::drift_lines;
 use seedbed_api::DriftRequest;
+use seedbed_model::suggest;
 use seedbed_sync::target::{Capability, HistoryEntry, ServerDrift};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -44,7 +45,9 @@ async fn before_last(session: &Session) -> Result<u64, Failure> {
         return Err(repair_refusal(last, &applies));
     }
     if last.is_rollback {
-        session.screen.say("warning: this undoes a rollback; to go further back: seedbed rollback REVISION");
+        session
+            .screen
+            .say(&format!("warning: this undoes a rollback; to go further back: {}", suggest!("rollback REVISION")));
     }
     match applies.get(1) {
         Some(earlier) => Ok(earlier.revision.0),
@@ -69,8 +72,8 @@ fn repair_refusal(repair: &HistoryEntry, applies: &[HistoryEntry]) -> Failure {
     );
     let mut earlier = applies.iter().skip_while(|apply| apply.is_repair());
     let hint = match earlier.nth(1) {
-        Some(apply) => format!("to undo the last change of the manifests: seedbed rollback {}", apply.revision),
-        None => "to list the applies: seedbed history".to_owned(),
+        Some(apply) => format!("to undo the last change of the manifests: {}", suggest!("rollback {}", apply.revision)),
+        None => format!("to list the applies: {}", suggest!("history")),
     };
     Failure::new(Exit::Failed, text).hint(hint)
 }

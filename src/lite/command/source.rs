@@ -22,7 +22,7 @@ use seedbed_api::paths;
 use seedbed_kinds::source::access::AGE_KEY;
 use seedbed_kinds::source::{READER, ROLLBACK, Reason};
 use seedbed_kinds::source::{SourceLayers, signers};
-use seedbed_model::{CollectMap as _, text_file};
+use seedbed_model::{CollectMap as _, suggest, text_file};
 use seedbed_sync::target::{Capability, RoundRequest, SOURCES_PATH, source_path};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -252,8 +252,8 @@ fn variables_field(mut all: Value, given: &[(String, String)]) -> Option<(String
 /// An error of the daemon.
 pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> {
     if matches!(args.verb, SourceVerb::Add(_) | SourceVerb::Set { .. }) {
-        let alternative = "there, a controller has the settings: seedbed watch --site NAME";
-        session.require(Capability::StoresSources, "this command", alternative)?;
+        let alternative = format!("there, a controller has the settings: {}", suggest!("watch --site NAME"));
+        session.require(Capability::StoresSources, "this command", &alternative)?;
     }
     let target = session.target();
     match &args.verb {
@@ -263,8 +263,11 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
         SourceVerb::Remove { name } => {
             target.remove_source(name).await.map_err(failure)?;
             let objects = match session.can(Capability::StoresSources) {
-                false => "stay, and it still owns them. To take them from it: seedbed apply PATH --take-over",
-                true => "stay, without an owner",
+                false => format!(
+                    "stay, and it still owns them. To take them from it: {}",
+                    suggest!("apply PATH --take-over")
+                ),
+                true => "stay, without an owner".to_owned(),
             };
             session.screen.say(&format!("Source {name} removed; its objects {objects}"));
         }
@@ -278,7 +281,10 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
                 fields.extend(variables_field(stored, variables));
             }
             if fields.is_empty() {
-                return Err(Failure::usage("nothing to change: see seedbed source set --help"));
+                return Err(Failure::usage(format!(
+                    "nothing to change: see {}",
+                    suggest!("source set --help").without_remote()
+                )));
             }
             session.change(Method::PATCH, &source_path(name), &Value::Object(fields), None).await?;
             session.screen.say(&format!("Source {name} changed"));
@@ -289,7 +295,9 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
             let until = session.skew().await.display_time().after(*time);
             target.suspend_source(name, until).await.map_err(failure)?;
             sync::await_suspension(name, session).await?;
-            session.screen.say(&format!("Source {name} is suspended; to end it: seedbed source resume {name}"));
+            session
+                .screen
+                .say(&format!("Source {name} is suspended; to end it: {}", suggest!("source resume {}", name)));
         }
         SourceVerb::Resume { name } => {
             let is_followed = target.resume_source(name).await.map_err(failure)?;
@@ -339,7 +347,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
     } else {
         session.change(Method::POST, SOURCES_PATH, &Value::Object(spec), None).await?;
     }
-    session.screen.say(&format!("Source {name} added. To see its status: seedbed source show {name}"));
+    session.screen.say(&format!("Source {name} added. To see its status: {}", suggest!("source show {}", name)));
     Ok(())
 }
 

@@ -17,7 +17,7 @@ use crate::status_view::{
     merged_objects, say_uncompared, warn_of_merged,
 };
 use seedbed_api::{DriftItem, DriftRequest, ObjectsReply};
-use seedbed_model::Key;
+use seedbed_model::{Key, suggest};
 use seedbed_sync::target::{Capability, ManualChanges, ProblemList, UncomparedSecret};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -95,9 +95,8 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     }
     for key in keys {
         if !view.rows.iter().any(|row| row.key == *key) {
-            return Err(
-                Failure::new(Exit::Failed, format!("there is no {key}")).hint("list all objects: seedbed status")
-            );
+            return Err(Failure::new(Exit::Failed, format!("there is no {key}"))
+                .hint(format!("list all objects: {}", suggest!("status"))));
         }
     }
     let copies = DataCopies::of(if keys.is_empty() { &reply.objects } else { &[] }, session).await;
@@ -138,7 +137,7 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     if snapshot.view.rows.is_empty() && session.screen.list.is_none() && session.screen.format == Format::Table {
         let display_time = session.skew().await.display_time();
         let lines = [snapshot.view.problems(&display_time), snapshot.copies.problem_lines(&display_time)].concat();
-        session.screen.write_advice(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())?;
+        session.screen.write(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())?;
         show_drift(&snapshot.drift, session.screen)?;
         return Ok(conclude(&snapshot, session));
     }
@@ -224,7 +223,7 @@ fn show_lines(lines: &[String], screen: Screen) -> Result<(), Failure> {
         lines.iter().for_each(|line| screen.say(line));
         return Ok(());
     }
-    screen.write_advice(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())
+    screen.write(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())
 }
 
 /// Prints the summary, and returns the exit code.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::keys::wrap;
 use seedbed_kinds::tables::key_table;
 use seedbed_manifest::{self as manifest, sites};
-use seedbed_model::program;
+use seedbed_model::suggest;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Format, Screen, Table};
 
@@ -130,7 +130,7 @@ fn block(group: &[&SchemaField], all: &[SchemaField], screen: Screen) -> String 
     }
     if !inner.is_empty() {
         paragraphs.push(format!("Fields: {}", inner.join(", ")));
-        paragraphs.push(format!("More about one: {} explain {}.FIELD", program::name(), field.path));
+        paragraphs.push(format!("More about one: {}", suggest!("explain {}.FIELD", field.path).without_remote()));
     }
     let mut text = String::new();
     for line in wrap(&paths.join(", "), screen.width) {

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use seedbed_kinds::tables::capability;
 use seedbed_kinds::tables::key_table::{self, Edit, KeyInfo, KeyScope};
 use seedbed_kinds::tables::meaning::{self, Meaning};
-use seedbed_model::program;
+use seedbed_model::suggest;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
 use seedbed_terminal::screen::{Format, Screen, Table};
@@ -61,12 +61,12 @@ pub fn list(entity: &'static str, screen: Screen) -> Result<(), Failure> {
             text.push_str(&format!("  {name:width$}  {line}\n"));
         }
     }
-    text.push_str(&format!("\nMore about one key: {} explain {entity}.KEY\n", program::name()));
+    text.push_str(&format!("\nMore about one key: {}\n", suggest!("explain {}.KEY", entity).without_remote()));
     let volumes = entity.strip_prefix("storage-").map(|driver| format!("storage-volume-{driver}"));
     if let Some(volumes) = volumes.filter(|name| key_table::entities().any(|entity| entity == name)) {
         text.push_str(&format!(
-            "Defaults for its volumes: volume.KEY, with the keys of {} explain {volumes}\n",
-            program::name()
+            "Defaults for its volumes: volume.KEY, with the keys of {}\n",
+            suggest!("explain {}", volumes).without_remote()
         ));
     }
     screen.write(&text)

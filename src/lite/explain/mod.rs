@@ -8,7 +8,7 @@ use serde_json::json;
 
 use seedbed_kinds::tables::key_table;
 use seedbed_manifest::codes::{self, RULES, Rule};
-use seedbed_model::program;
+use seedbed_model::suggest;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Screen, Table};
@@ -78,9 +78,10 @@ fn unknown(word: &str, all_fields: &[fields::SchemaField]) -> Failure {
     let entities: Vec<&str> = key_table::entities().collect();
     // The word names an entity, so only its keys can be meant.
     if let Some((entity, key)) = word.split_once('.').filter(|(entity, _)| entities.contains(entity)) {
-        let list = format!("all keys of {entity}: {} explain {entity}", program::name());
+        let list = format!("all keys of {entity}: {}", suggest!("explain {}", entity).without_remote());
         return match key_table::suggest(&[entity], key) {
-            Some(near) => failure.hint(format!("did you mean `{near}`? {} explain {entity}.{near}", program::name())),
+            Some(near) => failure
+                .hint(format!("did you mean `{near}`? {}", suggest!("explain {}.{}", entity, near).without_remote())),
             None => failure.hint(list),
         };
     }
@@ -92,10 +93,14 @@ fn unknown(word: &str, all_fields: &[fields::SchemaField]) -> Failure {
     };
     let near = key_table::nearest(word, fields::nearest(all_fields, word).into_iter().chain(near)).or(near);
     match near {
-        Some(near) => failure.hint(format!("did you mean `{near}`? {} explain {near}", program::name())),
+        Some(near) => failure.hint(format!("did you mean `{near}`? {}", suggest!("explain {}", near).without_remote())),
         None => failure
-            .hint(format!("list the codes: {} explain", program::name()))
-            .hint(format!("the keys of one kind or driver: {0} explain instance, {0} explain zfs", program::name()))
-            .hint(format!("the fields of one section: {} explain profiles", program::name())),
+            .hint(format!("list the codes: {}", suggest!("explain").without_remote()))
+            .hint(format!(
+                "the keys of one kind or driver: {}, {}",
+                suggest!("explain instance").without_remote(),
+                suggest!("explain zfs").without_remote()
+            ))
+            .hint(format!("the fields of one section: {}", suggest!("explain profiles").without_remote())),
     }
 }

@@ -10,7 +10,7 @@ use crate::apply::{self, How, Invocation};
 use crate::follow::{Ended, Goal, follow};
 use crate::session::{Session, failure};
 use seedbed_client::ClientError;
-use seedbed_model::{Declared, Desired, Revision};
+use seedbed_model::{Declared, Desired, Revision, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -26,7 +26,8 @@ pub async fn declare(workload: &MigratedWorkload, declared: Declared, session: &
     let keys = [workload.key.clone()];
     let unpacked =
         follow(&Goal { keys: &keys, revision: Revision::default(), limit: BACKUP_LIFETIME }, &session).await?;
-    let unready = || Failure::new(Exit::NotConverged, "it is not ready").hint(format!("seedbed status {}", keys[0]));
+    let unready =
+        || Failure::new(Exit::NotConverged, "it is not ready").hint(suggest!("status {}", keys[0]).to_string());
     // An import that fails is taken back, and the apply would create the object empty.
     if unpacked.ended != Ended::Converged || !exists(workload, &session).await? {
         return Err(unready());

@@ -16,7 +16,7 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Export, Resource as _};
-use seedbed_model::{Config, Declared, Desired, Key, MemberName, PlacementPolicy, ProjectName, Spec, plural};
+use seedbed_model::{Config, Declared, Desired, Key, MemberName, PlacementPolicy, ProjectName, Spec, plural, suggest};
 use seedbed_terminal::failure::Failure;
 
 /// How the keys for the features of a project begin.
@@ -65,7 +65,8 @@ impl Arrival {
             let unknown = || Failure::usage(format!("the source has no member `{old}`")).hint(format!("it has: {all}"));
             let (place, new) = (places.get_mut(&MemberName(old.clone())).ok_or_else(unknown)?, MemberName(new.clone()));
             if !is_member(&new) {
-                return Err(Failure::usage(format!("this cluster has no member `{new}`")).hint("seedbed cluster list"));
+                return Err(Failure::usage(format!("this cluster has no member `{new}`"))
+                    .hint(suggest!("cluster list").to_string()));
             }
             *place = new;
         }
@@ -138,8 +139,9 @@ pub fn of(origin: &SourceServer, arrival: &Arrival) -> MigrationDraft {
     }
     if let count @ 1.. = origin.keys(Certificate::KIND).count() {
         let text = format!(
-            "the trust store ({}) is not copied: seedbed config trust add",
-            plural(count, Certificate::WORDS.spoken)
+            "the trust store ({}) is not copied: {}",
+            plural(count, Certificate::WORDS.spoken),
+            suggest!("config trust add")
         );
         draft.remarks.notes.push(text);
     }

@@ -13,7 +13,7 @@ use seedbed_kinds::image::Image;
 use seedbed_kinds::profile::Profile;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::capability::{self, Support};
-use seedbed_model::{Desired, Key};
+use seedbed_model::{Desired, Key, suggest};
 use seedbed_remote::{below_object, of_collection};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -80,7 +80,10 @@ async fn add_alias(image: &Key, alias: &Value, session: &Session) -> Result<(), 
     match held.map_err(failure)? {
         Some(held) if held["target"] == image.name => Ok(()),
         Some(_) => Err(Failure::new(Exit::Refused, format!("its alias `{name}` names another image in this cluster"))
-            .hint(format!("rename or delete that alias: seedbed image alias list{}", image.project.option()))),
+            .hint(format!(
+                "rename or delete that alias: {}",
+                suggest!("image alias list {}", image.project.option_words())
+            ))),
         None => {
             let new = json!({"name": name, "description": alias["description"], "target": image.name});
             let path = format!("{IMAGES}/aliases?project={project}");

@@ -14,7 +14,7 @@ use super::report::MigrationReport;
 use super::workload::{self, MigratedWorkload};
 use super::{copies, images};
 use crate::session::Session;
-use seedbed_model::{Finding, Key, read_bool};
+use seedbed_model::{Finding, Key, read_bool, words};
 use seedbed_terminal::failure::Failure;
 
 /// Why an object of this cluster is not taken for the copy.
@@ -171,9 +171,8 @@ fn autostart_note(original: &Key, answer: &Value) -> Option<String> {
     starts.then(|| {
         format!(
             "{original}: the original starts with its machine, and has the addresses of its copy; after the migration, \
-             run with lxc or incus on the source: config set {} boot.autostart=false{}",
-            original.name,
-            original.project.option()
+             run with lxc or incus on the source: {}",
+            words!("config set {} boot.autostart=false {}", original.name, original.project.option_words()).line()
         )
     })
 }

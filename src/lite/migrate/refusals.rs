@@ -18,7 +18,7 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::tables::restricted::is_restricted;
 use seedbed_kinds::tables::value::read_size;
-use seedbed_model::{Config, Desired, Finding, Key, Spec};
+use seedbed_model::{Config, Desired, Finding, Key, Spec, words};
 use seedbed_plan::lxd::must_be_name;
 use seedbed_terminal::failure::Failure;
 
@@ -115,7 +115,7 @@ fn by_source(original: &Key, origin: &SourceServer) -> Option<String> {
     }
     let config = origin.state.get(&Project::key(project)).map(|it| it.spec.config()).unwrap_or_default();
     let client = origin.snapshot.info.client_program();
-    let allow = format!("{client} project set {project} restricted.backups=allow");
+    let allow = words!("{} project set {} restricted.backups=allow", client, project).line();
     let forbidden = forbids(&config, "restricted.backups");
     unusable(answer).or(forbidden.then(|| format!("its project forbids backups on the source; there, run: {allow}")))
 }

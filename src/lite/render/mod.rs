@@ -25,7 +25,7 @@ use masking::SecretDisplay;
 use preseed::PreseedRequest;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::{Dialect, Options};
-use seedbed_model::plural;
+use seedbed_model::{plural, suggest};
 use seedbed_remote::product::apply_product_rules;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -164,8 +164,8 @@ async fn read_sites(args: &RenderArgs, is_json: bool, screen: Screen) -> Result<
         && !is_json
     {
         return Err(Failure::usage(format!("a manifest is for one site, and there are {}", chosen.len()))
-            .hint(format!("choose one: seedbed render --site {}", first.name))
-            .hint("or print all: seedbed render --format json"));
+            .hint(format!("choose one: {}", suggest!("render --site {}", first.name)))
+            .hint(format!("or print all: {}", suggest!("render --format json"))));
     }
     let mut inputs = Vec::new();
     for batch in chosen.chunks(site::PARALLEL_SITES) {

@@ -14,7 +14,7 @@ use seedbed_kinds::tables::dialect::{Product, gap_of_section};
 use seedbed_kinds::{self as kinds, directives, secrets};
 use seedbed_manifest::{Dialect, EmitDetails, EmitOptions, MemberSection, Options, Source, emit_with, load};
 use seedbed_model::{
-    Code, Config, Declared, Desired, Key, MemberName, PlacementPolicy, SecretReference, plural, with_port,
+    Code, Config, Declared, Desired, Key, MemberName, PlacementPolicy, SecretReference, plural, with_port, words,
 };
 use seedbed_plan::glob;
 use seedbed_plan::masked_text::MASK;
@@ -127,7 +127,11 @@ fn part_of<'a>(set: &'a RenderedSet, request: &PreseedRequest<'_>) -> Result<Mem
     let client = if request.product == Product::Incus { "incus" } else { "lxc" };
     match (part, &request.token) {
         (MemberPart::Joins(_), None) => Err(Failure::usage(format!("{name} joins the cluster, and needs a token"))
-            .hint(format!("make it on {}: {client} cluster add --quiet {name} >token", members[0].name))
+            .hint(format!(
+                "make it on {}: {}",
+                members[0].name,
+                words!("{} cluster add --quiet {} >token", client, name).line()
+            ))
             .hint("then add: --token-file token")),
         (MemberPart::Alone | MemberPart::Forms(_), Some(_)) => {
             Err(Failure::usage("--token-file is for the members after the first one of cluster.members"))

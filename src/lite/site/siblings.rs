@@ -7,7 +7,7 @@ use seedbed_api::ObjectsReply;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::SourceKind;
 use seedbed_manifest::sites::Site;
-use seedbed_model::{Code, Desired, Finding, Key, Object};
+use seedbed_model::{Code, Desired, Finding, Key, Object, suggest};
 use seedbed_plan::{Action, ConsequenceKind, Plan};
 use seedbed_sync::site::{LocalSitesParser, SiteRoot, SitesFile};
 use seedbed_sync::{GitLock, TargetError, load};
@@ -109,11 +109,11 @@ fn declared_by(key: &Key, other: &str) -> Finding {
 }
 
 fn handover(other: &str) -> String {
-    format!("to hand it over: seedbed apply --site {other} --take-over")
+    format!("to hand it over: {}", suggest!("apply --site {} --take-over", other))
 }
 
 fn maybe_declared_by(key: &Key, other: &str) -> Finding {
     Code::OtherSource
         .error(format!("{key} may have moved to the site `{other}`, whose manifests cannot be read"))
-        .helping(format!("correct that site first: seedbed validate --site {other}"))
+        .helping(format!("correct that site first: {}", suggest!("validate --site {}", other)))
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use seedbed_api::{DriftField, DriftItem};
-use seedbed_model::{Key, plural, printable};
+use seedbed_model::{Key, plural, printable, suggest};
 use seedbed_sync::target::{UncomparedReason, UncomparedSecret};
 use seedbed_terminal::screen::Screen;
 
@@ -30,7 +30,7 @@ pub fn drift_lines(drift: &[DriftItem]) -> Vec<String> {
     let mut lines: Vec<String> = objects.iter().take(OBJECTS_MAX).map(line).collect();
     let more = objects.len().saturating_sub(OBJECTS_MAX);
     lines.extend((more > 0).then(|| format!("and {}", plural(more, "more object"))));
-    lines.extend((!objects.is_empty()).then(|| "  To see the values: seedbed drift".to_owned()));
+    lines.extend((!objects.is_empty()).then(|| format!("  To see the values: {}", suggest!("drift"))));
     lines
 }
 
@@ -46,11 +46,16 @@ pub fn say_uncompared(secrets: &[UncomparedSecret], screen: Screen) {
         let field = printable(&first.field);
         let subject = format!("{} not compared ({field} of {}{more})", plural(group.len(), "secret"), first.key);
         let cause = match reason {
-            UncomparedReason::NoDigest => "the server has no digest yet. To record it: seedbed apply PATH",
-            UncomparedReason::OtherKey => {
-                "this client lacks the history.key of the last apply. Copy that file, or run: seedbed plan PATH"
+            UncomparedReason::NoDigest => {
+                format!("the server has no digest yet. To record it: {}", suggest!("apply PATH"))
             }
-            UncomparedReason::HiddenByServer => "the server does not show its value",
+            UncomparedReason::OtherKey => {
+                format!(
+                    "this client lacks the history.key of the last apply. Copy that file, or run: {}",
+                    suggest!("plan PATH")
+                )
+            }
+            UncomparedReason::HiddenByServer => "the server does not show its value".to_owned(),
         };
         if reason.can_be_corrected() {
             Screen { is_quiet: false, ..screen }.say(&format!("warning: {subject}: {cause}"));

@@ -6,7 +6,7 @@ use seedbed_api::{DriftRequest, ObjectsReply};
 use seedbed_kinds::directives;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
 use seedbed_kinds::{Resource as _, secrets};
-use seedbed_model::{ApplyMode, Declared, Key, Object, Spec, plural};
+use seedbed_model::{ApplyMode, Declared, Key, Object, Spec, plural, suggest};
 use seedbed_terminal::screen::Screen;
 
 /// The objects of a request that have values which no stored declaration covers.
@@ -64,9 +64,10 @@ pub fn warn_of_merged(keys: &[Key], screen: Screen) {
     let Some(first) = keys.first() else { return };
     let more = if keys.len() > 1 { ", …" } else { "" };
     Screen { is_quiet: false, ..screen }.say(&format!(
-        "warning: some values of {} are neither compared nor repaired ({first}{more}): they were merged, or no apply has declared them. \
-         To find a changed value: seedbed plan PATH --merge, with --source NAME if a source owns it",
-        plural(keys.len(), "object")
+        "warning: some values of {} are neither compared nor repaired ({first}{more}): they were merged, or no \
+         apply has declared them. To find a changed value: {}, with --source NAME if a source owns it",
+        plural(keys.len(), "object"),
+        suggest!("plan PATH --merge")
     ));
 }
 

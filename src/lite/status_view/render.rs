@@ -6,7 +6,6 @@ use seedbed_api::RunningStep;
 use seedbed_kinds::source::SourceState;
 use seedbed_model::{MemberName, Phase, some_members};
 use seedbed_status::{Cell, DisplayTime, ObjectVerdict, Row, RowState, RowStates, State, StatusView};
-use seedbed_terminal::remote_hints::with_remote;
 use seedbed_terminal::screen::{Palette, Table};
 
 /// With more members than this, one column has their number: a row of a hundred words would help nobody.
@@ -129,7 +128,7 @@ fn paint_state(state: State, palette: Palette) -> String {
 }
 
 fn above(table: String, notes: &[String]) -> String {
-    if notes.is_empty() { table } else { format!("{table}\n{}\n", with_remote(&notes.join("\n"))) }
+    if notes.is_empty() { table } else { format!("{table}\n{}\n", notes.join("\n")) }
 }
 
 /// `image/busybox on node2: unpacking the image (45 %)`.

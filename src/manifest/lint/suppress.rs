@@ -12,8 +12,7 @@ use crate::report::findings::{Findings, clip};
 use crate::source::Source;
 use crate::yaml::dom::{Document, Span, Value, YamlNode, place};
 use seedbed_kinds::tables::key_table;
-use seedbed_model::program;
-use seedbed_model::{Code, Finding, Place};
+use seedbed_model::{Code, Finding, Place, suggest};
 
 /// The prefix of a directive. Comments are parsed only in texts that contain it.
 const MARK: &str = "seedbed:";
@@ -99,8 +98,10 @@ fn misspelt(verb: &str, code: &str) -> Option<Finding> {
 fn unknown(code: &str) -> Finding {
     if code.is_empty() {
         let finding = Code::UnknownSuppression.error("`allow` names no rule");
-        return finding
-            .helping(format!("write `# seedbed: allow CODE REASON`; {} explain lists all codes", program::name()));
+        return finding.helping(format!(
+            "write `# seedbed: allow CODE REASON`; {} lists all codes",
+            suggest!("explain").without_remote()
+        ));
     }
     let finding = Code::UnknownSuppression.error(format!("`{code}` is not a rule"));
     let upper = code.to_uppercase();
@@ -109,7 +110,7 @@ fn unknown(code: &str) -> Finding {
     let mut near = codes::RULES.iter().filter(near);
     match (near.next(), near.next()) {
         (Some(meant), None) => finding.noting(format!("did you mean `{}`, {}?", meant.code, meant.title)),
-        _ => finding.helping(format!("{} explain lists all codes", program::name())),
+        _ => finding.helping(format!("{} lists all codes", suggest!("explain").without_remote())),
     }
 }
 

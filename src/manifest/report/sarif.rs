@@ -8,8 +8,7 @@ use serde_json::{Value, json};
 use super::Run;
 use super::subject::{LineSpan, Paths, ReportedFinding, from_root, shown_path, span, subjects, whole_message};
 use crate::codes;
-use seedbed_model::program;
-use seedbed_model::{Place, Severity, text_file};
+use seedbed_model::{Place, Severity, suggest, text_file};
 
 /// The maximum number of results that GitHub accepts in a run.
 const RESULTS_MAX: usize = 25_000;
@@ -69,7 +68,7 @@ fn rule(code: &str) -> Value {
     if let Some(known) = codes::find(code) {
         rule["shortDescription"] = json!({"text": known.title});
         rule["fullDescription"] = json!({"text": known.explanation});
-        rule["help"] = json!({"text": format!("{} explain {code}", program::name())});
+        rule["help"] = json!({"text": suggest!("explain {}", code).without_remote().to_string()});
     }
     rule
 }

@@ -1,7 +1,7 @@
 //! The fields of a site, and the finding for every other field.
 
 use seedbed_kinds::tables::key_table;
-use seedbed_model::{Code, Finding};
+use seedbed_model::{Code, Finding, ShellWords, suggest};
 
 /// The fields of a site.
 pub(super) const SITE_FIELDS: [&str; 11] = [
@@ -103,9 +103,14 @@ fn known_fields() -> String {
 
 fn operator_setting(field: &str) -> Option<Finding> {
     let never = |what: &str| Code::InvalidSite.error(format!("`{field}` is {what}, which never comes from this file"));
-    let instead = |options: &str| format!("use the option instead, as in: seedbed source add … {options}");
+    let instead = |options: &'static str| {
+        format!(
+            "use the option instead, as in: {}",
+            suggest!("source add … {}", ShellWords::fixed(options)).without_remote()
+        )
+    };
     if field == "suspended_until" {
-        return Some(never(GATE).helping("use the command instead: seedbed source suspend NAME"));
+        return Some(never(GATE).helping(format!("use the command instead: {}", suggest!("source suspend NAME"))));
     }
     if field == "config" {
         let options = "--token, --ssh-key, --age-key, --hook-secret-file or --rollback";

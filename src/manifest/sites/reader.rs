@@ -9,7 +9,7 @@ use crate::report::findings::Findings;
 use crate::yaml::dom::{Document, Entry, Span, Value, YamlNode, place};
 use crate::yaml::substitute::{self, Variables};
 use seedbed_kinds::tables::key_table;
-use seedbed_model::{Code, Finding, Place, pointer};
+use seedbed_model::{Code, Finding, Place, pointer, suggest};
 
 const EXAMPLE: &str = "write `sites:`, and below it an entry for each site: `- {name: NAME, layers: [DIRECTORY]}`";
 
@@ -283,7 +283,10 @@ impl Reader<'_> {
             "a name has up to {} letters, digits, `-`, `_` and `.`, and begins with a letter or digit",
             rules::REMOTE_LENGTH_MAX
         );
-        let help = "give the server a name on each machine that needs it: seedbed remote add NAME …";
+        let help = format!(
+            "give the server a name on each machine that needs it: {}",
+            suggest!("remote add NAME …").without_remote()
+        );
         self.report_at_value(field, finding.helping(help).helping(rule));
         None
     }

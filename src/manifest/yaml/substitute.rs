@@ -94,7 +94,8 @@ fn unknown(name: &str, variables: &Variables) -> Finding {
         None => finding.helping(format!(
             "give it a value: --var {name}=VALUE, a line of a --vars FILE, or seedbed source set … --var for a source; \
              or write $${{ for the two characters themselves"
-        )),
+        ))
+        .helping("a site takes no --var: add it to the `variables` or the `env_file` of the site in .seedbed.yaml"),
     }
 }
 

@@ -8,7 +8,7 @@ use seedbed_kinds::member::{Member, id_of};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::tables::value::member_name_fault;
-use seedbed_model::{Code, Key, Level, MemberId, Object, PartialState, Phase, Revision};
+use seedbed_model::{Code, Key, Level, MemberId, Object, PartialState, Phase, Revision, suggest};
 use seedbed_plan::{self as plan, read_set};
 use seedbed_service::access::tokens;
 use seedbed_service::cluster::release::Release;
@@ -63,9 +63,10 @@ fn check_name_and_address(request: &JoinRequest, member: &Object) -> Result<(), 
     if is_same_name {
         let name = &request.server_name;
         let text = format!(
-            "The cluster already has a member with name: {name}. If that is this machine, and it has lost its state: \
-             seedbed cluster replace {name} there (or, to drop what it had, seedbed cluster remove {name} --force), \
-             then let it join again"
+            "The cluster already has a member with name: {name}. If that is this machine, and it has lost its \
+             state: {} there (or, to drop what it had, {}), then let it join again",
+            suggest!("cluster replace {}", name).plain(),
+            suggest!("cluster remove {} --force", name)
         );
         return Err(ApiError::conflict(&text).with_findings(vec![Code::MemberNameTaken.error(&text)]));
     }

@@ -13,7 +13,7 @@ use seedbed_kinds::data::{KeptData, KeptStage};
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_kinds::replication::{MEMBERS, Replication, ReplicationPhase};
-use seedbed_model::{Change, Key, MemberId, MemberName, Object, OrderBy as _, PlacementPolicy, ReadSet, Spec};
+use seedbed_model::{Change, Key, MemberId, MemberName, Object, OrderBy as _, PlacementPolicy, ReadSet, Spec, suggest};
 use seedbed_plan::AcceptedLosses;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::{commit_once_losing, default_retention};
@@ -102,7 +102,9 @@ pub async fn remove(
 /// A member that is not OFFLINE yet may only be restarting, so force is not advised.
 fn unreachable_member(replica: &Replica, name: &MemberName) -> ApiError {
     ApiError::unavailable(match replica.offline_members().contains(name) {
-        true => format!("member {name} is offline: `seedbed cluster remove {name} --force` removes it anyway"),
+        true => {
+            format!("member {name} is offline: `{}` removes it anyway", suggest!("cluster remove {} --force", name))
+        }
         false => format!("member {name} does not answer: try again when it is back"),
     })
 }
@@ -116,8 +118,9 @@ fn refuse_with_kept_data(replica: &Replica, name: &MemberName) -> Result<(), Api
         return Ok(());
     };
     Err(ApiError::conflict(format!(
-        "{} are only on {name}; to give them up, first: seedbed kept delete {id}",
-        kept.description()
+        "{} are only on {name}; to give them up, first: {}",
+        kept.description(),
+        suggest!("kept delete {}", id)
     )))
 }
 
@@ -129,10 +132,11 @@ pub fn refuse_before_failover(replica: &Replica, name: &MemberName) -> Result<()
         return Ok(());
     };
     Err(ApiError::conflict(format!(
-        "{} is on {name}, and has a replica on {}; first: seedbed failover {} (to give the replica up, apply a manifest without `{MEMBERS}`)",
+        "{} is on {name}, and has a replica on {}; first: {} (to give the replica up, apply a manifest without \
+         `{MEMBERS}`)",
         it.instance,
         it.standby,
-        it.arguments()
+        suggest!("failover {}", it.argument_words())
     )))
 }
 

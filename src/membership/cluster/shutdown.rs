@@ -9,7 +9,7 @@ use crate::cluster::poll_schedule::takes_turns;
 use crate::cluster::removal::step_down;
 use seedbed_api::{ApiError, internal};
 use seedbed_kinds::member::id_of;
-use seedbed_model::{CollectMap as _, MemberId};
+use seedbed_model::{CollectMap as _, MemberId, suggest};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::cluster::roles::voters;
 use seedbed_service::error::store_failed;
@@ -77,11 +77,12 @@ async fn hand_over_if_needed(server: &ServerCore, answers: &Answers) -> Result<(
     let away: Vec<&str> = members.iter().filter(|it| is_away(id_of(it))).map(|it| it.key.name.as_str()).collect();
     let remedy = if away.is_empty() { "Try again".to_owned() } else { format!("Bring {} back first", away.join(", ")) };
     Err(ApiError::conflict(format!(
-        "{} keeps running: without it the cluster would lose its quorum, {} of {} voters. {remedy}, or stop it all the \
-         same: seedbed shutdown --force",
+        "{} keeps running: without it the cluster would lose its quorum, {} of {} voters. {remedy}, or stop it all \
+         the same: {}",
         node.name,
         now.len() / 2 + 1,
         now.len(),
+        suggest!("shutdown --force")
     )))
 }
 

@@ -24,6 +24,7 @@ use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, Export, records};
 use seedbed_model::{
     ClusterState, Code, ConditionState, Desired, Key, MemberName, Object, Phase, PlacementPhase, ReadSet, Revision,
+    suggest,
 };
 use seedbed_service::{Failpoint, ServerCore, store_failed};
 
@@ -257,7 +258,8 @@ fn without(me: &MemberName, done: &str, missing: &[String]) -> ApiError {
     ApiError::new(
         504,
         format!(
-            "{me} {done}, but some of its objects are not there yet, and are tried again: {missing}; see seedbed status"
+            "{me} {done}, but some of its objects are not there yet, and are tried again: {missing}; see {}",
+            suggest!("status")
         ),
     )
 }

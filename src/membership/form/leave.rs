@@ -11,7 +11,7 @@ use crate::state::Membership;
 use seedbed_api::ApiError;
 use seedbed_host::{ContainerStep, Containers, DesiredContainer, Power};
 use seedbed_kinds as kinds;
-use seedbed_model::{Config, Key, LivenessReport, Object, PlacementPolicy, ReadSet};
+use seedbed_model::{Config, Key, LivenessReport, Object, PlacementPolicy, ReadSet, suggest};
 use seedbed_service::cluster::listen::listen_on;
 use seedbed_service::{HeardReport, ServerCore, cluster_disabled, store_failed};
 
@@ -102,7 +102,8 @@ fn refuse_if_needed(server: &ServerCore) -> Result<(), ApiError> {
     let name = server.replica.node().name.clone();
     if server.replica.members()?.len() > 1 {
         return Err(ApiError::bad_request(format!(
-            "this member is still part of its cluster: remove it with `seedbed cluster remove {name}`"
+            "this member is still part of its cluster: remove it with `{}`",
+            suggest!("cluster remove {}", name)
         )));
     }
     let state =

@@ -3,7 +3,7 @@
 use seedbed_api::{ApiError, ClusterSection, DeclaredMember, JoinToken, MemberConfigKey};
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::token::{admits, is_pattern};
-use seedbed_model::{Config, Desired, Key, MemberName, Secret, is_wildcard, split_address};
+use seedbed_model::{Config, Desired, Key, MemberName, Secret, is_wildcard, split_address, suggest};
 use seedbed_model::{is_same_address, with_port};
 use seedbed_service::{CLUSTER_ADDRESS, HTTPS_ADDRESS, ServerCore, configuration, listen_keys};
 
@@ -132,8 +132,9 @@ pub fn read(server: &ServerCore, section: &ClusterSection, desired: &Desired) ->
     {
         let (made_for, name) = (&token.server_name, &section.server_name);
         return Err(ApiError::bad_request(format!(
-            "the join token was made for {made_for}, and the file calls this member {name}: nothing was done. Make one \
-             with `seedbed cluster add {name}`, or leave cluster.server_name out"
+            "the join token was made for {made_for}, and the file calls this member {name}: nothing was done. Make \
+             one with `{}`, or leave cluster.server_name out",
+            suggest!("cluster add {}", name)
         )));
     }
     let named = token.as_ref().filter(|token| !is_pattern(&token.server_name));

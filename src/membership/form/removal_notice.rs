@@ -4,19 +4,19 @@ use crate::durable;
 use crate::error::failed;
 use crate::state_dir::StateDir;
 use seedbed_api::ApiError;
-use seedbed_model::MemberName;
+use seedbed_model::{MemberName, suggest};
 
 const FILE: &str = "removed.txt";
 
 /// Leaves the notice.
 pub fn write(dir: &StateDir, name: &MemberName) -> Result<(), ApiError> {
     let text = format!(
-        "{name} was removed from its cluster, and is standalone now. Its containers were stopped.\n\
-         Its data is kept in {}: database.removed*, images.removed*, backups.removed*, and the volumes in storage-pools.\n\
-         To join again: `seedbed cluster add {name}` on a member, then `seedbed cluster join TOKEN` here. Old volumes \
-         are then kept as NAME.removed-N.\n\
-         To stay alone: delete {FILE} in that directory.\n",
-        dir.path("").display()
+        "{name} was removed from its cluster, and is standalone now. Its containers were stopped.\nIts data is \
+         kept in {}: database.removed*, images.removed*, backups.removed*, and the volumes in storage-pools.\nTo \
+         join again: `{}` on a member, then `seedbed cluster join TOKEN` here. Old volumes are then kept as \
+         NAME.removed-N.\nTo stay alone: delete {FILE} in that directory.\n",
+        dir.path("").display(),
+        suggest!("cluster add {}", name).plain()
     );
     tracing::error!("{}", text.trim_end().replace('\n', " "));
     durable::write(&dir.path(FILE), &text, 0o600).map_err(failed)

@@ -13,6 +13,7 @@ use super::removal_notice;
 use crate::state::Membership;
 use seedbed_api::{ApiError, MEMBER_NAME};
 use seedbed_kinds::tables::value::is_loopback;
+use seedbed_model::suggest;
 
 /// A leader calls several times a second, and a member without one every second.
 const LISTEN_FOR: Duration = Duration::from_millis(1200);
@@ -34,9 +35,10 @@ pub async fn refuse(membership: &Membership, part: &MemberFormation) -> Result<(
     let Some(caller) = caller else { return Ok(()) };
     let MemberFormation { name, address, .. } = part;
     Err(ApiError::conflict(format!(
-        "a cluster has a member at {address} already, because {caller} keeps connecting to it: no second one is formed. If this \
-         machine has lost its state: `seedbed cluster replace {name}` on {caller}, then `seedbed cluster join TOKEN` \
-         here. {OVERRIDE}"
+        "a cluster has a member at {address} already, because {caller} keeps connecting to it: no second one is \
+         formed. If this machine has lost its state: `{}` on {caller}, then `seedbed cluster join TOKEN` here. \
+         {OVERRIDE}",
+        suggest!("cluster replace {}", name).plain()
     )))
 }
 

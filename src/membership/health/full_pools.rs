@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use seedbed_host::task;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::{DiskSpace, MemberCondition, MemberConditionReason, Object};
+use seedbed_model::{DiskSpace, MemberCondition, MemberConditionReason, Object, suggest};
 use seedbed_service::objects::volume::pool_usage;
 use seedbed_service::server::ServerCore;
 
@@ -77,8 +77,10 @@ fn condition(pool: &str, space: DiskSpace) -> Option<MemberCondition> {
             available_bytes >> 20,
             total_bytes >> 20
         ),
-        remedy: "Writes may fail. Enlarge the pool, or delete files, snapshots or kept data: seedbed kept list"
-            .to_owned(),
+        remedy: format!(
+            "Writes may fail. Enlarge the pool, or delete files, snapshots or kept data: {}",
+            suggest!("kept list")
+        ),
     })
 }
 

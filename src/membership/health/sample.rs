@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::state::Membership;
 use seedbed_client::der_of;
-use seedbed_model::{HealthSample, MemberCondition, MemberConditionReason, Timestamp};
+use seedbed_model::{HealthSample, MemberCondition, MemberConditionReason, Timestamp, suggest};
 use seedbed_service::access::caller::Validity;
 use seedbed_service::access::credentials::Pair;
 
@@ -36,7 +36,7 @@ fn failed_snapshots(membership: &Membership) -> Option<MemberCondition> {
     Some(MemberCondition {
         reason: MemberConditionReason::Other,
         message: format!("the last scheduled snapshot of {key}{others} has failed: {cause}"),
-        remedy: "Remove the cause before the next one is due. To see all failures: seedbed logs".to_owned(),
+        remedy: format!("Remove the cause before the next one is due. To see all failures: {}", suggest!("logs")),
     })
 }
 

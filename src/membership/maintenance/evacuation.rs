@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
-use seedbed_model::{CollectMap as _, Key, MemberName};
+use seedbed_model::{CollectMap as _, Key, MemberName, suggest};
 use seedbed_service::plans::moves::{left_by_move, stranded_backups};
 use serde_json::{Map, json};
 use tokio::time::sleep;
@@ -131,8 +131,10 @@ fn outcome(evacuation: Option<&Evacuation>, name: &MemberName, action: MemberAct
     let Some(evacuation) = evacuation else { return Some(Ok(Map::new())) };
     if let Some(cause) = evacuation.failure() {
         let way_out = match action {
-            MemberAction::Evacuate => format!("undo it: seedbed cluster restore {name}"),
-            MemberAction::Restore => format!("leave what has moved: seedbed cluster restore {name} --action skip"),
+            MemberAction::Evacuate => format!("undo it: {}", suggest!("cluster restore {}", name)),
+            MemberAction::Restore => {
+                format!("leave what has moved: {}", suggest!("cluster restore {} --action skip", name))
+            }
         };
         return Some(Err(ApiError::failed(format!("{cause}; fix that and try again, or {way_out}"))));
     }
@@ -145,7 +147,7 @@ fn outcome(evacuation: Option<&Evacuation>, name: &MemberName, action: MemberAct
 }
 
 fn cancelled(name: &MemberName) -> ApiError {
-    ApiError::conflict(format!("this was cancelled by a later request for {name}: see seedbed cluster list"))
+    ApiError::conflict(format!("this was cancelled by a later request for {name}: see {}", suggest!("cluster list")))
 }
 
 /// Ends the wait when a member is offline without which nothing goes on.
@@ -162,7 +164,8 @@ fn require_members(
     let mut needed = instance.iter().flat_map(|instance| instance.placements.keys()).chain(own);
     match needed.find(|member| now.is_offline(member)) {
         Some(member) => Err(ApiError::unavailable(format!(
-            "member {member} has gone offline: the request stays in force, see seedbed cluster list"
+            "member {member} has gone offline: the request stays in force, see {}",
+            suggest!("cluster list")
         ))),
         None => Ok(()),
     }

@@ -9,7 +9,7 @@ use seedbed_api::ApiError;
 use seedbed_api::maintenance::{MemberRelease, RestartStatus, UpgradePost, UpgradeStatus};
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::{Evacuation, Finalization, RollingRestart, TurnStage};
-use seedbed_model::{Expect, Key, Level, MemberId, MemberName, Object, OrderBy as _};
+use seedbed_model::{Expect, Key, Level, MemberId, MemberName, Object, OrderBy as _, suggest};
 use seedbed_plan::maintenance::{RestartStep, Situation, evacuate};
 use seedbed_service::cluster::release::Release;
 use seedbed_service::commit::{Changes, commit_changes, level_check};
@@ -157,8 +157,12 @@ pub async fn finalize(server: &ServerCore, by: &str) -> Result<(), ApiError> {
             sleep(POLL_INTERVAL).await;
         }
     };
-    let late =
-        |_| ApiError::new(504, format!("level {level} is agreed, but not in force yet: see seedbed cluster upgrade"));
+    let late = |_| {
+        ApiError::new(
+            504,
+            format!("level {level} is agreed, but not in force yet: see {}", suggest!("cluster upgrade")),
+        )
+    };
     timeout(SWITCH_LIMIT, switched).await.map_err(late)
 }
 
@@ -174,9 +178,10 @@ async fn decide(
 
 fn refuse_while_restarting(now: &Situation) -> Result<(), ApiError> {
     if RollingRestart::of(&now.state).is_some_and(|restart| restart.current(&now.state).is_some()) {
-        return Err(ApiError::conflict(
-            "a rolling restart is under way: wait for it, or: seedbed cluster upgrade --cancel",
-        ));
+        return Err(ApiError::conflict(format!(
+            "a rolling restart is under way: wait for it, or: {}",
+            suggest!("cluster upgrade --cancel")
+        )));
     }
     Ok(())
 }

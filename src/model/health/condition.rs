@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::name::MemberName;
+use crate::suggest;
 
 /// The conditions of the members that have any.
 pub type MemberConditions = BTreeMap<MemberName, Vec<MemberCondition>>;
@@ -29,8 +30,9 @@ impl MemberCondition {
             reason: MemberConditionReason::IdentityMismatch,
             message: "a server with another certificate answers at its address".to_owned(),
             remedy: format!(
-                "If {member} has lost its disk, it may have formed a second cluster: see seedbed status there. To take \
-                 it back: seedbed cluster replace {member}"
+                "If {member} has lost its disk, it may have formed a second cluster: see seedbed status there. To \
+                 take it back: {}",
+                suggest!("cluster replace {}", member).plain()
             ),
         }
     }
@@ -41,8 +43,8 @@ impl MemberCondition {
             reason: MemberConditionReason::AddressClaimed,
             message: format!("another cluster has a member at its address, because {caller} keeps connecting to it"),
             remedy: format!(
-                "Such connections can be faked: check with seedbed cluster list on {caller}. If this machine has lost its \
-                 disk and belongs there: set its database aside, seedbed cluster replace there, and join \
+                "Such connections can be faked: check with `seedbed cluster list` on {caller}. If this machine has lost \
+                 its disk and belongs there: set its database aside, seedbed cluster replace there, and join \
                  (docs/operating/joining.md). Otherwise remove it there"
             ),
         }

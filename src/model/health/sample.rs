@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::condition::{MemberCondition, MemberConditionReason};
 use crate::name::MemberName;
 use crate::number::Timestamp;
+use crate::suggest;
 
 const DAY_MS: u64 = 86_400_000;
 const SKEW_MS_MAX: u64 = 5_000;
@@ -56,8 +57,9 @@ impl HealthSample {
             reason: MemberConditionReason::MemberCertificateExpiry,
             message: format!("its own certificate {expiry}"),
             remedy: format!(
-                "A daemon that starts without server.crt and server.key makes new ones. In a cluster, first: seedbed \
-                 cluster remove {member}, and let it join again afterwards"
+                "A daemon that starts without server.crt and server.key makes new ones. In a cluster, first: {}, \
+                 and let it join again afterwards",
+                suggest!("cluster remove {}", member).plain()
             ),
         });
         let shared = expiry(self.cluster_certificate_until, now).map(|expiry| MemberCondition {

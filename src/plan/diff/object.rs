@@ -24,7 +24,7 @@ use seedbed_kinds::instance::{LAST_POWER, power};
 use seedbed_kinds::{self as kinds, Kind, Problem, Rng, variant};
 use seedbed_model::{
     Assignment, Change, Code, Config, Declared, FieldPath, Finding, Generation, Key, Management, MemberName, Object,
-    Phase, PlacementPolicy, Put, Severity, Spec, Stage,
+    Phase, PlacementPolicy, Put, Severity, Spec, Stage, suggest,
 };
 
 /// Compares one declared object with the stored one.
@@ -103,9 +103,10 @@ pub fn change(
 fn explain_merged_device(problem: &mut Problem, stored: &Object) {
     let [field, name, ..] = problem.path.as_slice() else { return };
     if field == "devices" && stored.spec.0.get(field).is_some_and(|devices| devices.get(name).is_some()) {
-        problem
-            .help
-            .push(format!("a merge keeps the stored keys of `{name}`; to replace the device: seedbed apply FILE"));
+        problem.help.push(format!(
+            "a merge keeps the stored keys of `{name}`; to replace the device: {}",
+            suggest!("apply FILE")
+        ));
     }
 }
 

@@ -6,7 +6,9 @@ use super::subject::ObjectFinding;
 use crate::change::{Action, PlannedChange};
 use crate::context::PlanInput;
 use crate::rules::ownership;
-use seedbed_model::{Change, Code, Declared, Finding, Key, Management, MemberName, Object, Phase, Put, Severity};
+use seedbed_model::{
+    Change, Code, Declared, Finding, Key, Management, MemberName, Object, Phase, Put, Severity, suggest,
+};
 
 /// The result of comparing one declared object.
 pub enum DiffOutcome {
@@ -64,7 +66,7 @@ pub fn excluded(
         let finding = Code::BeingRemoved.error("is being removed: apply again after that").at(declared.at.clone());
         return Err(vec![ObjectFinding::predicate(
             key,
-            finding.helping(format!("to keep it: seedbed undelete {key}")),
+            finding.helping(format!("to keep it: {}", suggest!("undelete {}", key))),
         )]);
     }
     // Its key names its member, so naming that is no request to create it again.

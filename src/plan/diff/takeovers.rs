@@ -8,7 +8,7 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::replication::{Takeover, followed_instance};
 use seedbed_model::{
-    ClusterState, Code, CollectMap as _, Declared, Desired, Finding, Key, MemberName, Object, Phase, Severity,
+    ClusterState, Code, CollectMap as _, Declared, Desired, Finding, Key, MemberName, Object, Phase, Severity, suggest,
 };
 
 /// The member of a volume or a forward, if that is not the one in its key.
@@ -69,9 +69,8 @@ pub fn notes(desired: &Desired, input: &PlanInput<'_>) -> Vec<Finding> {
         let named = declared.members.keys().find(|named| takeover.came_from.contains(*named))?;
         let text = format!("{key} stays on {} with its volumes: it has failed over from {named}", takeover.member);
         let help = format!(
-            "to switch back once {named} is its standby: seedbed failover {}{}",
-            key.name,
-            key.project.option()
+            "to switch back once {named} is its standby: {}",
+            suggest!("failover {} {}", key.name, key.project.option_words())
         );
         Some(Finding { severity: Severity::Note, ..Code::Held.warning(text).helping(help).at(declared.at.clone()) })
     };

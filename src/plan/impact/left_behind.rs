@@ -15,7 +15,7 @@ use seedbed_kinds::network_forward::{NetworkForward, NetworkForwardSpec};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::replication::followed_instance;
 use seedbed_kinds::{Resource as _, custom_volume};
-use seedbed_model::{ClusterState, Code, Config, Finding, Key, MemberName, Object, PartialState, ReadSet};
+use seedbed_model::{ClusterState, Code, Config, Finding, Key, MemberName, Object, PartialState, ReadSet, suggest};
 
 /// Adds what [`warnings`] needs to a read set.
 pub fn read(reads: &mut ReadSet, plan: &Plan, known: &PartialState) {
@@ -103,9 +103,10 @@ fn snapshots_without_volume(key: &Key, (from, to): (&MemberName, &MemberName), s
 
 fn disk_only(instance: &Key, snapshots: &[&str], named: &str) -> String {
     format!(
-        "the snapshots {} of {instance} name {named}, and can no longer be restored with their configuration; \
-         `seedbed restore --disk-only` restores their files",
-        snapshots.join(", ")
+        "the snapshots {} of {instance} name {named}, and can no longer be restored with their configuration; `{}` \
+         restores their files",
+        snapshots.join(", "),
+        suggest!("restore --disk-only")
     )
 }
 

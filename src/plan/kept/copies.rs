@@ -3,7 +3,7 @@
 use seedbed_kinds::data::{KeptData, KeptRecord, KeptUse, LossCause};
 use seedbed_kinds::holders;
 use seedbed_kinds::{self as kinds, data, secrets};
-use seedbed_model::{ClusterState, Code, Config, Key, Object, Put, Stage};
+use seedbed_model::{ClusterState, Code, Config, Key, Object, Put, Stage, suggest};
 use serde_json::{Value, json};
 
 use seedbed_kinds::custom_volume::VolumeName;
@@ -17,7 +17,8 @@ const ADDRESSES: [&str; 3] = ["ipv4.address", "ipv6.address", "hwaddr"];
 
 /// The copies of all parts, the volumes first. Those of an instance are called `NAME-VOLUME`.
 pub fn of(record: &KeptRecord<'_>, name: &str, state: &ClusterState) -> Result<Vec<Put>, String> {
-    let unknown = || format!("its settings are not stored; to read its files: seedbed kept export {}", record.id());
+    let unknown =
+        || format!("its settings are not stored; to read its files: {}", suggest!("kept export {}", record.id()));
     let (objects, mut puts) = (originals(record, state).ok_or_else(unknown)?, Vec::new());
     for (index, (object, part)) in objects.iter().zip(&record.kept.parts).enumerate() {
         let own = VolumeName::of(&part.key).map(|volume| {

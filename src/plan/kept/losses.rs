@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::{Action, FieldChange, Overlay, Plan, PlannedChange};
 use seedbed_kinds::data::{DataId, LossCause};
 use seedbed_kinds::snapshots::RestoreRequest;
-use seedbed_model::{Change, ClusterState, Key, MemberName, Object, Phase, Put, Revision, Spec, millis};
+use seedbed_model::{Change, ClusterState, Key, MemberName, Object, Phase, Put, Revision, Spec, millis, suggest};
 
 use crate::membership::has_member_in_id;
 use seedbed_kinds::data;
@@ -87,7 +87,8 @@ impl AcceptedLosses {
         }
         if object.management.protect && *cause != LossCause::Overwritten {
             return Err(format!(
-                "{key} is protected, and keeps its data; to remove the protection: seedbed protect {key} --off"
+                "{key} is protected, and keeps its data; to remove the protection: {}",
+                suggest!("protect {} --off", key)
             ));
         }
         if !matches!(self, Self::Listed(..)) {
@@ -266,7 +267,7 @@ fn is_left_behind(volume: &Object, put: &Put, state: &ClusterState) -> bool {
 }
 
 pub(super) fn being_moved(volume: &Key) -> String {
-    format!("{volume} is being moved: nothing was changed; to see how far: seedbed status")
+    format!("{volume} is being moved: nothing was changed; to see how far: {}", suggest!("status"))
 }
 
 /// How the change of a spec replaces the files of its object.

@@ -17,7 +17,7 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource, Strength, data};
 use seedbed_model::{
-    Assignment, Change, ClusterState, Expect, Key, Management, MemberName, Object, Phase, Placement, Put,
+    Assignment, Change, ClusterState, Expect, Key, Management, MemberName, Object, Phase, Placement, Put, suggest,
 };
 
 /// The entry of `seedbed kept restore`.
@@ -37,9 +37,9 @@ pub struct RestoreEntry {
 pub fn entry(record: &KeptRecord<'_>, name: Option<&str>, state: &ClusterState) -> Result<RestoreEntry, Refusal> {
     let (id, kept) = (record.id(), &record.kept);
     let refused = |why: String| Refusal::new(409, format!("cannot restore {id}: {why}"));
-    let or_copy = |why: String| refused(format!("{why}; for a copy: seedbed kept restore {id} --as NAME"));
+    let or_copy = |why: String| refused(format!("{why}; for a copy: {}", suggest!("kept restore {} --as NAME", id)));
     if kept.stage != KeptStage::Kept {
-        return Err(refused(format!("it is {:?} on {}; see: seedbed kept list", kept.stage, kept.member)));
+        return Err(refused(format!("it is {:?} on {}; see: {}", kept.stage, kept.member, suggest!("kept list"))));
     }
     let (mut used, mut losses) = (vec![record.clone()], AcceptedLosses::Nothing);
     let puts = match (name, &kept.retirement) {
@@ -170,19 +170,20 @@ pub(super) fn has_pool_of(record: &KeptRecord<'_>, object: &Object, state: &Clus
 fn must_be_idle(holder: &Object, member: &MemberName, state: &ClusterState) -> Result<(), String> {
     let key = &holder.key;
     if holder.management.protect {
-        return Err(format!("{key} is protected; to remove the protection: seedbed protect {key} --off"));
+        return Err(format!("{key} is protected; to remove the protection: {}", suggest!("protect {} --off", key)));
     }
     let is_moved = holder.key.location.is_some() && FollowUp::of(&holder.spec).is_some();
     if BackupRestore::is_open(holder) || InstanceTurn::rebuild_in(&holder.spec).is_some() || is_moved {
-        return Err(format!("{key} is being restored, rebuilt or moved; see: seedbed status {key}"));
+        return Err(format!("{key} is being restored, rebuilt or moved; see: {}", suggest!("status {}", key)));
     }
     let mut running = state.objects.values().filter(|it| it.placements.contains_key(member) && power::is_up(it));
     match running
         .find(|it| it.key == *key || holders::attached_volumes(it, member, state).iter().any(|(it, _)| it == key))
     {
-        Some(Object { key: user, .. }) => {
-            Err(format!("{user} is running; stop it first: seedbed stop {}{}", user.name, user.project.option()))
-        }
+        Some(Object { key: user, .. }) => Err(format!(
+            "{user} is running; stop it first: {}",
+            suggest!("stop {} {}", user.name, user.project.option_words())
+        )),
         None => Ok(()),
     }
 }

@@ -18,7 +18,7 @@ use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{Resource, data};
 use seedbed_model::{
     Change, ClusterState, Code, Config, Declared, Desired, Finding, Key, Object, PartialState, Phase, ReadSet,
-    Severity, read_bool,
+    Severity, read_bool, suggest,
 };
 
 /// An object that gets its kept data back.
@@ -77,7 +77,8 @@ fn begins_empty(key: &Key, record: &KeptRecord<'_>, is_meant_empty: bool) -> Opt
     let mut names = record.kept.retirement.as_ref()?.earlier_names.iter().chain([&earlier.name]);
     let is_alike = (&key.kind, &key.project) == (&earlier.kind, &earlier.project)
         && names.any(|name| last_word(name) == last_word(&key.name));
-    let warning = format!("{key} begins empty, without the kept data {id} of {earlier}; see: seedbed kept list");
+    let warning =
+        format!("{key} begins empty, without the kept data {id} of {earlier}; see: {}", suggest!("kept list"));
     if !is_alike {
         return None;
     }
@@ -90,7 +91,7 @@ fn begins_empty(key: &Key, record: &KeptRecord<'_>, is_meant_empty: bool) -> Opt
 fn refusal(key: &Key, id: &str, why: &str) -> Finding {
     Code::LikelyRename
         .error(format!("{key} cannot get the kept data {id} back in this apply: {why}"))
-        .helping(format!("to keep the data, first: seedbed kept restore {id}"))
+        .helping(format!("to keep the data, first: {}", suggest!("kept restore {}", id)))
         .helping(format!("to begin without the data, declare {key} with: renamed_from: \"\""))
 }
 
@@ -189,7 +190,10 @@ impl<'a> Returning<'a> {
     pub fn note(&self, is_refused: bool) -> Finding {
         let (key, id) = (&self.object.key, self.record.id());
         let text = match is_refused {
-            true => format!("{key} is compared with the pruned one; to create that again: seedbed kept restore {id}"),
+            true => format!(
+                "{key} is compared with the pruned one; to create that again: {}",
+                suggest!("kept restore {}", id)
+            ),
             false => format!("{key} gets the kept data {id} back"),
         } + "; to begin without the data: renamed_from: \"\"";
         Finding { severity: Severity::Note, ..Code::LikelyRename.warning(text) }

@@ -16,7 +16,7 @@ use crate::rules::{ownership, references};
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::data::{KeptRecord, copy_of};
 use seedbed_kinds::{self as kinds, Kind, Resource as _, Scope};
-use seedbed_model::{Change, Command, Key, Object, Phase, Placement, Stage};
+use seedbed_model::{Change, Command, Key, Object, Phase, Placement, Stage, suggest};
 
 /// Starts the deletion of an object.
 ///
@@ -63,7 +63,7 @@ pub fn delete(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
     }
     if let Some(id) = KeptRecord::in_pool(request.key, request.state).map(|it| it.id()) {
         let text = format!("{} has the kept data {id}", request.key);
-        return Err(Refusal::new(409, text).hinting(format!("to give that up: seedbed kept delete {id}")));
+        return Err(Refusal::new(409, text).hinting(format!("to give that up: {}", suggest!("kept delete {}", id))));
     }
     if let Some((cause, hint)) = ownership::removal_obstacle(request.key, request.state) {
         return Err(Refusal::new(409, cause).hinting(hint));

@@ -10,7 +10,7 @@ use crate::rules::references;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table::{self, KeyScope};
 use seedbed_kinds::{self as kinds, Kind, Problem, Resource as _, effective_key};
-use seedbed_model::{Config, Key, MemberName, Object, Phase, PlacementPolicy, Severity, Spec};
+use seedbed_model::{Config, Key, MemberName, Object, Phase, PlacementPolicy, Severity, Spec, suggest};
 
 /// The kind of the object.
 pub fn kind_of(key: &Key) -> Result<&'static dyn Kind, Refusal> {
@@ -45,10 +45,9 @@ pub fn require_reachable(request: &ApiRequest<'_>, members: &[MemberName]) -> Re
     let names: Vec<&str> = silent.iter().map(|silent| silent.member.as_str()).collect();
     let since = first.silent_ms.map_or_else(String::new, |ms| format!(" (silent for {} s)", ms / 1000));
     Err(Refusal::new(503, format!("peer node {address} is down")).hinting(format!(
-        "nothing was changed; bring {}{since} back and try again. Only if it is OFFLINE and permanently lost: \
-         seedbed cluster remove {} --force",
+        "nothing was changed; bring {}{since} back and try again. Only if it is OFFLINE and permanently lost: {}",
         names.join(", "),
-        first.member
+        suggest!("cluster remove {} --force", first.member)
     )))
 }
 

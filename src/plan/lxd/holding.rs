@@ -3,7 +3,7 @@
 use super::{ApiRequest, Refusal};
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{self as kinds, hold};
-use seedbed_model::{ClusterState, Key, Spec};
+use seedbed_model::{ClusterState, Key, Spec, suggest};
 
 /// The object that the request puts on hold, if it creates a hold.
 ///
@@ -22,11 +22,11 @@ fn hint(held: &Key, state: &ClusterState) -> String {
         return format!("did you mean {meant}?");
     }
     if kinds::of(held).is_some() {
-        return format!("seedbed get {} lists all objects", held.kind);
+        return format!("{} lists all objects", suggest!("get {}", held.kind));
     }
     match similar_kind(held.kind.as_str()) {
         Some(kind) => format!("did you mean {}?", Key::in_project(kind, &held.project, &held.name)),
-        None => "seedbed status lists all objects".to_owned(),
+        None => format!("{} lists all objects", suggest!("status")),
     }
 }
 

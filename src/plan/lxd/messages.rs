@@ -2,7 +2,7 @@
 
 use super::Refusal;
 use seedbed_kinds::{Kind, Texts, variant};
-use seedbed_model::{Key, MemberName, Spec};
+use seedbed_model::{Key, MemberName, Spec, suggest};
 
 /// The messages for one kind.
 pub struct Messages<'a> {
@@ -35,7 +35,7 @@ impl<'a> Messages<'a> {
 
     pub fn protected(&self) -> Refusal {
         Refusal::new(403, format!("The {} {} is protected", self.spoken, self.key.name))
-            .hinting(format!("to remove the protection: seedbed protect {} --off", self.key))
+            .hinting(format!("to remove the protection: {}", suggest!("protect {} --off", self.key)))
     }
 
     pub fn already_exists(&self) -> Refusal {
@@ -138,7 +138,7 @@ impl<'a> Messages<'a> {
 
     pub fn being_removed(&self) -> Refusal {
         Refusal::new(409, format!("The {} is being removed", self.spoken))
-            .hinting(format!("try again after that; to keep it: seedbed undelete {}", self.key))
+            .hinting(format!("try again after that; to keep it: {}", suggest!("undelete {}", self.key)))
     }
 
     /// The referenced object is not usable yet.

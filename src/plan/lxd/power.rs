@@ -4,7 +4,7 @@
 use super::{ApiRequest, Refusal, guard};
 use seedbed_kinds::instance::{LAST_POWER, PowerState, StopRequest, with_power};
 use seedbed_kinds::records::maintenance::Evacuation;
-use seedbed_model::{Change, Command, Management, Stage};
+use seedbed_model::{Change, Command, Management, Stage, suggest};
 
 /// Asks for a state of power. The entry is never empty: what was asked for before may have ended by itself since, and is then
 /// to be done again.
@@ -15,14 +15,14 @@ pub fn set_power(request: &ApiRequest<'_>, state: PowerState, stop: Option<StopR
     let (kind, stored) = guard::at_its_member(request)?;
     if stored.is_moving() && state != PowerState::Stopped {
         let text = format!("{} is moving, and does not run until only one member has it", request.key);
-        return Err(Refusal::new(409, text).hinting("see what it waits for: seedbed status"));
+        return Err(Refusal::new(409, text).hinting(format!("see what it waits for: {}", suggest!("status"))));
     }
     if state != PowerState::Stopped
         && let Some((member, _)) = stored.assigned().next()
         && Evacuation::of(request.state, member).is_some_and(|it| it.is_cordoned())
         && !Evacuation::all(request.state).iter().any(|it| it.is_relocating(stored))
     {
-        let hint = format!("move it, or: seedbed cluster restore {member}");
+        let hint = format!("move it, or: {}", suggest!("cluster restore {}", member));
         return Err(Refusal::new(409, "Cluster member is evacuated").hinting(hint));
     }
     let mut placements = stored.member_configs();

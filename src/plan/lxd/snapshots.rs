@@ -15,7 +15,7 @@ use seedbed_kinds::instance::power::started_again;
 use seedbed_kinds::instance::{InstanceSpec, Snapshot};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::snapshots::{RestoreRequest, SnapshotRecord, WithSnapshots};
-use seedbed_model::{Change, Command, Object, Spec, Stage, Timestamp, read_bool};
+use seedbed_model::{Change, Command, Object, Spec, Stage, Timestamp, read_bool, suggest};
 
 /// LXD takes longer ones; they would not fit into the line of a request with their instance.
 const NAME_BYTES_MAX: usize = 255;
@@ -165,9 +165,10 @@ fn restore(
     guard::validate(request, kind, &spec, &placements)?;
     guard::accept(restrict(request.key, &spec, request.state, &BTreeMap::new()))?;
     let outdated = |refusal: Refusal| {
-        let (instance, project) = (&request.key.name, request.key.project.option());
+        let (instance, project) = (&request.key.name, request.key.project.option_words());
         refusal.hinting(format!(
-            "to keep the present configuration: seedbed restore {instance} {name} --disk-only{project}"
+            "to keep the present configuration: {}",
+            suggest!("restore {} {} --disk-only {}", instance, name, project)
         ))
     };
     let relied_upon = guard::references(request, Some(&stored.spec), &spec).map_err(outdated)?;

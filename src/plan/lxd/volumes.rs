@@ -14,7 +14,7 @@ use seedbed_kinds::data::copy_of;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
 use seedbed_kinds::storage_volume::{OtherVolume, StorageVolume, StorageVolumeSpec, VolumeOrigin};
 use seedbed_kinds::{RemoteVolume, Rng, Transfer};
-use seedbed_model::{Change, Command, Expect, Key, Object, Revision, Spec};
+use seedbed_model::{Change, Command, Expect, Key, Object, Revision, Spec, suggest};
 
 /// Creates a copy of `source`, which has `spec`.
 ///
@@ -90,7 +90,8 @@ pub fn movable_volume<'a>(request: &ApiRequest<'a>) -> Result<&'a Object, Refusa
     check_renamable(stored, &messages)?;
     must_be_settled(stored)?;
     if FollowUp::is_open(&stored.spec) || copy_of(stored, request.state).is_some() {
-        return Err(Refusal::new(409, format!("{} is being moved", stored.key)).hinting("seedbed status shows how far"));
+        return Err(Refusal::new(409, format!("{} is being moved", stored.key))
+            .hinting(format!("{} shows how far", suggest!("status"))));
     }
     match references::users(std::slice::from_ref(request.key), request.state).remove(request.key) {
         Some(users) => Err(messages.in_use(&users)),
@@ -137,5 +138,8 @@ pub fn cancel_move(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
 
 fn must_be_settled(volume: &Object) -> Result<(), Refusal> {
     let text = || format!("{} has a change that is not applied yet", volume.key);
-    volume.has_arrived().then_some(()).ok_or_else(|| Refusal::new(409, text()).hinting("seedbed status says why"))
+    volume
+        .has_arrived()
+        .then_some(())
+        .ok_or_else(|| Refusal::new(409, text()).hinting(format!("{} says why", suggest!("status"))))
 }

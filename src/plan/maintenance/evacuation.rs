@@ -9,7 +9,7 @@ use seedbed_kinds::instance::{EvacuationPolicy, PowerState};
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, Relocation, RelocationStage};
 use seedbed_kinds::replication::Takeover;
-use seedbed_model::{Key, MemberName, Object, Phase, Revision};
+use seedbed_model::{Key, MemberName, Object, Phase, Revision, suggest};
 
 /// The record with which the evacuation of a member begins, or goes on after a failure.
 ///
@@ -27,7 +27,7 @@ pub fn evacuate(now: &Situation, member: &Object, mode: &str, force: bool) -> Re
         return Err(Refusal::new(400, "Cluster member is already evacuated"));
     }
     if let Some(risk) = now.quorum_risk(id_of(member)).filter(|_| !force) {
-        let text = format!("{risk}: to do it anyway: seedbed cluster evacuate {name} --force");
+        let text = format!("{risk}: to do it anyway: {}", suggest!("cluster evacuate {} --force", name));
         return Err(Refusal::new(409, text));
     }
     let evacuation = Evacuation { member: id_of(member), ..requested(now, before, EvacuationPhase::Evacuating, mode) };

@@ -2,7 +2,7 @@
 
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::Evacuation;
-use seedbed_model::{ClusterState, Code, Declared, Finding, Key, Object, PlacementPolicy, Severity};
+use seedbed_model::{ClusterState, Code, Declared, Finding, Key, Object, PlacementPolicy, Severity, suggest};
 
 /// The note on an object that is left alone; `None` for any other.
 pub fn note(stored: &Object, declared: &Declared, state: &ClusterState) -> Option<Finding> {
@@ -15,6 +15,6 @@ pub fn note(stored: &Object, declared: &Declared, state: &ClusterState) -> Optio
         (evacuation.is_relocating(stored) || (belongs_there && evacuation.entry(stored).is_some())).then_some(name)
     })?;
     let text = format!("{} is held by the evacuation of {name}: no manifest changes it meanwhile", stored.key);
-    let note = Code::Held.warning(text).helping(format!("to end it: seedbed cluster restore {name}"));
+    let note = Code::Held.warning(text).helping(format!("to end it: {}", suggest!("cluster restore {}", name)));
     Some(Finding { severity: Severity::Note, ..note.at(declared.at.clone()) })
 }

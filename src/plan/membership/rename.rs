@@ -10,7 +10,7 @@ use seedbed_kinds::holders;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::replication::{MEMBERS, Replication};
-use seedbed_model::{Change, ClusterState, Expect, Key, MemberName, Object, Phase, Put};
+use seedbed_model::{Change, ClusterState, Expect, Key, MemberName, Object, Phase, Put, suggest};
 
 /// The preconditions and changes that give the member with this record another name.
 ///
@@ -40,10 +40,13 @@ fn check(from: &MemberName, to: &MemberName, state: &ClusterState) -> Result<(),
         return Err(format!("The cluster already has a member with name: {to}"));
     }
     if state.get(&Vacancy::key(to)).is_some() {
-        return Err(format!("{to} is kept for a replacement: to give that up, run `seedbed cluster remove {to}`"));
+        return Err(format!(
+            "{to} is kept for a replacement: to give that up, run `{}`",
+            suggest!("cluster remove {}", to)
+        ));
     }
     if state.get(&PendingConfirmation::key()).is_some() {
-        return Err("an apply may still be rolled back: run `seedbed confirm` first".to_owned());
+        return Err(format!("an apply may still be rolled back: run `{}` first", suggest!("confirm")));
     }
     for object in state.objects.values() {
         let key = &object.key;
@@ -57,7 +60,8 @@ fn check(from: &MemberName, to: &MemberName, state: &ClusterState) -> Result<(),
         }
         if KeptData::of(object).is_some_and(|it| it.member == *from && it.retirement.is_none()) {
             return Err(format!(
-                "{from} has kept data of a failover, which has to be deleted first: see `seedbed kept list`"
+                "{from} has kept data of a failover, which has to be deleted first: see `{}`",
+                suggest!("kept list")
             ));
         }
         if object.is_moving() && object.placements.contains_key(from) {

@@ -10,7 +10,7 @@ use seedbed_kinds::image::Image;
 use seedbed_kinds::records::superseded::PublicAccessReview;
 use seedbed_kinds::server::METRICS_AUTHENTICATION;
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{Change, ClusterState, Expect, Key, Object, PartialState, Phase, ReadSet, Timestamp};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, PartialState, Phase, ReadSet, Timestamp, suggest};
 
 const NEVER_SERVED: &str = "0.1.0";
 
@@ -67,8 +67,9 @@ fn closing<'a>(objects: impl Iterator<Item = &'a Object>, state: &ClusterState, 
             config.remove(METRICS_AUTHENTICATION);
             put.spec.set_config(&config);
             migration.notes.push(format!(
-                "{METRICS_AUTHENTICATION}=false had no effect in version {NEVER_SERVED}, and is unset. To let anyone read the \
-                 metrics: seedbed config set {METRICS_AUTHENTICATION}=false"
+                "{METRICS_AUTHENTICATION}=false had no effect in version {NEVER_SERVED}, and is unset. To let \
+                 anyone read the metrics: {}",
+                suggest!("config set {}=false", METRICS_AUTHENTICATION)
             ));
         } else {
             put.spec.0.insert("public".to_owned(), false.into());
@@ -88,8 +89,9 @@ fn closing<'a>(objects: impl Iterator<Item = &'a Object>, state: &ClusterState, 
         migration.expect.push(Expect::unchanged(source));
         migration.changes.push(Change::Put(put));
         migration.notes.push(format!(
-            "{} declares that access, and is suspended. Check its manifests, then: seedbed source resume {}",
-            source.key, source.key.name
+            "{} declares that access, and is suspended. Check its manifests, then: {}",
+            source.key,
+            suggest!("source resume {}", source.key.name)
         ));
     }
     migration

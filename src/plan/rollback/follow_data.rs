@@ -10,7 +10,7 @@ use seedbed_kinds::data::DataId;
 use seedbed_kinds::holders;
 use seedbed_kinds::instance::service::order;
 use seedbed_kinds::records::confirmation::RemainingChange;
-use seedbed_model::{ClusterState, Key, MemberName, Object, Phase};
+use seedbed_model::{ClusterState, Key, MemberName, Object, Phase, suggest};
 
 use seedbed_kinds::custom_volume::VolumeName;
 
@@ -137,8 +137,11 @@ impl DisplacedData<'_> {
             return remaining(format!("it was moved to {key} since then, and is left unchanged"));
         }
         if has_other_data(key, was, state) || past.object(key).flatten().is_some() && *key != holder.key {
-            let data =
-                if self.is_kept { "kept (see: seedbed kept list)".to_owned() } else { format!("in {}", holder.key) };
+            let data = if self.is_kept {
+                format!("kept (see: {})", suggest!("kept list"))
+            } else {
+                format!("in {}", holder.key)
+            };
             return remaining(format!("another object has its name, and its data is {data}"));
         }
         let mut object = Object { key: key.clone(), ..was.clone() };

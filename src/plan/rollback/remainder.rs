@@ -17,7 +17,7 @@ use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::power;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::{ClusterState, Code, Finding, Key, Object, Phase, Revision};
+use seedbed_model::{ClusterState, Code, Finding, Key, Object, Phase, Revision, suggest};
 
 /// The pools of the volumes that a plan renames or moves. A volume stays there until its copy is complete.
 pub fn pools_being_left(plan: &Plan) -> BTreeSet<Key> {
@@ -45,7 +45,10 @@ pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterSt
         past.is_created_since(pool) && state.get(pool).is_some() && with_action(Action::Delete).all(|key| key != pool)
     };
     let pools = pools_being_left(plan).into_iter().filter(stays).map(|key| {
-        let why = format!("it stays while its volumes move; delete it afterwards: seedbed storage delete {}", key.name);
+        let why = format!(
+            "it stays while its volumes move; delete it afterwards: {}",
+            suggest!("storage delete {}", key.name).plain()
+        );
         RemainingChange { key, why }
     });
     let rebuilt = past.existing().filter_map(|was| {
@@ -60,7 +63,7 @@ pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterSt
         } else {
             format!("its root is new from its image, because its earlier root is on {member}")
         };
-        let why = format!("{why}; for a copy of that: seedbed kept restore {id} --as NAME");
+        let why = format!("{why}; for a copy of that: {}", suggest!("kept restore {} --as NAME", id).plain());
         (is_missed && !returns).then(|| RemainingChange { key: was.key.clone(), why })
     });
     let on_members = past.existing().filter(|_| hosts == HostedBy::Seedbed);
@@ -82,7 +85,7 @@ fn still_kept(plan: &Plan, past: &PriorState, state: &ClusterState) -> Vec<Remai
     let remaining = |was: &Object| {
         let id = DataId::of(was).filter(|id| !holders.contains_key(id))?;
         let record = KeptRecord::available(state).find(|record| record.has(&id, LossCause::Deleted))?;
-        let why = format!("its data stays kept; to get it back: seedbed kept restore {}", record.id());
+        let why = format!("its data stays kept; to get it back: {}", suggest!("kept restore {}", record.id()).plain());
         (!returning.contains(record.id())).then(|| RemainingChange { key: was.key.clone(), why })
     };
     past.existing().filter(|was| holds_data(was)).filter_map(remaining).collect()

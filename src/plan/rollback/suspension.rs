@@ -6,7 +6,7 @@ use crate::change::unchanged;
 use crate::report::Plan;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{Change, ClusterState, Code, Expect, Key, Timestamp};
+use seedbed_model::{Change, ClusterState, Code, Expect, Key, Timestamp, suggest};
 
 impl Plan {
     /// The same rollback, which also suspends the owners of its objects. The history does not record the suspension, so no
@@ -31,8 +31,8 @@ impl Plan {
                 {
                     SourceKind::suspend_until_resumed(&mut put.spec, now);
                     self.notes.push(Code::SourceSuspended.warning(format!(
-                        "the rollback suspends {key}; correct its manifests, then: seedbed source resume {}",
-                        key.name
+                        "the rollback suspends {key}; correct its manifests, then: {}",
+                        suggest!("source resume {}", key.name)
                     )));
                 }
             }

@@ -28,6 +28,7 @@ use seedbed_kinds::holders::guards::is_protected;
 use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_model::{
     Change, ClusterState, Code, Declared, Finding, Generation, Key, MemberName, Object, Phase, ReasonCode, Spec,
+    suggest,
 };
 
 /// Turns another image of an instance into a rebuild, if its declaration allows that. The spec keeps the image of the root.
@@ -52,7 +53,7 @@ pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
 /// Tells the ways to another image in the refusal of one.
 pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec, input: &PlanInput<'_>) {
     if directives::has(key, REBUILD) && problem.code == Code::ImpossibleChange && problem.path == [IMAGE] {
-        let (image, name, project) = (declared.text(IMAGE), &key.name, key.project.option());
+        let (image, name, project) = (declared.text(IMAGE), &key.name, key.project.option_words());
         problem.help = vec![
             "if you mean that image, declare it with `rebuild: allow`, which replaces its root and keeps its volumes"
                 .to_owned(),
@@ -60,7 +61,11 @@ pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec,
         if input.state.get(key).is_some_and(|stored| is_protected(stored, &stored.spec, input.state)) {
             problem.help.push(format!("it is protected: {UNPROTECT}"));
         } else if !image.is_empty() && input.hosts == HostedBy::Seedbed {
-            let by_hand = format!("seedbed stop {name}{project}; seedbed rebuild '{image}' {name}{project}");
+            let by_hand = format!(
+                "{}; {}",
+                suggest!("stop {} {}", name, project),
+                suggest!("rebuild {} {} {}", image, name, project)
+            );
             problem.help.push(format!("or by hand: {by_hand}"));
         }
     }

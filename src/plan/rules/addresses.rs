@@ -14,7 +14,7 @@ use seedbed_kinds::network::Network;
 use seedbed_kinds::profile::Profile;
 use seedbed_model::{
     ApplyMode, Change, ClusterState, Code, CollectMap as _, Config, Declared, Finding, Key, MemberName, Object, Phase,
-    Put, ReadSet, Spec,
+    Put, ReadSet, Spec, suggest,
 };
 
 const HWADDR: &str = "hwaddr";
@@ -84,10 +84,8 @@ pub fn duplicates(instance: &Object, state: &ClusterState) -> Vec<String> {
     let taken: Vec<_> = neighbours(instance, state).flat_map(of).collect();
     let warning = |(network, address): (String, String)| {
         format!(
-            "{key} has the address {address} of another instance on `{network}`; change it before both run: \
-             seedbed config device set {} DEVICE KEY=VALUE{}",
-            key.name,
-            key.project.option()
+            "{key} has the address {address} of another instance on `{network}`; change it before both run: {}",
+            suggest!("config device set {} DEVICE KEY=VALUE {}", key.name, key.project.option_words())
         )
     };
     of(instance).into_iter().filter(|it| taken.contains(it)).map(warning).collect()

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::context::WantedObjects;
 use seedbed_kinds::{self as kinds, Problem, has_feature};
-use seedbed_model::{ClusterState, Code, Config, Key, Spec};
+use seedbed_model::{ClusterState, Code, Config, Key, Spec, suggest};
 
 /// The reasons why the state of other objects forbids this change.
 pub fn refuse(key: &Key, old: &Spec, new: &Spec, state: &ClusterState, wanted: &WantedObjects<'_>) -> Vec<Problem> {
@@ -13,7 +13,7 @@ pub fn refuse(key: &Key, old: &Spec, new: &Spec, state: &ClusterState, wanted: &
     let protected = |lost: Key| {
         let text = format!("{lost} would be deleted, and is protected");
         Problem::in_value(Code::ImpossibleChange, &["config"], text)
-            .helping(format!("to remove the protection: seedbed protect {lost} --off"))
+            .helping(format!("to remove the protection: {}", suggest!("protect {} --off", lost)))
     };
     let mut problems: Vec<Problem> = lost.map(protected).into_iter().collect();
     let Some(name) = kinds::project_of(key) else { return problems };

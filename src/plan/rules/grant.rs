@@ -7,7 +7,7 @@ use seedbed_kinds::host_access::{self, HostAccess};
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::tables::grant;
 use seedbed_kinds::{self as kinds, Kind, Problem, Resource as _};
-use seedbed_model::{ApplyMode, Code, Declared, Finding, Key, Object, Spec};
+use seedbed_model::{ApplyMode, Code, Declared, Finding, Key, Object, Spec, suggest};
 
 /// Everything in a declared object that exceeds the grant of this plan's source.
 pub fn ungranted(key: &Key, declared: &Declared, input: &PlanInput<'_>) -> Vec<Problem> {
@@ -102,7 +102,7 @@ fn ungranted_source<'a>(input: &PlanInput<'a>) -> Option<&'a str> {
 }
 
 fn grant_hint(source: &str) -> String {
-    format!("to give everyone who may change {source} root access: seedbed source set {source} --allow-raw")
+    format!("to give everyone who may change {source} root access: {}", suggest!("source set {} --allow-raw", source))
 }
 
 fn unless_granted(input: &PlanInput<'_>, required: impl FnOnce() -> Vec<Problem>) -> Vec<Problem> {

@@ -8,7 +8,7 @@ use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _, host_access};
 use seedbed_model::{
     ApplyMode, ClusterState, Code, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, ReasonCode,
-    Severity, SyncPolicy,
+    Severity, ShellWords, SyncPolicy, suggest,
 };
 
 /// The decision on the ownership of one declared object.
@@ -80,7 +80,7 @@ pub fn hold_notes(input: &PlanInput<'_>) -> Vec<Finding> {
     let is_met = |key: &Key| input.wanted.contains_key(key) && input.state.get(key).is_some();
     let note = |(key, hold): (&Key, &HoldSpec)| {
         let text = format!("{key} is held ({}): no source changes it until the hold ends", hold.description);
-        let note = Code::Held.warning(text).helping(format!("to end it: seedbed hold release {key}"));
+        let note = Code::Held.warning(text).helping(format!("to end it: {}", suggest!("hold release {}", key)));
         Finding { severity: Severity::Note, ..note }
     };
     // A plan without a sync policy only displays differences, so the note would not help.
@@ -128,7 +128,10 @@ pub fn removal_obstacle(source: &Key, state: &ClusterState) -> Option<(String, S
                 "without an owner, {} would get access to the host that {source} has no grant for",
                 keys.join(", ")
             ),
-            format!("remove those keys and devices first, or accept them: seedbed adopt {} --release", keys.join(" ")),
+            format!(
+                "remove those keys and devices first, or accept them: {}",
+                suggest!("adopt {} --release", ShellWords::each(&keys))
+            ),
         )
     })
 }
@@ -140,11 +143,16 @@ pub fn foreign_owner(key: &Key, declared: &Declared, now: &Management, source: O
         .error(format!("belongs to the source `{owner}`"))
         .at(declared.at.clone())
         .helping(format!("change it where {owner} reads it, or remove it from these files"))
-        .helping(format!("to see what {owner} would change with these files: seedbed plan --source {owner} …"));
+        .helping(format!(
+            "to see what {owner} would change with these files: {}",
+            suggest!("plan --source {} …", owner)
+        ));
     let finding = match source {
-        Some(source) => finding.helping(format!("to hand it over: seedbed adopt {key} --source {source}")),
-        None => finding
-            .helping(format!("to take it away from {owner}: seedbed adopt {key} --release, or apply with --take-over")),
+        Some(source) => finding.helping(format!("to hand it over: {}", suggest!("adopt {} --source {}", key, source))),
+        None => finding.helping(format!(
+            "to take it away from {owner}: {}, or apply with --take-over",
+            suggest!("adopt {} --release", key)
+        )),
     };
     ObjectFinding::predicate(key, finding)
 }

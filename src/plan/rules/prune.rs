@@ -25,7 +25,7 @@ use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Prune, Resource as _, data};
 use seedbed_model::{
     ApplyMode, Change, ClusterState, Code, CollectMap as _, Declared, Desired, Finding, FindingDetail, Key, Management,
-    Object, Phase, PlacementPolicy, Severity, SyncPolicy,
+    Object, Phase, PlacementPolicy, Severity, ShellWords, SyncPolicy, suggest,
 };
 
 /// How many objects are listed by name.
@@ -117,8 +117,9 @@ fn valid_certificates(source: &str, input: &PlanInput<'_>) -> Vec<Finding> {
     let left = left.filter(|certificate| !is_for_plans(&certificate.key, &certificate.spec));
     left.map(|it| {
         Code::NotPruned.warning(format!(
-            "{} is no longer declared, but stays valid; to revoke it: seedbed config trust remove {:.12}",
-            it.key, it.key.name
+            "{} is no longer declared, but stays valid; to revoke it: {}",
+            it.key,
+            suggest!("config trust remove {}", it.key.name.get(..12).unwrap_or(&it.key.name))
         ))
     })
     .collect()
@@ -197,17 +198,28 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
         return Some("its members are still removing it".to_owned());
     }
     if let Some(hold) = input.held.get(&object.key) {
-        return Some(format!("it is held ({}); to end that: seedbed hold release {}", hold.description, object.key));
+        return Some(format!(
+            "it is held ({}); to end that: {}",
+            hold.description,
+            suggest!("hold release {}", object.key)
+        ));
     }
     if object.management.protect {
-        return Some(format!("it is protected; to remove the protection: seedbed protect {} --off", object.key));
+        return Some(format!(
+            "it is protected; to remove the protection: {}",
+            suggest!("protect {} --off", object.key)
+        ));
     }
     if input.hosts == HostedBy::Seedbed && data::holds_data(object) && is_protected(object, &object.spec, input.state) {
         return Some(format!("it is protected; to remove the protection, unset {DELETE_PROTECTION}"));
     }
     let companion = kinds::companion(&object.key).and_then(|companion| input.state.get(&companion));
     if let Some(companion) = companion.filter(|companion| companion.management.protect) {
-        return Some(format!("{} is protected; to remove the protection: seedbed protect {0} --off", companion.key));
+        return Some(format!(
+            "{} is protected; to remove the protection: {}",
+            companion.key,
+            suggest!("protect {} --off", companion.key)
+        ));
     }
     let may_hold_data = object.may_hold_data() || data::holds_data(object);
     let keeps_data = kinds::of(&object.key).filter(|kind| kind.handling().prune == Prune::UntilMade && may_hold_data);
@@ -215,13 +227,15 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
         if input.hosts == HostedBy::Lxd {
             return Some("it may contain data; to delete it, declare it with `delete: allow` first".to_owned());
         }
-        let (noun, name) = (kind.words().noun, kind.arguments(&object.key));
+        let noun = ShellWords::fixed(kind.words().noun);
+        let name = kind.argument_words(&object.key);
         return Some(format!(
-            "it may contain data; to delete it: seedbed {noun} delete {name}, or declare it with `delete: allow` first"
+            "it may contain data; to delete it: {}, or declare it with `delete: allow` first",
+            suggest!("{} delete {}", noun, name)
         ));
     }
     if let Some(id) = KeptRecord::in_pool(&object.key, input.state).map(|it| it.id()) {
-        return Some(format!("it has the kept data {id}; to give that up: seedbed kept delete {id}"));
+        return Some(format!("it has the kept data {id}; to give that up: {}", suggest!("kept delete {}", id)));
     }
     // Two members may have its files, and only one would keep them.
     let is_copied = matches!(FollowUp::of(&object.spec), Some(FollowUp::Replaces { .. })) && object.may_hold_data();
@@ -290,8 +304,13 @@ fn too_many(source: &str, pruned: &BTreeMap<Key, &Object>, deletes_max: usize, h
         pruned.len(),
         named(pruned.keys())
     );
-    let command = if hosts == HostedBy::Lxd { "add".to_owned() } else { format!("seedbed source set {source}") };
-    let help = format!("if that is intended: {command} --max-deletes {}", pruned.len());
+    let count = pruned.len();
+    let help = match hosts {
+        HostedBy::Lxd => format!("if that is intended: add --max-deletes {count}"),
+        HostedBy::Seedbed => {
+            format!("if that is intended: {}", suggest!("source set {} --max-deletes {}", source, count))
+        }
+    };
     Code::TooManyDeletions.error(text).helping("if that is a mistake: restore the lost declarations").helping(help)
 }
 

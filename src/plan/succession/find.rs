@@ -18,7 +18,7 @@ use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::{self as kinds, Resource as _, data};
 use seedbed_model::{
     ClusterState, Code, Declared, Finding, Generation, Key, Object, PartialState, Phase, PlacementPolicy, ReadSet,
-    Severity,
+    Severity, ShellWords, suggest, words,
 };
 
 /// The successions of all declared objects.
@@ -172,7 +172,7 @@ fn obstacle(old: &Object, (new, declared): (&Key, &Declared), input: &PlanInput<
     Some(
         Code::BeingRemoved
             .error(text)
-            .helping(format!("apply again after that; to see it: seedbed status {}", old.key)),
+            .helping(format!("apply again after that; to see it: {}", suggest!("status {}", old.key))),
     )
 }
 
@@ -204,10 +204,13 @@ fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Op
     let takes_its_data = |(key, theirs): &(&Key, &Cow<'_, Declared>)| {
         named(key, theirs).is_some() && self::namesakes(key, theirs, input.state).iter().any(|it| it.key == *new)
     };
-    let delete =
-        if power::is_up(stored) { "delete --force".to_owned() } else { format!("{} delete", kind.words().noun) };
+    let delete = if power::is_up(stored) {
+        words!("delete --force")
+    } else {
+        words!("{} delete", ShellWords::fixed(kind.words().noun))
+    };
     let delete = match input.hosts {
-        HostedBy::Seedbed => format!("seedbed {delete} {}", kind.arguments(new)),
+        HostedBy::Seedbed => suggest!("{} {}", delete, kind.argument_words(new)).to_string(),
         HostedBy::Lxd => format!("delete {new} with `lxc` or `incus`"),
     };
     let finding = Code::ImpossibleRename.error(format!("{new} is renamed from {}, but both exist", old.key));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_api::PlanRequest;
 use seedbed_kinds::instance::service::files;
-use seedbed_model::{Change, Code, Finding, Key, printable};
+use seedbed_model::{Change, Code, Finding, Key, printable, suggest};
 use seedbed_plan::{Action, Plan, PlannedChange};
 
 use crate::planned::writes;
@@ -72,7 +72,7 @@ fn of_released(plan: &Plan, request: &PlanRequest, inventory: &Inventory) -> Vec
         let text = format!("a controller of the source `{source}` takes back the objects that its manifests declare");
         Code::OtherSource
             .warning(text)
-            .helping(format!("remove them there, or: seedbed source suspend {source} --for TIME"))
+            .helping(format!("remove them there, or: {}", suggest!("source suspend {} --for TIME", source)))
     };
     owners(&writes(plan), inventory).into_iter().map(warning).collect()
 }

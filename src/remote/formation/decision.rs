@@ -13,7 +13,7 @@ use seedbed_kinds as kinds;
 use seedbed_manifest::MEMBER_REMOTE;
 use seedbed_model::{
     Code, CollectMap as _, Config, Declared, Desired, Finding, Key, OrderBy as _, address_covers, is_same_address,
-    is_wildcard, split_address, with_port,
+    is_wildcard, split_address, suggest, with_port,
 };
 use seedbed_sync::target::TargetError;
 
@@ -172,7 +172,7 @@ fn of_join(
     }
     for (key, answers) in target.objects.iter().filter(|(key, _)| member_config.contains_key(*key)) {
         if answers.shared["status"] == "Errored" {
-            let help = format!("repair it first: seedbed apply PATH --only {key}");
+            let help = format!("repair it first: {}", suggest!("apply PATH --only {}", key));
             findings.push(member.refusal(&format!("{key} is Errored")).helping(help));
         } else if !desired.declares(key) && answers.shared["type"] != OVN {
             let text = format!("{key} is not declared, so {} creates it without keys of its own", member.name);

@@ -19,7 +19,7 @@ use crate::snapshot::ServerSnapshot;
 use crate::write::control::ApplyControl;
 use crate::write::{bookkeeping, commit};
 use seedbed_api::{ApplyRequest, PlanRequest};
-use seedbed_model::{ClusterState, Code, Key};
+use seedbed_model::{ClusterState, Code, Key, suggest};
 use seedbed_plan::{Action, Plan, PlannedChange};
 use seedbed_sync::target::{Outage, TargetError, TargetErrorKind};
 
@@ -92,7 +92,8 @@ async fn rest_of(shown: &Plan, link: &ServerLink, request: &PlanRequest) -> Resu
     };
     match rest.changes.iter().find(|change| !is_shown(change)) {
         Some(PlannedChange { key, .. }) => Err(TargetError::not_ready(format!(
-            "the cluster is formed, and {key} needs a change that the plan has not shown: see `seedbed plan`"
+            "the cluster is formed, and {key} needs a change that the plan has not shown: see `{}`",
+            suggest!("plan")
         ))),
         None => Ok(rest),
     }

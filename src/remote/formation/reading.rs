@@ -14,7 +14,7 @@ use crate::snapshot::unmanaged::{self, UnmanagedObjects};
 use crate::snapshot::{ReadExtent, ServerSnapshot};
 use seedbed_client::{Client, ClientError};
 use seedbed_manifest::MEMBER_REMOTE;
-use seedbed_model::{Code, Declared, Desired, Finding, Key, MemberName, OrderBy as _, Place, with_port};
+use seedbed_model::{Code, Declared, Desired, Finding, Key, MemberName, OrderBy as _, Place, suggest, with_port};
 use seedbed_sync::target::TargetError;
 
 /// How the remotes of members are reached.
@@ -104,12 +104,16 @@ async fn read_one(
     let refused =
         |why: &str, help: &str| TargetError::barred(vec![refusal(name, remote, why).at(at.clone()).helping(help)]);
     let unanswered = |error: ClientError| unknown(name, remote, &error);
-    let client = (remotes.connect)(remote).map_err(|why| refused(&why, "list the remotes: seedbed remote list"))?;
+    let client = (remotes.connect)(remote)
+        .map_err(|why| refused(&why, &format!("list the remotes: {}", suggest!("remote list").without_remote())))?;
     let client = client.with_timeout(READ_LIMIT);
     let info = Info::query(&client, None).await.map_err(unanswered)?;
     if !info.is_trusted || ClientAccess::read(&client).await.map_err(unanswered)?.is_restricted() {
-        let help = "enrol without restrictions: seedbed remote add NAME https://HOST:PORT --token TOKEN";
-        return Err(refused("it does not give this client full access", help));
+        let help = format!(
+            "enrol without restrictions: {}",
+            suggest!("remote add NAME https://HOST:PORT --token TOKEN").without_remote()
+        );
+        return Err(refused("it does not give this client full access", &help));
     }
     if info.product != target.info.product || info.extensions.len() != target.info.extensions.len() {
         let why =

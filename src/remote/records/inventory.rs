@@ -24,7 +24,7 @@ use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{
     ClusterState, CollectMap as _, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object,
-    Placement, ReasonCode, Revision, Spec, decode,
+    Placement, ReasonCode, Revision, Spec, decode, suggest,
 };
 use seedbed_plan::effective;
 use seedbed_sync::target::{RefusalKind, TargetError, TargetErrorKind};
@@ -121,7 +121,8 @@ impl Inventory {
     /// The inventory of a server, with its journal settled, and without the entries of objects that were replaced by hand.
     pub fn of(snapshot: &ServerSnapshot) -> Result<Self, TargetError> {
         let read = snapshot.inventory.as_deref().map_or_else(|| Ok(Self::default()), Self::parse).map_err(|cause| {
-            let (server, remedy) = (snapshot.info.display_name(), "to start without it: seedbed remote release");
+            let (server, remedy) =
+                (snapshot.info.display_name(), format!("to start without it: {}", suggest!("remote release")));
             TargetError::new(
                 TargetErrorKind::Refused(RefusalKind::Conflict),
                 format!("cannot read the profile {} of {server}: {cause}; {remedy}", super::INVENTORY),

@@ -12,7 +12,7 @@ use seedbed_kinds::instance::service::files::{DeclaredFile, disk_of};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{ClusterState, Code, Finding, Generation, Key, Object, PriorAction, Revision, printable};
+use seedbed_model::{ClusterState, Code, Finding, Generation, Key, Object, PriorAction, Revision, printable, suggest};
 use seedbed_plan::{PriorState, RecordedApply, Undo, UndoTerms};
 use seedbed_sync::target::TargetError;
 
@@ -32,8 +32,12 @@ pub fn since(
     (inventory, key): (&Inventory, Option<&HistoryKey>),
     state: &ClusterState,
 ) -> Result<Vec<PriorObjects>, TargetError> {
-    let unknown =
-        || TargetError::invalid(format!("the history has no revision {revision}: list them with `seedbed history`"));
+    let unknown = || {
+        TargetError::invalid(format!(
+            "the history has no revision {revision}: list them with `{}`",
+            suggest!("history")
+        ))
+    };
     let mut applies = Vec::new();
     let (holders, mut without_id) = (data::holders(state), BTreeSet::new());
     for apply in history::since(&inventory.history, revision).ok_or_else(unknown)? {

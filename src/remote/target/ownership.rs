@@ -8,7 +8,7 @@ use crate::write::bookkeeping::at_rest;
 use seedbed_api::ManageRequest;
 use seedbed_kinds::directives::prunes_strictly;
 use seedbed_kinds::hold::HoldSpec;
-use seedbed_model::{Key, Revision, Spec, Timestamp};
+use seedbed_model::{Key, Revision, Spec, Timestamp, suggest};
 use seedbed_sync::target::{
     HistoryEntry, SecretsInPlan, TargetError, TargetFuture, TargetHistory, TargetOwnership, hold_object,
 };
@@ -63,7 +63,8 @@ impl TargetHistory for LxdTarget {
             let found = self.history().await?.into_iter().find(|apply| apply.revision == revision);
             found.ok_or_else(|| {
                 TargetError::invalid(format!(
-                    "the history has no revision {revision}: list them with `seedbed history`"
+                    "the history has no revision {revision}: list them with `{}`",
+                    suggest!("history")
                 ))
             })
         })
@@ -95,7 +96,7 @@ fn stored_key(key: &Key, snapshot: &ServerSnapshot) -> Result<Key, TargetError> 
     let found: Vec<&Key> = snapshot.objects.keys().filter(|it| *it == key || it.unlocated() == *key).collect();
     match found.as_slice() {
         [only] => Ok((*only).clone()),
-        [] => Err(TargetError::invalid(format!("there is no {key}: list the objects with `seedbed status`"))),
+        [] => Err(TargetError::invalid(format!("there is no {key}: list the objects with `{}`", suggest!("status")))),
         [first, ..] => Err(TargetError::invalid(format!("several members have {key}: name one, as in {first}"))),
     }
 }

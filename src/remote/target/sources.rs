@@ -10,7 +10,7 @@ use crate::checks::cautions;
 use crate::planned;
 use crate::records::controller::{ControllerRecords, StoredController};
 use seedbed_kinds::source::{Reason, SourceSpec};
-use seedbed_model::Timestamp;
+use seedbed_model::{Timestamp, suggest};
 use seedbed_plan::Plan;
 use seedbed_sync::target::lease::{ControllerIdentity, SeatClaim};
 use seedbed_sync::target::{
@@ -58,7 +58,8 @@ impl TargetSources for LxdTarget {
                 return Err(TargetError::new(
                     TargetErrorKind::Refused(RefusalKind::Conflict),
                     format!(
-                        "source {name} has no set that was rolled back; to read it again: seedbed source sync {name}"
+                        "source {name} has no set that was rolled back; to read it again: {}",
+                        suggest!("source sync {}", name)
                     ),
                 ));
             }
@@ -141,7 +142,8 @@ async fn known(records: &ControllerRecords, name: &str) -> Result<StoredControll
     }
     records.suspended_without_status(&[]).await?.into_iter().find(|source| source.name == name).ok_or_else(|| {
         TargetError::invalid(format!(
-            "no controller of this server has reported a source `{name}`: list the sources with `seedbed source list`"
+            "no controller of this server has reported a source `{name}`: list the sources with `{}`",
+            suggest!("source list")
         ))
     })
 }

@@ -25,7 +25,7 @@ use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{ClusterState, Code, FieldPath, Finding, Key, Revision};
+use seedbed_model::{ClusterState, Code, FieldPath, Finding, Key, Revision, suggest};
 use seedbed_plan::{Action, Plan, PlannedChange, TrialReach, effective};
 use seedbed_sync::target::{TargetError, TargetErrorKind, TrialRollback};
 
@@ -237,7 +237,11 @@ async fn write_steps(
             .map(|it| &it.planned.key)
             .filter(|_| ended.is_err() && progress.failed.is_empty())
             .find(|key| !progress.done.contains(key));
-        let remedy = if trial.is_some() { "undo it with seedbed rollback" } else { "apply the manifests again" };
+        let remedy = if trial.is_some() {
+            format!("undo it with {}", suggest!("rollback"))
+        } else {
+            "apply the manifests again".to_owned()
+        };
         let next = next.map(|key| {
             (key.clone(), TargetError::not_ready(format!("it was interrupted before this object was done: {remedy}")))
         });
@@ -319,5 +323,5 @@ fn verify(rest: &Plan, applied: &Plan, server: &str) -> Result<(), TargetError> 
         ),
         false => format!("{key} has changed during the apply, and differs from its manifest{what}"),
     };
-    Err(TargetError::not_ready(format!("{text}: see `seedbed plan`")))
+    Err(TargetError::not_ready(format!("{text}: see `{}`", suggest!("plan"))))
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{RwLock, RwLockReadGuard};
 
+use seedbed_model::suggest;
 use seedbed_sync::target::TargetError;
 
 /// A shorter wait is not worth a line.
@@ -74,9 +75,9 @@ impl ApplyControl {
     pub fn check(&self) -> Result<(), TargetError> {
         if self.is_interrupted.load(Ordering::Relaxed) {
             let trial = if self.is_on_trial() {
-                " on trial, and is not rolled back until you run `seedbed rollback`"
+                format!(" on trial, and is not rolled back until you run `{}`", suggest!("rollback"))
             } else {
-                ""
+                String::new()
             };
             Err(TargetError::not_ready(format!("the apply was interrupted{trial}")))
         } else {

@@ -29,7 +29,7 @@ use seedbed_client::ClientError;
 use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::instance::service::{FILES, HEALTH, order};
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{Change, Desired, Key};
+use seedbed_model::{Change, Desired, Key, suggest, words};
 use seedbed_plan::Action;
 use seedbed_sync::target::{Outage, TargetError, TargetErrorKind};
 
@@ -294,7 +294,8 @@ impl<'a> ApplyRun<'a> {
         if is_last_contact {
             journal.apply.end(ApplyEnding::Complete);
             self.progress.remarks.push(format!(
-                "`{HTTPS_ADDRESS}` was changed last; if the server has left its old address, add the new one: seedbed remote add"
+                "`{HTTPS_ADDRESS}` was changed last; if the server has left its old address, add the new one: {}",
+                suggest!("remote add").without_remote()
             ));
         }
         let text = self.inventory.text();
@@ -330,7 +331,7 @@ impl<'a> ApplyRun<'a> {
         }
         if ["stop", "restart"].contains(&call.verb) && cause.contains("shutting down") {
             let client = self.setting.before.info.client_program();
-            let command = format!("{client} {} --force {}{}", call.verb, key.name, key.project.option());
+            let command = words!("{} {} --force {} {}", client, call.verb, key.name, key.project.option_words()).line();
             self.progress.remarks.push(format!("if {key} hangs: {command}"));
         }
         Err(step_error(&error, format!("cannot {} {key}{on}: {cause}", call.verb)))

@@ -22,7 +22,7 @@ use crate::records::{self, ALL_KINDS, StoredReplication};
 use crate::standby::readiness;
 use crate::state::ReplicationService;
 use seedbed_kinds::data::KeptData;
-use seedbed_model::Object;
+use seedbed_model::{Object, suggest};
 use seedbed_service::operations::follow::follow;
 use seedbed_service::operations::handle::{OperationHandle, Outcome, with_warnings};
 use seedbed_service::plans::moves::left_by_move;
@@ -72,11 +72,12 @@ pub async fn run(
         if !is_fit {
             return error;
         }
-        let arguments = stored.it.arguments();
+        let arguments = stored.it.argument_words();
         ApiError {
             message: format!(
-                "{}. If {active} is broken, use the replica as it is: seedbed failover {arguments} --force",
-                error.message
+                "{}. If {active} is broken, use the replica as it is: {}",
+                error.message,
+                suggest!("failover {} --force", arguments)
             ),
             ..error
         }
@@ -84,7 +85,10 @@ pub async fn run(
     if manner == FailoverManner::Forced
         && let Some(fault) = readiness::examined(service, &stored.it).await.standby_fault
     {
-        return Err(ApiError::conflict(format!("{instance} cannot fail over: {fault}; see: seedbed failover list")));
+        return Err(ApiError::conflict(format!(
+            "{instance} cannot fail over: {fault}; see: {}",
+            suggest!("failover list")
+        )));
     }
     match manner {
         FailoverManner::Planned => switchover::run(service, (instance.clone(), *uid), (by, SwitchoverCause::Operator))
@@ -98,7 +102,11 @@ pub async fn run(
     let volumes = stored.it.parts.iter().skip(1).map(|part| part.key.unlocated().located(standby));
     for key in volumes.chain([instance.clone()]) {
         let text = |error: &ApiError| {
-            format!("{instance} is on {standby} now, and is not ready: {}; see: seedbed status {key}", error.message)
+            format!(
+                "{instance} is on {standby} now, and is not ready: {}; see: {}",
+                error.message,
+                suggest!("status {}", key)
+            )
         };
         follow(server, &key, handle).await.map_err(|error| ApiError::new(error.status, text(&error)))?;
     }
@@ -164,7 +172,7 @@ async fn must_freeze(server: &ServerCore, record: &Replication, by: &str) -> Res
     };
     commit_changes(server, by, withdraw).await?;
     Err(ApiError::conflict(format!(
-        "{active} has not frozen {instance}; switch that member off, then: seedbed failover {}",
-        record.arguments()
+        "{active} has not frozen {instance}; switch that member off, then: {}",
+        suggest!("failover {}", record.argument_words())
     )))
 }

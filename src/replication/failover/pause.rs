@@ -6,7 +6,7 @@ use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::replication::{MODE, Replication, ReplicationPhase};
-use seedbed_model::Key;
+use seedbed_model::{Key, suggest};
 use seedbed_service::commit::commit_changes;
 
 /// Pauses or resumes it for one instance, or for all that are replicated now.
@@ -25,7 +25,7 @@ pub async fn set_paused(
         all.retain(|stored| stored.it.is_automatic || stored.it.is_paused);
         if all.is_empty() {
             let subject = instance.map_or_else(|| "no instance has".to_owned(), |key| format!("{key} does not have"));
-            return Err(ApiError::bad_request(format!("{subject} `{MODE}: auto`; see: seedbed failover list")));
+            return Err(ApiError::bad_request(format!("{subject} `{MODE}: auto`; see: {}", suggest!("failover list"))));
         }
         let change = |stored: &StoredReplication| {
             let phase = if is_paused && stored.it.needs_lease() { ReplicationPhase::Ready } else { stored.it.phase };

@@ -13,7 +13,7 @@ use seedbed_kinds::instance::{PowerState, StopRequest, service::HEALTH};
 use seedbed_kinds::replication::{self, Replication, Takeover};
 use seedbed_kinds::standby::{InstanceFiles, attached};
 use seedbed_model::{
-    Change, ClusterState, CollectMap as _, Command, Config, Key, MemberName, Object, PartialState, Spec,
+    Change, ClusterState, CollectMap as _, Command, Config, Key, MemberName, Object, PartialState, Spec, suggest, words,
 };
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::objects::change;
@@ -97,8 +97,9 @@ pub async fn run(
 /// The commands that do what [`remove`] does.
 fn deletion_commands(made: &[Key]) -> String {
     let command = |key: &Key| {
-        let verb = if VolumeName::of(key).is_some() { "storage volume delete" } else { "delete --force" };
-        Some(format!("seedbed {verb} {}", seedbed_kinds::of(key)?.arguments(key)))
+        let verb =
+            if VolumeName::of(key).is_some() { words!("storage volume delete") } else { words!("delete --force") };
+        Some(suggest!("{} {}", verb, seedbed_kinds::of(key)?.argument_words(key)).to_string())
     };
     made.iter().rev().filter_map(command).collect::<Vec<_>>().join("; ")
 }

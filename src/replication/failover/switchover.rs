@@ -21,7 +21,7 @@ use seedbed_kinds::data::KeptData;
 use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::instance::{EvacuationPolicy, InstanceSpec, PowerState, StopRequest, power, with_power};
 use seedbed_kinds::replication::{Replication, ReplicationPhase as Phase, SwitchoverCause, Takeover};
-use seedbed_model::{Change, ClusterState, Expect, Key, Object, Revision, Timestamp, millis};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, Revision, Timestamp, millis, suggest};
 use seedbed_service::commit::{self, Changes, commit_changes};
 use seedbed_service::machine::failed;
 use seedbed_service::objects::records::revised;
@@ -108,7 +108,7 @@ async fn switch_or_resume(
     let Err(error) = outcome else { return Ok(volumes.chain([key.clone()]).collect()) };
     let left = match abandon(server, &record, by).await {
         Ok(()) => format!("it stays on {}", record.active),
-        Err(_) => format!("see: seedbed status {key}"),
+        Err(_) => format!("see: {}", suggest!("status {}", key)),
     };
     Err(ApiError { message: format!("the switchover of {key} has failed: {}; {left}", error.message), ..error })
 }

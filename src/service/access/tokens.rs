@@ -21,7 +21,7 @@ use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::tables::value::read_expiry_ms;
 use seedbed_kinds::token::{Token, TokenSpec, admits};
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{Change, CollectMap as _, Key, MemberName, Object};
+use seedbed_model::{Change, CollectMap as _, Key, MemberName, Object, suggest};
 
 /// The kind of its records.
 const KIND: &str = Token::KIND;
@@ -53,7 +53,7 @@ pub fn changes_for(replica: &Replica, spec: &TokenSpec) -> Result<Changes, ApiEr
         }
     }
     if good >= TOKENS_MAX {
-        let text = format!("{TOKENS_MAX} join tokens are unused: revoke some (seedbed cluster revoke-token)");
+        let text = format!("{TOKENS_MAX} join tokens are unused: revoke some ({})", suggest!("cluster revoke-token"));
         return Err(ApiError::conflict(text));
     }
     changes.push(records::record(key.clone(), records::validated(&key, records::spec_of(spec)?)?));

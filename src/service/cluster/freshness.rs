@@ -9,7 +9,7 @@ use seedbed_api::ApiError;
 use seedbed_kinds::member::id_of;
 use seedbed_model::{
     CollectMap as _, Key, LastSeen, Liveness, LivenessReport, LogFault, MemberConditions, MemberId, MemberName,
-    Outdated, SILENT_MS_MAX, StaleReason, Timestamp, millis,
+    Outdated, SILENT_MS_MAX, StaleReason, Timestamp, millis, suggest,
 };
 use seedbed_store::{Freshness, Role};
 
@@ -80,8 +80,9 @@ impl Replica {
         let silent_ms = self.liveness().silent_ms(member).unwrap_or_default();
         let remedy = match offline_after_ms(self).is_ok_and(|limit_ms| silent_ms >= limit_ms) {
             true => format!(
-                "Start its daemon. If it is permanently lost: seedbed cluster replace {member}, or seedbed cluster remove \
-                 {member} --force"
+                "Start its daemon. If it is permanently lost: {}, or {}",
+                suggest!("cluster replace {}", member),
+                suggest!("cluster remove {} --force", member)
             ),
             false => "Try again in a moment, or check its daemon".to_owned(),
         };

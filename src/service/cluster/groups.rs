@@ -11,7 +11,7 @@ use seedbed_api::{self as api, ApiError, ClusterGroupPut};
 use seedbed_kinds::cluster_group::{ClusterGroup, ClusterGroupSpec, DEFAULT, naming};
 use seedbed_kinds::member::Member;
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{Change, MemberName, Object};
+use seedbed_model::{Change, MemberName, Object, words};
 
 /// The path of the groups below `/1.0`.
 pub const COLLECTION: &str = ClusterGroup::WORDS.collection;
@@ -185,7 +185,7 @@ impl Groups {
         let wanted = if wanted.is_empty() { vec![DEFAULT.to_owned()] } else { wanted };
         let wanted: BTreeSet<String> = wanted.into_iter().collect();
         if let Some(unknown) = wanted.difference(&self.names()?).next() {
-            let create = format!("create it first: lxc cluster group create {unknown}");
+            let create = format!("create it first: {}", words!("lxc cluster group create {}", unknown).line());
             return Err(ApiError::not_found(format!("Cluster group not found: {create}")));
         }
         let naming = self.naming(member);

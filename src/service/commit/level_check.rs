@@ -6,7 +6,7 @@ use crate::cluster::release::Release;
 use crate::replica::Replica;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::maintenance::{Evacuation, Finalization, RollingRestart};
-use seedbed_model::{Change, Level, Write};
+use seedbed_model::{Change, Level, Write, suggest};
 
 /// The records with which an administrator finalizes an upgrade, or cancels its rolling restart.
 const OF_UPGRADE: [&str; 3] = [Finalization::KIND, RollingRestart::KIND, Evacuation::KIND];
@@ -45,6 +45,7 @@ pub fn require_unblocked(replica: &Replica) -> Result<(), ApiError> {
     let maintenance = Maintenance::new(&MemberRecords::read(replica)?, replica.store().level());
     let Some(reason) = maintenance.blocked(name.as_str(), Release::running()) else { return Ok(()) };
     Err(ApiError::unavailable(format!(
-        "{name} is blocked, {reason}; its instances keep running; see seedbed cluster upgrade"
+        "{name} is blocked, {reason}; its instances keep running; see {}",
+        suggest!("cluster upgrade")
     )))
 }

@@ -9,7 +9,7 @@ use crate::peers::connections::Channel;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, internal};
 use seedbed_kinds::{self as kinds, Intent, Work};
-use seedbed_model::{ClusterState, Key, MemberName, Object, Phase};
+use seedbed_model::{ClusterState, Key, MemberName, Object, Phase, suggest};
 use seedbed_plan::{Action, Plan};
 
 /// The limit for the inspection of a host.
@@ -83,5 +83,5 @@ pub async fn check_here(server: &ServerCore, objects: &[Object]) -> Vec<String> 
 
 /// The hint for a removal that continues after the response.
 pub fn undelete_hint(key: &Key) -> String {
-    format!("it continues automatically; to keep it: seedbed undelete {key}")
+    format!("it continues automatically; to keep it: {}", suggest!("undelete {}", key))
 }

@@ -23,8 +23,8 @@ use seedbed_api::ApiError;
 use seedbed_kinds::instance::{PowerState, StopRequest};
 use seedbed_kinds::{self as kinds, Kind};
 use seedbed_model::{
-    CollectMap as _, Command, Key, MemberName, Object, PartialState, Phase, PlacementPolicy, ReadSet, Revision, Spec,
-    Write,
+    CollectMap as _, Command, Key, MemberName, Object, PartialState, Phase, PlacementPolicy, ReadSet, Revision,
+    ShellWords, Spec, Write, suggest, words,
 };
 use seedbed_plan::lxd::{self, ApiRequest, Refusal};
 use seedbed_plan::read_set;
@@ -220,18 +220,22 @@ fn with_revert_hint(error: ApiError, before: &Object, spec: &Spec, target: Optio
     let Some(kind) = kinds::of(&before.key) else { return error };
     let words = kind.words();
     let differs = |name: &&&String| old.get(**name) != new.get(**name) && !kinds::is_secret(words.kind, name);
-    let back = |name: &&String| format!("'{name}={}'", old.value(name).unwrap_or_default());
+    let back = |name: &&String| format!("{name}={}", old.value(name).unwrap_or_default());
     let back: Vec<String> = names.iter().filter(differs).map(back).collect();
     if back.is_empty() {
         return error;
     }
-    let target = target.map(|target| format!(" --target {target}")).unwrap_or_default();
+    let target = target.map(|target| words!("--target {}", target)).unwrap_or_default();
     let text = format!(
-        "{}. It is stored nevertheless, and is retried; to undo it: seedbed {} set {} {}{target}",
+        "{}. It is stored nevertheless, and is retried; to undo it: {}",
         error.message,
-        words.noun,
-        kind.arguments(&before.key),
-        back.join(" ")
+        suggest!(
+            "{} set {} {} {}",
+            ShellWords::fixed(words.noun),
+            kind.argument_words(&before.key),
+            ShellWords::each(back),
+            target
+        )
     );
     ApiError { message: text, ..error }
 }

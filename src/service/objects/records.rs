@@ -7,7 +7,7 @@ use crate::error::store_failed;
 use seedbed_api::ApiError;
 use seedbed_kinds as kinds;
 use seedbed_model::{
-    Change, Config, Expect, Finding, Key, MemberName, Object, Phase, PlacementPolicy, Put, Spec, Stage, decode,
+    Change, Config, Expect, Finding, Key, MemberName, Object, Phase, PlacementPolicy, Put, Spec, Stage, decode, suggest,
 };
 use seedbed_store::Store;
 
@@ -28,7 +28,7 @@ pub fn not_protected(object: &Object) -> Result<(), ApiError> {
     }
     Err(ApiError::new(
         403,
-        format!("{0} is protected; to remove the protection: seedbed protect {0} --off", object.key),
+        format!("{} is protected; to remove the protection: {}", object.key, suggest!("protect {} --off", object.key)),
     ))
 }
 

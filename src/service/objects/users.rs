@@ -9,7 +9,7 @@ use crate::error::store_failed;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds as kinds;
-use seedbed_model::{Key, MemberName, Object};
+use seedbed_model::{Key, MemberName, Object, suggest};
 use seedbed_plan::{read_set, users};
 use seedbed_reconcile::inherited::lacks_inherited_on;
 
@@ -35,7 +35,7 @@ pub async fn wait_for_users(server: &ServerCore, key: &Key, limit: Duration) -> 
         let is_last = Instant::now() + ROUND >= deadline;
         match commit::wait(&store, &users, ROUND, outcome).await {
             Err(error) if error.status == 504 && is_last => {
-                let text = format!("{key} is stored, but not in force on every member yet: seedbed status");
+                let text = format!("{key} is stored, but not in force on every member yet: {}", suggest!("status"));
                 return Err(ApiError { message: text, ..error });
             }
             Err(error) if error.status == 504 => {}

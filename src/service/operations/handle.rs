@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use crate::events::{Events, rfc3339};
 use seedbed_api::{ApiError, Operation, OperationStatus};
 use seedbed_host::{Clock, ClusterClock, task};
-use seedbed_model::{CollectMap as _, ProjectName};
+use seedbed_model::{CollectMap as _, HintReader, ProjectName};
 
 /// The outcome of an operation: further metadata, or the error.
 pub type Outcome = Result<Map<String, Value>, ApiError>;
@@ -94,10 +94,10 @@ impl OperationHandle {
         if is_running { Ok(()) } else { Err(ApiError::bad_request("Only running operations can be cancelled")) }
     }
 
-    /// Runs the work in the background, independently of the request.
+    /// Runs the work in the background, independently of the request. Its hints are for the reader of that request.
     pub(super) fn run(&self, work: BoxFuture<'static, Outcome>) {
         let handle = self.clone();
-        let mut work = task::spawn(work);
+        let mut work = task::spawn(HintReader::current().within(work));
         task::spawn(async move {
             let mut ended = tokio::select! {
                 ended = &mut work => Some(ended),

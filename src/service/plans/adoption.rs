@@ -3,7 +3,7 @@
 use seedbed_api::ApiError;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Prune, Resource as _};
-use seedbed_model::{ClusterState, Code, Finding, Object, Severity};
+use seedbed_model::{ClusterState, Code, Finding, Object, Severity, suggest};
 use seedbed_plan::{OWNER, Plan, PlannedChange};
 
 /// Refuses the plan of a source that would take objects without an owner.
@@ -46,7 +46,10 @@ fn refusal(change: &PlannedChange, state: &ClusterState, source: &str) -> Option
     let key = &unowned.filter(|it| !is_left_by_predecessor(it, state, source))?.key;
     let finding = Code::NotAdopted
         .error(format!("{key} exists, and does not belong to the source `{source}`"))
-        .helping(format!("to hand it over: seedbed adopt {key} --source {source}"))
-        .helping(format!("or all that the files declare, in a copy of them: seedbed apply . --source {source}"));
+        .helping(format!("to hand it over: {}", suggest!("adopt {} --source {}", key, source)))
+        .helping(format!(
+            "or all that the files declare, in a copy of them: {}",
+            suggest!("apply . --source {}", source)
+        ));
     Some(Finding { place: change.at.clone(), ..finding })
 }

@@ -12,7 +12,7 @@ use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObject, PriorObjects};
-use seedbed_model::{ClusterState, Code, Key, Object, PriorAction, Revision};
+use seedbed_model::{ClusterState, Code, Key, Object, PriorAction, Revision, suggest};
 use seedbed_plan::{Context, Mode, Plan, PriorState, RecordedApply, Undo, UndoTerms, applies_since, revert};
 use seedbed_sync::target::HistoryEntry;
 
@@ -34,11 +34,11 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
     let rng = &mut rng_of(seen);
     let plan = revert(&past, &state, &context, rng).map_err(|mut findings| {
         let help = match later {
-            0 | 1 => "apply the earlier manifests instead, with the present names under `renamed_from`",
-            _ => "roll back one apply at a time, the newest first; to list them: seedbed history",
+            0 | 1 => "apply the earlier manifests instead, with the present names under `renamed_from`".to_owned(),
+            _ => format!("roll back one apply at a time, the newest first; to list them: {}", suggest!("history")),
         };
         for rename in findings.iter_mut().filter(|it| it.is_error() && it.code == Code::ImpossibleRename) {
-            rename.help = vec![help.to_owned()];
+            rename.help = vec![help.clone()];
         }
         ApiError::bad_request(format!("cannot roll back to revision {revision}: nothing was changed"))
             .with_findings(findings)
@@ -108,7 +108,7 @@ pub fn before(replica: &Replica, record: &Object) -> Result<PriorObjects, ApiErr
 }
 
 pub fn not_remembered(revision: Revision) -> ApiError {
-    ApiError::not_found(format!("revision {revision} is not in the history: seedbed history"))
+    ApiError::not_found(format!("revision {revision} is not in the history: {}", suggest!("history")))
 }
 
 pub fn to_api(record: &Object, applied: &ApplyRecord) -> HistoryEntry {

@@ -9,7 +9,7 @@ use crate::replica::Replica;
 use crate::rng::SystemRng;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, DriftResolution};
-use seedbed_model::{Change, ClusterState, Key, Object, Put, SyncPolicy};
+use seedbed_model::{Change, ClusterState, Key, Object, Put, SyncPolicy, suggest};
 use seedbed_plan::{self as plan, Context, Mode, Plan, read_set};
 
 /// Applies the last declaration of an object again. Its owner stays.
@@ -40,7 +40,8 @@ pub async fn adopt(server: &ServerCore, request: &DriftResolution, by: &str) -> 
         let key = &request.key;
         if let Some(owner) = &object.management.source {
             return Err(ApiError::conflict(format!(
-                "the source {owner} would put {key} back: make the change there, and until then: seedbed hold {key}"
+                "the source {owner} would put {key} back: make the change there, and until then: {}",
+                suggest!("hold {}", key)
             )));
         }
         for change in plan.changes.iter().filter(|change| change.key == *key) {

@@ -9,7 +9,7 @@ use crate::replica::Replica;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{Code, Finding, Key, Object, Write};
+use seedbed_model::{Code, Finding, Key, Object, Write, suggest};
 use seedbed_plan::{Plan, add_known, add_witnesses, of_known, of_witnesses, some_of};
 
 /// The trial that an apply asks for.
@@ -54,7 +54,7 @@ pub fn interruptions(replica: &Replica, plan: &Plan, own: Option<&str>) -> Vec<F
         (!keys.is_empty()).then(|| {
             Code::NoRollback
                 .warning(format!("this ends the trial of {whose} for {keys}: that change is no longer rolled back"))
-                .helping("to keep the trial, wait for its verdict: seedbed status --watch")
+                .helping(format!("to keep the trial, wait for its verdict: {}", suggest!("status --watch")))
         })
     };
     trials.filter(|it| it.verdict.is_none() && Some(it.source.as_str()) != own).filter_map(warning).collect()

@@ -8,7 +8,7 @@ use super::super::program::{OUTPUT_BYTES_MAX, Program, ProgramError, RunAs};
 use super::listing::{ObjectFormat, TreeEntry, entries, is_ambiguous, resolve};
 use super::{GitError, GitRemote};
 use seedbed_kinds::source::commits::CommitSummary;
-use seedbed_model::{Timestamp, printable};
+use seedbed_model::{Timestamp, printable, words};
 
 /// A commit that takes longer to fetch is too large, or its server does not answer.
 const FETCH_LIMIT: Duration = Duration::from_secs(120);
@@ -77,8 +77,10 @@ impl Repository {
         let listed = String::from_utf8_lossy(&listed);
         if listed.is_empty() && (7..40).contains(&reference.len()) && reference.bytes().all(|it| it.is_ascii_hexdigit())
         {
-            let text =
-                format!("an abbreviated commit cannot be fetched; use the whole one, from: git rev-parse {reference}");
+            let text = format!(
+                "an abbreviated commit cannot be fetched; use the whole one, from: {}",
+                words!("git rev-parse {}", reference).line()
+            );
             return Err(failed(ProgramError::Failed("git".to_owned(), text)));
         }
         if is_ambiguous(reference, &listed) {

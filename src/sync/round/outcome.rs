@@ -8,7 +8,7 @@ use crate::unfinished::UNSETTLED_MAX;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_kinds::source::{Reason, ReasonDetail, SourceState, SourceStatus};
-use seedbed_model::{Code, CollectMap as _, Finding, Key, OrderBy as _, Revision, Timestamp};
+use seedbed_model::{Code, CollectMap as _, Finding, Key, OrderBy as _, Revision, Timestamp, suggest};
 use seedbed_status::rfc3339;
 
 /// The most findings in a status, which people read.
@@ -126,8 +126,8 @@ pub fn rolled_back(
         Code::NoRollback.warning(format!("{key} was not rolled back: {why}"))
     };
     let message = format!(
-        "{set} was rolled back, and is not tried again: {cause}; to try it anyway: seedbed source retry {}",
-        trial.source
+        "{set} was rolled back, and is not tried again: {cause}; to try it anyway: {}",
+        suggest!("source retry {}", trial.source).plain()
     );
     let status = status.state(SourceState::Stalled, Reason::Refused, &message, now);
     Some((status.with_detail(ReasonDetail::RolledBack), left.iter().map(warning).collect()))

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::tried::TriedSet;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus, Suspension};
-use seedbed_model::{Generation, Revision, Timestamp};
+use seedbed_model::{Generation, Revision, Timestamp, suggest};
 
 /// How long a controller may be silent before another one takes over, and its source stalls.
 pub const LEASE: Duration = Duration::from_secs(20);
@@ -70,9 +70,12 @@ pub struct ControllerAnswer {
 pub fn resume_hint(source: &str, suspension: Suspension) -> String {
     match suspension {
         Suspension::UntilResumed => {
-            format!("after a rollback, revert its manifests before you resume it: seedbed source resume {source}")
+            format!(
+                "after a rollback, revert its manifests before you resume it: {}",
+                suggest!("source resume {}", source)
+            )
         }
-        Suspension::Until(_) => format!("to resume it: seedbed source resume {source}"),
+        Suspension::Until(_) => format!("to resume it: {}", suggest!("source resume {}", source)),
     }
 }
 

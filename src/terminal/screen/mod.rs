@@ -17,7 +17,6 @@ pub use table::Table;
 
 use super::exit::Exit;
 use super::failure::Failure;
-use super::remote_hints::with_remote;
 
 /// Set when the reader of standard output has gone.
 static IS_UNREAD: AtomicBool = AtomicBool::new(false);
@@ -65,14 +64,6 @@ impl Screen {
     /// An error of the write, such as a full disk.
     pub fn write(&self, text: &str) -> Result<(), Failure> {
         self.write_exactly(&palette::for_terminal(text))
-    }
-
-    /// Writes lines with hints like [`Screen::write`]. Their commands get the `--remote` of this one, as those in messages do.
-    ///
-    /// # Errors
-    /// See [`Screen::write`].
-    pub fn write_advice(&self, text: &str) -> Result<(), Failure> {
-        self.write(&with_remote(text))
     }
 
     /// Writes one value: unchanged for a program, like [`Screen::write`] for people.
@@ -138,7 +129,7 @@ impl Screen {
     /// Writes a message of one line, unless messages are suppressed.
     pub fn say(&self, line: &str) {
         if !self.is_quiet {
-            self.print_talk(&format!("{}\n", with_remote(line)));
+            self.print_talk(&format!("{line}\n"));
         }
     }
 

@@ -7,7 +7,7 @@ use crate::budget::clipped;
 use crate::parts::{Tone, prose};
 use seedbed_api::ClusterMember;
 use seedbed_api::maintenance::RestartStatus;
-use seedbed_model::{OrderBy as _, plural};
+use seedbed_model::{OrderBy as _, plural, suggest};
 use seedbed_status::{DisplayTime, StatusNotice, StatusView};
 
 /// Something that is wrong, in the words of `seedbed status`.
@@ -62,7 +62,7 @@ impl Concern {
         for ClusterMember { server_name: name, status, message, .. } in members {
             if matches!(status.as_str(), "Blocked" | "Evacuating" | "Evacuated" | "Restoring") {
                 let text = format!("{name} is {}: {message}", status.to_lowercase());
-                concerns.push(concern(text, format!("seedbed cluster show {name}")));
+                concerns.push(concern(text, suggest!("cluster show {}", name).plain()));
             }
         }
         concerns

@@ -14,7 +14,7 @@ use seedbed_kinds::image::{Image, ImageSpec};
 use seedbed_kinds::{self as kinds, Resource as _, UnknownFields};
 use seedbed_model::{
     Change, ClusterState, CollectMap as _, Config, Expect, Key, Object, Phase, PlacementPolicy, ProjectName, Put, Spec,
-    Stage, Timestamp,
+    Stage, Timestamp, suggest,
 };
 use seedbed_plan as plan;
 use seedbed_service::cluster::configuration::configuration;
@@ -131,7 +131,10 @@ fn decide(state: &ClusterState, key: &Key, spec: &ImageSpec) -> Result<(Vec<Expe
     match state.get(key).map(|object| object.phase) {
         None => {}
         Some(Phase::Deleting) => {
-            let text = format!("The image is being removed: try again after that; to keep it: seedbed undelete {key}");
+            let text = format!(
+                "The image is being removed: try again after that; to keep it: {}",
+                suggest!("undelete {}", key)
+            );
             return Err(ApiError::conflict(text));
         }
         Some(_) => return Err(ApiError::conflict("Image with same fingerprint already exists")),

@@ -15,7 +15,7 @@ use seedbed_api::{ApiError, ImagesPost, InstanceSource};
 use seedbed_host::{ExpectedImage, Fingerprint, ImageDeclaration, ImageUpload, RemoteImage};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::{Image, ImageSpec};
-use seedbed_model::{Key, Object, Phase, ProjectName};
+use seedbed_model::{Key, Object, Phase, ProjectName, suggest};
 use seedbed_service::commit;
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::failed;
@@ -256,7 +256,10 @@ impl<'a> Pull<'a> {
         store.read_index().await.map_err(store_failed)?;
         let is_settled = |image: Option<&Object>| image.is_none_or(|it| it.phase != Phase::Deleting).then_some(Ok(()));
         commit::wait(&store, std::slice::from_ref(key), REMOVAL_WAIT_MAX, is_settled).await.map_err(|_| {
-            ApiError::conflict(format!("The image is being removed: try again after that, or: seedbed undelete {key}"))
+            ApiError::conflict(format!(
+                "The image is being removed: try again after that, or: {}",
+                suggest!("undelete {}", key)
+            ))
         })?;
         store.get(key).map_err(store_failed)
     }

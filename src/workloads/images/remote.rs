@@ -10,7 +10,7 @@ use super::simplestreams::{self, INDEX, ListedImage, Stream, StreamIndex};
 use seedbed_api::ApiError;
 use seedbed_client::{DownloadError, Downloader};
 use seedbed_host::{ImagePart, ImageUpload, RemoteImage};
-use seedbed_model::ByteSize;
+use seedbed_model::{ByteSize, suggest};
 use seedbed_service::blocking;
 use seedbed_service::machine::failed;
 
@@ -111,8 +111,9 @@ impl Remote {
         match error {
             DownloadError::Refused(cause) => self.error(cause),
             DownloadError::Unreachable(cause) => self.error(format!(
-                "{cause}; if this member has no internet access, set core.proxy_https, or bring the image as a file: \
-                 seedbed image import FILE"
+                "{cause}; if this member has no internet access, set core.proxy_https, or bring the image as a \
+                 file: {}",
+                suggest!("image import FILE")
             )),
         }
     }

@@ -11,7 +11,7 @@ use seedbed_host::Power;
 use seedbed_kinds::instance::power::wanted;
 use seedbed_kinds::instance::service::order;
 use seedbed_kinds::instance::{PowerState, StopRequest, machine_name, start_obstacle};
-use seedbed_model::{Key, Object};
+use seedbed_model::{Key, Object, suggest};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::machine::failed;
 use seedbed_service::objects::change;
@@ -115,9 +115,8 @@ pub async fn change(
     {
         let (key, verb) = (&instance.key, if action == PowerAction::Start { "start" } else { "restart" });
         return Err(ApiError::conflict(format!(
-            "{key} stays as it is: {why}; to {verb} it anyway: seedbed {verb} {} --ignore-after{}",
-            key.name,
-            key.project.option()
+            "{key} stays as it is: {why}; to {verb} it anyway: {}",
+            suggest!("{} {} --ignore-after {}", verb, key.name, key.project.option_words())
         )));
     }
     let path = place::path(instance.key.project.clone(), &instance.key.name);
@@ -189,9 +188,9 @@ impl Switch<'_> {
     async fn to(&self, state: PowerState, stop: Option<StopRequest>) -> Result<(), ApiError> {
         let key = self.path.key(&self.server.replica.store())?;
         self.attempt(state, stop).await?.map_err(|error| {
-            let back = if state == PowerState::Stopped { "let it run: seedbed start" } else { "give up: seedbed stop" };
-            let message =
-                format!("{}; its member tries again; to {back} {}{}", error.message, key.name, key.project.option());
+            let (aim, verb) = if state == PowerState::Stopped { ("let it run", "start") } else { ("give up", "stop") };
+            let back = suggest!("{} {} {}", verb, key.name, key.project.option_words());
+            let message = format!("{}; its member tries again; to {aim}: {back}", error.message);
             ApiError { message, ..error }
         })
     }

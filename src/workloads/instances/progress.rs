@@ -2,7 +2,7 @@
 
 use super::place::path;
 use seedbed_api::ApiError;
-use seedbed_model::Key;
+use seedbed_model::{Key, suggest};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::change;
@@ -42,7 +42,10 @@ pub async fn follow_new(
             Ok(()) => "no instance was created".to_owned(),
             Err(_) => format!("{key} is being deleted"),
         },
-        Err(_) => format!("its member tries again; to give up: seedbed delete {}{}", key.name, key.project.option()),
+        Err(_) => format!(
+            "its member tries again; to give up: {}",
+            suggest!("delete {} {}", key.name, key.project.option_words())
+        ),
     };
     Err(ApiError { message: format!("{}; {left}", error.message), ..error })
 }

@@ -6,7 +6,9 @@
 
 use seedbed_kinds::data::DataState;
 use seedbed_kinds::follow_up::{FollowUp, ReplacementTerms};
-use seedbed_model::{Command, Config, Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Spec};
+use seedbed_model::{
+    Command, Config, Key, MemberName, Object, PartialState, Phase, ProjectName, ReadSet, Spec, suggest,
+};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -135,7 +137,7 @@ impl Replacement {
             [Some(original), _] if original.phase != Phase::Deleting => {
                 match self.discard(server, caller, &original.key).await {
                     Ok(()) => format!("{} stays as it was", original.key),
-                    Err(_) => format!("{} is still there: see seedbed status", self.copy),
+                    Err(_) => format!("{} is still there: see {}", self.copy, suggest!("status")),
                 }
             }
             [_, Some(copy)] => format!("the new files are in {}", copy.key),
@@ -233,8 +235,9 @@ pub(super) fn refuse_second(server: &ServerCore, old: &Object) -> Result<(), Api
         return Ok(());
     };
     Err(ApiError::conflict(format!(
-        "{} is already being replaced by its copy {key}, and the members finish that; to see it: seedbed status {key}",
-        old.key
+        "{} is already being replaced by its copy {key}, and the members finish that; to see it: {}",
+        old.key,
+        suggest!("status {}", key)
     )))
 }
 

@@ -7,7 +7,7 @@ use seedbed_api::ApiError;
 use seedbed_host::{HostError, HostFuture};
 use seedbed_kinds::instance::power::is_up;
 use seedbed_kinds::replication::Replication;
-use seedbed_model::Object;
+use seedbed_model::{Object, suggest};
 use seedbed_service::error::store_failed;
 use seedbed_service::server::ServerCore;
 
@@ -47,14 +47,16 @@ pub fn refuse_leaving(server: &ServerCore, instance: &Object) -> Result<(), ApiE
     let record = store.get(&Replication::key(key)).map_err(store_failed)?.as_ref().and_then(Replication::of);
     if let Some(Replication { standby, .. }) = record.filter(|it| it.uid == instance.uid && it.resumes_as.is_some()) {
         return Err(ApiError::conflict(format!(
-            "{key} is being switched over to {standby}: try again when it has arrived; see: seedbed failover list"
+            "{key} is being switched over to {standby}: try again when it has arrived; see: {}",
+            suggest!("failover list")
         )));
     }
     match store.get(key).map_err(store_failed)? {
         Some(now) if now.uid == instance.uid && member_of(&now) == member_of(instance) => {
             if now.is_moving() && !now.has_arrived() {
                 return Err(ApiError::conflict(format!(
-                    "{key} is moving: try again when it has arrived; to see how far it is: seedbed status {key}"
+                    "{key} is moving: try again when it has arrived; to see how far it is: {}",
+                    suggest!("status {}", key)
                 )));
             }
             // Only a stopped instance is replaced, and the search reads all instances.

@@ -25,7 +25,7 @@ use seedbed_http::server::forwarding;
 use seedbed_http::server::query::RequestQuery;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_kinds::storage_volume::StorageVolume as Kind;
-use seedbed_model::{Key, MemberName, ProjectName};
+use seedbed_model::{Key, MemberName, ProjectName, suggest};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::machine::failed;
 use seedbed_service::objects::change::{self, ObjectUpdate};
@@ -157,7 +157,7 @@ fn following(server: &Arc<ServerCore>, subject: Subject, key: Key) -> ApiResult 
         Ok(()) => Ok(Map::new()),
         Err(error) if matches!(error.status, 404 | 504) => Err(error),
         Err(error) => {
-            let message = format!("{}; its member tries again, see: seedbed status", error.message);
+            let message = format!("{}; its member tries again, see: {}", error.message, suggest!("status"));
             Err(ApiError { message, ..error })
         }
     };

@@ -10,7 +10,7 @@ use seedbed_api::ApiError;
 use seedbed_host::archive::{BACKUP_SNAPSHOTS_MAX, Section, shown, to_first_version};
 use seedbed_kinds::instance::RootVolume;
 use seedbed_kinds::lenient;
-use seedbed_model::{Config, Revision, decode};
+use seedbed_model::{Config, Revision, decode, suggest};
 
 /// The first file of every backup.
 pub const INDEX: &str = "backup/index.yaml";
@@ -122,9 +122,9 @@ impl Index {
         let kind = if self.kind.is_empty() { BackupType::Container.word() } else { &self.kind };
         if kind != wanted.word() {
             let hint = match kind {
-                "custom" => "; to import a volume: seedbed storage volume import POOL FILE",
-                "container" => "; to import an instance: seedbed backup import FILE",
-                _ => "",
+                "custom" => format!("; to import a volume: {}", suggest!("storage volume import POOL FILE")),
+                "container" => format!("; to import an instance: {}", suggest!("backup import FILE")),
+                _ => String::new(),
             };
             return Err(refusal(&format!(
                 "it has the type `{}`, not `{}`{hint}",

@@ -5,7 +5,7 @@ use crate::instances::progress::follow_existing;
 use crate::instances::{rename, warnings};
 use crate::state::Workloads;
 use seedbed_api::{ApiError, paths};
-use seedbed_model::{Command, Generation, Key, MemberName, Object, PartialState, PlacementPhase};
+use seedbed_model::{Command, Generation, Key, MemberName, Object, PartialState, PlacementPhase, suggest};
 use seedbed_plan::kept::exchanged_disks;
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::access::caller::Caller;
@@ -82,7 +82,7 @@ impl Move {
             async { Self::begin(server, caller, &self.path, (from, false), None).await?.wait(server, handle).await };
         let left = match is_refused && back.await.is_ok() {
             true => format!("it stays on {from}"),
-            false => "its members continue automatically: see seedbed status".to_owned(),
+            false => format!("its members continue automatically: see {}", suggest!("status")),
         };
         Err(ApiError { message: format!("{}; {left}", error.message), ..error })
     }

@@ -6,7 +6,7 @@ use super::VolumeRequest;
 use crate::instances::progress::follow;
 use seedbed_api::{ApiError, StorageVolumeSource, StorageVolumesPost};
 use seedbed_kinds::snapshots::WithSnapshots;
-use seedbed_model::{Key, MemberName, Object, PartialState, Spec};
+use seedbed_model::{Key, MemberName, Object, PartialState, Spec, suggest};
 use seedbed_plan::lxd::{self, ApiRequest, CopiedPart};
 use seedbed_plan::{left_by_volume_move, of_left_by_volume_move, read_set};
 use seedbed_service::access::caller::Caller;
@@ -99,7 +99,7 @@ pub async fn relocate(
         let cancel = change::begin(server, caller, from, &read_set::of_removal, lxd::cancel_move);
         let left = match error.status != 504 && cancel.await.is_ok() {
             true => format!("{} stays", of.key),
-            false => "its members continue automatically: see seedbed status".to_owned(),
+            false => format!("its members continue automatically: see {}", suggest!("status")),
         };
         return Err(ApiError { message: format!("{}; {left}", error.message), ..error });
     }

@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::VolumeRequest;
 use seedbed_api::{ApiError, StorageVolumesPost};
+use seedbed_model::suggest;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::change::{self, CreateMode};
@@ -36,7 +37,9 @@ pub async fn create(
     let key = change::begin_create(server, caller, &path, &spec, &CreateMode::Create).await?;
     change::wait_until_done(server, &key, None).await.map_err(|error| {
         let VolumeRequest { pool, name, .. } = request;
-        let give_up = format!("seedbed storage volume delete {pool} {name} --target {member}{}", key.project.option());
+        let give_up =
+            suggest!("storage volume delete {} {} --target {} {}", pool, name, member, key.project.option_words())
+                .to_string();
         let message = format!("{}; its member tries again; to give up: {give_up}", error.message);
         ApiError { message, ..error }
     })

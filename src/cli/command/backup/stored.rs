@@ -19,7 +19,7 @@ use crate::instance::follow_operation;
 use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_client::{BodyReader, body};
-use seedbed_model::{ByteSize, with_causes};
+use seedbed_model::{ByteSize, suggest, with_causes};
 use seedbed_status::backups::BackupOverview;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -165,7 +165,11 @@ pub(super) async fn work(
         ended = follow_operation(session, &answer, doing) => ended,
         _ = tokio::signal::ctrl_c() => {
             let cancelled = session.client.delete::<Value>(&answer.operation().unwrap_or_default()).await;
-            let text = if cancelled.is_ok() { "it is cancelled" } else { "it continues in the cluster; see: seedbed status" };
+            let text = if cancelled.is_ok() {
+                "it is cancelled".to_owned()
+            } else {
+                format!("it continues in the cluster; see: {}", suggest!("status"))
+            };
             return Err(Failure::new(Exit::Failed, format!("{doing}: {text}")));
         }
     };
@@ -261,7 +265,7 @@ async fn list(object: &BackupObject, session: &Session) -> Result<(), Failure> {
     // The listing has just recorded what it could not read.
     let objects = session.client.objects(&[]).await.map_err(failure)?.objects;
     for error in objects.iter().filter_map(|it| BackupStatus::of(it)?.listing_error) {
-        session.screen.say(&format!("warning: {error}; see: seedbed backup status"));
+        session.screen.say(&format!("warning: {error}; see: {}", suggest!("backup status")));
     }
     session.screen.write_table(&table, &json!(backups))
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use clap::{Args, Subcommand};
 use hyper::Method;
 use seedbed_api::paths;
+use seedbed_model::suggest;
 use serde_json::json;
 
 use super::stored::{report, work};
@@ -93,7 +94,11 @@ pub async fn run(verb: &TargetVerb, session: &Session) -> Result<(), Failure> {
                 body["read_only"] = true.into();
             }
             session.change(Method::POST, &place().creation(&BackupTarget), &body, None).await?;
-            session.screen.say(&format!("Backup target {} added. To check it: seedbed backup status", args.name));
+            session.screen.say(&format!(
+                "Backup target {} added. To check it: {}",
+                args.name,
+                suggest!("backup status")
+            ));
             Ok(())
         }
     }

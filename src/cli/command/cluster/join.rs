@@ -14,7 +14,7 @@ use crate::session::{Session, failure};
 use seedbed_api::{ClusterSection, Environment, InitOutcome, InitRequest, JoinToken, MemberConfigKey};
 use seedbed_kinds::tables::value::address_fault;
 use seedbed_kinds::token::{admits, is_pattern};
-use seedbed_model::{Secret, millis, split_address, text_file};
+use seedbed_model::{Secret, millis, split_address, suggest, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -102,8 +102,9 @@ async fn section(args: &JoinArgs, server: &Environment, session: &Session) -> Re
     let made_for = &token.server_name;
     let name = args.name.as_ref().unwrap_or(if is_pattern(made_for) { &server.server_name } else { made_for });
     if !admits(made_for, name) {
-        return Err(Failure::new(Exit::Refused, format!("the token was made for {made_for}, not for {name}"))
-            .hint(format!("choose the name with --name, or make another token: seedbed cluster add {name}")));
+        return Err(Failure::new(Exit::Refused, format!("the token was made for {made_for}, not for {name}")).hint(
+            format!("choose the name with --name, or make another token: {}", suggest!("cluster add {}", name)),
+        ));
     }
     let server_address = match &args.address {
         Some(address) => address.clone(),

@@ -15,7 +15,7 @@ use seedbed_api::joining::JoinTokenPost;
 use seedbed_api::{Operation, paths};
 use seedbed_kinds::data::KeptData;
 use seedbed_kinds::replication::{Replication, ReplicationPhase};
-use seedbed_model::{MemberName, millis};
+use seedbed_model::{MemberName, millis, suggest};
 use seedbed_plan::membership::has_only_copy;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -116,8 +116,9 @@ async fn replace(member: &str, yes: bool, session: &Session) -> Result<Exit, Fai
     consent::ask(yes, session)?;
     invite(&JoinTokenPost { server_name: member.into(), replace: true, ..JoinTokenPost::default() }, session).await?;
     session.screen.say(&format!(
-        "The old {member} is removed, and the cluster has a new certificate: clients need the new cluster.crt. To do \
-         without a replacement: seedbed cluster remove {member}"
+        "The old {member} is removed, and the cluster has a new certificate: clients need the new cluster.crt. To \
+         do without a replacement: {}",
+        suggest!("cluster remove {}", member)
     ));
     Ok(Exit::Done)
 }

@@ -11,6 +11,7 @@ use seedbed_api::maintenance::{ClusterMemberStatePost, MemberAction};
 use seedbed_api::paths;
 use seedbed_kinds::instance::EvacuationPolicy;
 use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_model::suggest;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -57,7 +58,9 @@ pub async fn run(verb: &MaintenanceVerb, session: &Session) -> Result<Exit, Fail
     let post = ClusterMemberStatePost { action, mode: mode.clone().unwrap_or_default(), force };
     let path = format!("{}/state", paths::member(&member.as_str().into()));
     let (doing, done) = match action {
-        MemberAction::Evacuate => ("Evacuating", format!("evacuated. Afterwards: seedbed cluster restore {member}")),
+        MemberAction::Evacuate => {
+            ("Evacuating", format!("evacuated. Afterwards: {}", suggest!("cluster restore {}", member)))
+        }
         MemberAction::Restore => ("Restoring", "restored".to_owned()),
     };
     let ended = operate(session, (Method::POST, path.as_str()), &json!(post), &format!("{doing} {member}")).await?;

@@ -10,7 +10,7 @@ use crate::editor::edited;
 use crate::session::Session;
 use seedbed_api::{ClusterMemberPut, paths};
 use seedbed_kinds::member::roles::is_automatic;
-use seedbed_model::decode;
+use seedbed_model::{decode, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -158,16 +158,18 @@ async fn change_roles(verb: &RoleVerb, session: &Session) -> Result<(), Failure>
         }
     }
     settings.write(session).await?;
-    session
-        .screen
-        .say(&format!("The roles of {} are set. To see where the votes go: seedbed cluster list", args.member));
+    session.screen.say(&format!(
+        "The roles of {} are set. To see where the votes go: {}",
+        args.member,
+        suggest!("cluster list")
+    ));
     Ok(())
 }
 
 fn lacks(member: &str, what: &str) -> Failure {
     Failure::new(Exit::Failed, format!("{member} has no {what}"))
         .untouched("Nothing was changed.")
-        .hint(format!("see what it has: seedbed cluster show {member}"))
+        .hint(format!("see what it has: {}", suggest!("cluster show {}", member)))
 }
 
 /// The settings of a member, between reading and writing them.

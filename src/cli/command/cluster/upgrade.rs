@@ -10,6 +10,7 @@ use crate::session::{Session, failure};
 use seedbed_api::maintenance::{RestartStatus, UpgradePost, UpgradeStatus};
 use seedbed_api::paths;
 use seedbed_kinds::instance::EvacuationPolicy;
+use seedbed_model::suggest;
 use seedbed_status::upgrade::{downgrade_hint, rank, state};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -91,7 +92,7 @@ async fn follow(
             }
             Some(RestartStatus::Failed(error)) => {
                 return Err(Failure::new(Exit::Failed, error.as_str())
-                    .hint("fix that and try again, or cancel: seedbed cluster upgrade --cancel"));
+                    .hint(format!("fix that and try again, or cancel: {}", suggest!("cluster upgrade --cancel"))));
             }
             Some(RestartStatus::Cancelled) => {
                 return Err(Failure::new(Exit::Failed, "the rolling restart was cancelled"));
@@ -104,7 +105,7 @@ async fn follow(
         }
         if ended.is_none() && limit.is_some_and(|limit| begun.elapsed() >= limit) {
             return Err(Failure::new(Exit::Timeout, "the rolling restart has not finished yet")
-                .hint("it continues; to see its progress: seedbed cluster upgrade"));
+                .hint(format!("it continues; to see its progress: {}", suggest!("cluster upgrade"))));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
         match session.client.get::<UpgradeStatus>(paths::UPGRADE).await {
@@ -112,7 +113,7 @@ async fn follow(
             Ok(_) | Err(_) if answered.elapsed() < RESTART_LIMIT => {}
             Ok(_) => {
                 return Err(Failure::new(Exit::NotConverged, "this member has no leader")
-                    .hint("the rolling restart continues when it has one; see seedbed cluster list"));
+                    .hint(format!("the rolling restart continues when it has one; see {}", suggest!("cluster list"))));
             }
             Err(error) => return Err(failure(error)),
         }

@@ -10,7 +10,7 @@ use super::consent::{local_dir, refused};
 use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_client::{BodyReader, body};
-use seedbed_model::MemberName;
+use seedbed_model::{MemberName, suggest};
 use seedbed_recovery::{BackupInfo, stored_backups, verify_backup};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -87,7 +87,9 @@ pub fn list(session: &Session) -> Result<Exit, Failure> {
     }
     session.screen.write_table(&table, &json!(all))?;
     if all.is_empty() {
-        session.screen.say("To get one each day: seedbed config set backups.database.schedule=@daily");
+        session
+            .screen
+            .say(&format!("To get one each day: {}", suggest!("config set backups.database.schedule=@daily")));
     }
     Ok(exit)
 }

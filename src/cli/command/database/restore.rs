@@ -13,7 +13,7 @@ use crate::backup_format::BackupFormat;
 use crate::session::{Session, failure};
 use seedbed_api::{RecoveryReport, RestoreOptions, paths};
 use seedbed_client::reader_body;
-use seedbed_model::MemberName;
+use seedbed_model::{MemberName, suggest};
 use seedbed_recovery::StoppedMember;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -52,9 +52,10 @@ impl DatabaseRestore {
             let dir = local_dir(session)?;
             let info = StoppedMember::inspect(dir, file).map_err(refused)?;
             session.screen.say(&format!(
-                "{0} has the cluster as of {1}, read-only. To serve it: seedbed daemon --host fake --state-dir {0}",
+                "{} has the cluster as of {}, read-only. To serve it: {}",
                 dir.display(),
-                info.created_at
+                info.created_at,
+                suggest!("daemon --host fake --state-dir {}", dir.display()).plain()
             ));
         } else if session.client.socket().is_some_and(|socket| UnixStream::connect(socket).is_err()) {
             let member = StoppedMember::open_or_create(&session.state_dir).map_err(refused)?;
@@ -66,7 +67,10 @@ impl DatabaseRestore {
             show(&self.send(file, "confirm=false", session).await?, session)?;
             ask(self.yes, session)?;
             self.send(file, "confirm=true", session).await?;
-            session.screen.say("The database is restored. To see the other members follow: seedbed cluster list");
+            session.screen.say(&format!(
+                "The database is restored. To see the other members follow: {}",
+                suggest!("cluster list")
+            ));
         }
         Ok(Exit::Done)
     }

@@ -8,7 +8,7 @@ use crate::status_view::{DisplayTime, Row, Skew, State, StatusNotice, StatusView
 use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
 use seedbed_api::{ClusterMember, ClusterTime, paths};
 use seedbed_client::{Client, ClientError};
-use seedbed_model::{FirewallBlock, MemberName, OrderBy as _, Outdated, Phase, StaleReason};
+use seedbed_model::{FirewallBlock, MemberName, OrderBy as _, Outdated, Phase, StaleReason, suggest};
 use seedbed_status::replicas;
 use seedbed_terminal::input::plural;
 
@@ -58,7 +58,7 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     let converged = format!("{} of {} converged", view.converged(), view.rows.len());
     all.push(match view.is_converged() {
         true => CheckSeverity::Ok.of("objects", &converged, ""),
-        false => CheckSeverity::Note.of("objects", &converged, "seedbed status --watch"),
+        false => CheckSeverity::Note.of("objects", &converged, &suggest!("status --watch").to_string()),
     });
     Ok(all)
 }
@@ -78,21 +78,24 @@ fn of_outdated(outdated: &Outdated) -> Diagnosis {
 
 fn of_restart(restart: RestartStatus) -> Option<Diagnosis> {
     let (severity, message, remedy) = match restart {
-        RestartStatus::Running(progress) => (CheckSeverity::Note, progress, "seedbed cluster upgrade"),
+        RestartStatus::Running(progress) => (CheckSeverity::Note, progress, suggest!("cluster upgrade").to_string()),
         RestartStatus::Failed(why) => {
-            (CheckSeverity::Error, why, "fix that, or cancel: seedbed cluster upgrade --cancel")
+            (CheckSeverity::Error, why, format!("fix that, or cancel: {}", suggest!("cluster upgrade --cancel")))
         }
         RestartStatus::Cancelled | RestartStatus::Done => return None,
     };
-    Some(severity.of("rolling restart", &message, remedy))
+    Some(severity.of("rolling restart", &message, &remedy))
 }
 
 /// A member that is not offline yet may only be restarting: nobody is told to give it up.
 fn remedy_for_silence(name: &str, status: &str) -> String {
     let mut lines = vec![format!("on {name}: seedbed doctor")];
     if status == "Offline" {
-        lines.push(format!("if it is permanently lost, give a new machine its place: seedbed cluster replace {name}"));
-        lines.push(format!("or give up all that only it has: seedbed cluster remove {name} --force"));
+        lines.push(format!(
+            "if it is permanently lost, give a new machine its place: {}",
+            suggest!("cluster replace {}", name)
+        ));
+        lines.push(format!("or give up all that only it has: {}", suggest!("cluster remove {} --force", name)));
     }
     lines.join("\n")
 }
@@ -102,13 +105,15 @@ fn quorum(answering: usize, voters: usize) -> Diagnosis {
     let message = format!("{answering} of {} up, {spare} more may fail", plural(voters, "voter"));
     match spare {
         1.. => CheckSeverity::Ok.of("quorum", &message, ""),
-        0 if answering < voters => {
-            CheckSeverity::Warning.of("quorum", &message, "bring the others back: seedbed cluster list")
-        }
+        0 if answering < voters => CheckSeverity::Warning.of(
+            "quorum",
+            &message,
+            &format!("bring the others back: {}", suggest!("cluster list")),
+        ),
         0 => CheckSeverity::Note.of(
             "quorum",
             &message,
-            "three members survive the loss of one: seedbed cluster add NAME",
+            &format!("three members survive the loss of one: {}", suggest!("cluster add NAME")),
         ),
     }
 }
@@ -124,9 +129,11 @@ fn of_member(member: &ClusterMember, view: &StatusView, display_time: &DisplayTi
     match status.as_str() {
         "Online" | "Degraded" if !all.is_empty() => {}
         "Online" => all.push(CheckSeverity::Ok.of(name, "online", "")),
-        "Evacuated" => all.push(CheckSeverity::Note.of(name, "evacuated", &format!("seedbed cluster restore {name}"))),
-        "Blocked" => all.push(CheckSeverity::Error.of(name, message, "seedbed cluster upgrade")),
-        _ => all.push(CheckSeverity::Warning.of(name, message, &format!("seedbed cluster show {name}"))),
+        "Evacuated" => {
+            all.push(CheckSeverity::Note.of(name, "evacuated", &suggest!("cluster restore {}", name).to_string()))
+        }
+        "Blocked" => all.push(CheckSeverity::Error.of(name, message, &suggest!("cluster upgrade").to_string())),
+        _ => all.push(CheckSeverity::Warning.of(name, message, &suggest!("cluster show {}", name).to_string())),
     }
     all
 }
@@ -148,19 +155,20 @@ async fn of_state(client: &Client, member: &ClusterMember) -> Vec<Diagnosis> {
 fn of_loop(name: &str, member: &str, status: &Value) -> Option<Diagnosis> {
     let failures = status["failures_in_a_row"].as_u64().filter(|failures| *failures >= LOOP_FAILURES)?;
     let message = format!("{failures} rounds have failed: {}", status["error"].as_str()?);
-    let remedy = format!("seedbed logs {member} --grep {name}");
+    let remedy = suggest!("logs {} --grep {}", member, name).to_string();
     Some(CheckSeverity::Warning.of(&format!("loop {name} on {member}"), &message, &remedy))
 }
 
 fn of_pool(pool: &str, member: &str, space: &Value) -> Option<Diagnosis> {
     let share = space["used"].as_u64()?.saturating_mul(100).checked_div(space["total"].as_u64()?)?;
-    let remedy = format!("see what it holds: seedbed storage volume list {pool} --filter location={member}");
+    let remedy =
+        format!("see what it holds: {}", suggest!("storage volume list {} --filter location={}", pool, member));
     let subject = format!("pool {pool} on {member}");
     (share >= POOL_FULL).then(|| CheckSeverity::Warning.of(&subject, &format!("{share} % full"), &remedy))
 }
 
 fn of_object(row: &Row) -> Vec<Diagnosis> {
-    let (key, details) = (row.key.to_string(), format!("seedbed status {}", row.key));
+    let (key, details) = (row.key.to_string(), suggest!("status {}", row.key).to_string());
     if row.phase == Phase::Pending {
         return vec![CheckSeverity::Warning.of(&key, "defined, but not created", &details)];
     }
@@ -168,10 +176,11 @@ fn of_object(row: &Row) -> Vec<Diagnosis> {
         if let Some(FirewallBlock { dropped: message, commands }) = cell.firewall() {
             return Some(CheckSeverity::Warning.of(&format!("{key} on {member}"), &message, &commands.join("\n")));
         }
-        let attempts = format!("seedbed logs {member} --grep {key}");
+        let attempts = suggest!("logs {} --grep {}", member, key).to_string();
+        let drift = suggest!("drift").to_string();
         let (severity, remedy) = match cell.state {
             State::Stalled => (CheckSeverity::Error, attempts.as_str()),
-            State::Drifted => (CheckSeverity::Warning, "seedbed drift"),
+            State::Drifted => (CheckSeverity::Warning, drift.as_str()),
             State::Stopped => (CheckSeverity::Warning, details.as_str()),
             State::Reconciling if !cell.message.is_empty() => (CheckSeverity::Warning, attempts.as_str()),
             State::Ready if !cell.message.is_empty() => (CheckSeverity::Note, details.as_str()),

@@ -17,7 +17,6 @@ use seedbed_sync::target::Capability;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
-use seedbed_terminal::remote_hints::with_remote;
 use seedbed_terminal::screen::{Format, Screen, Table, wrapped};
 
 /// A daemon that hangs is a finding.
@@ -105,6 +104,6 @@ fn paragraph(diagnosis: &Diagnosis, screen: Screen) -> String {
     let Diagnosis { severity, subject, message, remedy } = diagnosis;
     let text = if message.is_empty() { subject.clone() } else { format!("{subject}: {message}") };
     let mut lines = wrapped(&text, screen.columns.map_or(usize::MAX, |width| width - INDENT));
-    lines.extend(remedy.lines().map(|line| screen.data.hint(&format!("→ {}", with_remote(line)))));
+    lines.extend(remedy.lines().map(|line| screen.data.hint(&format!("→ {line}"))));
     format!("{}{}\n", severity.painted(screen.data, INDENT), lines.join(&format!("\n{}", " ".repeat(INDENT))))
 }

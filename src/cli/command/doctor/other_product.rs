@@ -3,6 +3,7 @@
 use super::diagnosis::{CheckSeverity, Diagnosis};
 use crate::session::Session;
 use seedbed_kinds::source::{Reason, SourceState};
+use seedbed_model::{HintReader, suggest};
 use seedbed_status::StatusView;
 use seedbed_sync::TargetError;
 use seedbed_sync::target::{StoredSource, Target};
@@ -20,7 +21,11 @@ pub async fn examine(session: &Session) -> Vec<Diagnosis> {
     };
     if let Err(error) = checks.await {
         let remote = session.remote.remote_url.as_deref().unwrap_or_default();
-        all.push(CheckSeverity::Error.of("server", &format!("{remote} cannot be read: {error}"), "seedbed status"));
+        all.push(CheckSeverity::Error.of(
+            "server",
+            &format!("{remote} cannot be read: {error}"),
+            &suggest!("status").to_string(),
+        ));
     }
     all
 }
@@ -41,7 +46,7 @@ async fn of_objects(target: &dyn Target) -> Result<Vec<Diagnosis>, TargetError> 
         open => CheckSeverity::Warning.of(
             "objects",
             &format!("{} not converged", plural(open, "object")),
-            "seedbed status --problems",
+            &suggest!("status --problems").to_string(),
         ),
     });
     let drifted = target.drift(&Default::default()).await?.report.objects().len();
@@ -49,7 +54,7 @@ async fn of_objects(target: &dyn Target) -> Result<Vec<Diagnosis>, TargetError> 
         all.push(CheckSeverity::Warning.of(
             "drift",
             &format!("{} changed since the last apply", plural(drifted, "object")),
-            "seedbed drift",
+            &suggest!("drift").to_string(),
         ));
     }
     Ok(all)
@@ -63,7 +68,11 @@ fn of_controller(controller: &StoredSource) -> Diagnosis {
         SourceState::Reconciling if status.reason != Reason::Progressing => CheckSeverity::Warning,
         SourceState::Reconciling | SourceState::Suspended => CheckSeverity::Note,
     };
-    let remedy =
-        if severity == CheckSeverity::Ok { String::new() } else { format!("seedbed source show {}", controller.name) };
-    severity.of(&format!("source {}", controller.name), &format!("{:?}: {}", status.state, status.message), &remedy)
+    let remedy = if severity == CheckSeverity::Ok {
+        String::new()
+    } else {
+        suggest!("source show {}", controller.name).to_string()
+    };
+    let message = seedbed_status::source_message(&controller.name, &status.message, &HintReader::current());
+    severity.of(&format!("source {}", controller.name), &format!("{:?}: {message}", status.state), &remedy)
 }

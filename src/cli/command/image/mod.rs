@@ -18,7 +18,7 @@ use crate::status_view::DisplayTime;
 use seedbed_api::{Image, ImageAliasEntry, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::Image as Kind;
-use seedbed_model::{Key, ProjectName, Timestamp, decode};
+use seedbed_model::{Key, ProjectName, Timestamp, decode, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -195,7 +195,7 @@ async fn fingerprint(name: &str, place: &InProject, session: &Session) -> Result
             // The images of a missing project cannot be listed either, and that error names the project.
             session.fetch(&place.with_query(paths::IMAGES.to_owned(), &[])).await?;
             let failure = Failure { message: format!("Image not found: `{name}`"), ..failure(error) };
-            Err(failure.hint(format!("to see all: seedbed image list{}", place.option())))
+            Err(failure.hint(format!("to see all: {}", suggest!("image list {}", place.option_words()))))
         }
         Err(error) => Err(failure(error)),
     }

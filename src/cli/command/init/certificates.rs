@@ -3,7 +3,7 @@
 use seedbed_kinds::certificate::is_declared_only_for_lxd;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::Dialect;
-use seedbed_model::{Code, Finding};
+use seedbed_model::{Code, Finding, suggest};
 use seedbed_terminal::input::Input;
 
 /// Declares all entries of the section, and makes errors of the invalid ones.
@@ -17,7 +17,11 @@ pub fn declare(input: &mut Input) {
     findings.extend(of_incus.into_iter().filter(|it| is_of_section(it) && it.code != Code::SeedbedOnly));
     for server in objects.values().filter(|declared| declared.spec.text("type") == "server") {
         let error = Code::InvalidCertificate.error("a Seedbed cluster trusts a server only when it joins");
-        findings.push(error.at(server.place(&["type"])).helping("remove the entry, and run: seedbed cluster add NAME"));
+        findings.push(
+            error
+                .at(server.place(&["type"]))
+                .helping(format!("remove the entry, and run: {}", suggest!("cluster add NAME"))),
+        );
     }
     objects.extend(others);
 }

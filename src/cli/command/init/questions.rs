@@ -13,7 +13,7 @@ use crate::session::Session;
 use seedbed_kinds::tables::value::member_name_fault;
 use seedbed_manifest::SecretReference;
 use seedbed_model::with_port;
-use seedbed_model::{Config, Secret};
+use seedbed_model::{Config, Secret, suggest};
 use seedbed_terminal::failure::Failure;
 
 /// Asks everything. A member of a cluster is only asked for what it may still add.
@@ -119,7 +119,7 @@ pub fn conclude(prompt: Prompt, manifest: &str) -> Result<bool, Failure> {
         }
     })?;
     if !file.is_empty() {
-        prompt.0.say(&format!("Saved. It can be applied at any time: seedbed init --preseed {file}"));
+        prompt.0.say(&format!("Saved. It can be applied at any time: {}", suggest!("init --preseed {}", file).plain()));
     }
     prompt.yes("Apply it now?", true)
 }

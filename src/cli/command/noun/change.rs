@@ -11,7 +11,7 @@ use super::{Named, ScopeArgs, pairs};
 use crate::session::{Session, failure};
 use crate::without_effect;
 use seedbed_kinds::Kind;
-use seedbed_model::Key;
+use seedbed_model::{Key, ShellWords, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -80,10 +80,10 @@ pub async fn unset(kind: &dyn Kind, args: &KeysArgs, session: &Session) -> Resul
         let (hidden, unknown): (Vec<_>, Vec<_>) =
             absent.partition(|key| seedbed_kinds::is_secret(kind.words().kind, key));
         for key in unknown {
-            let (spoken, noun, name) = (kind.words().spoken, kind.words().noun, &args.name);
+            let (spoken, noun, name) = (kind.words().spoken, ShellWords::fixed(kind.words().noun), &args.name);
             let text = format!(
-                "warning: `{key}` is not set on the {spoken} `{name}`; see its keys: seedbed {noun} show {name}{}",
-                args.place.option()
+                "warning: `{key}` is not set on the {spoken} `{name}`; see its keys: {}",
+                suggest!("{} show {} {}", noun, name, args.place.option_words())
             );
             session.screen.say(&text);
         }
@@ -120,12 +120,14 @@ pub async fn delete(kind: &dyn Kind, named: &Named, session: &Session) -> Result
         }
         if is_instance(kind) {
             return failed.hint(format!(
-                "if it runs, stop it first: seedbed stop {}{}",
-                named.name,
-                named.place.option()
+                "if it runs, stop it first: {}",
+                suggest!("stop {} {}", named.name, named.place.option_words())
             ));
         }
-        failed.hint(format!("see what uses it: seedbed {} show {}{}", words.noun, named.name, named.place.option()))
+        failed.hint(format!(
+            "see what uses it: {}",
+            suggest!("{} show {} {}", ShellWords::fixed(words.noun), named.name, named.place.option_words())
+        ))
     })?;
     session.finish(&answer).await?;
     session.screen.say(&format!("{} {} deleted", capital(words.spoken), named.name));

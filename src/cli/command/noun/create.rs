@@ -9,7 +9,7 @@ use super::{ScopeArgs, has_members, pairs};
 use crate::session::Session;
 use crate::without_effect;
 use seedbed_kinds::Kind;
-use seedbed_model::{CollectMap as _, Key};
+use seedbed_model::{CollectMap as _, Key, ShellWords, suggest};
 use seedbed_terminal::failure::Failure;
 
 /// The arguments of `create`.
@@ -80,7 +80,7 @@ fn body(kind: &dyn Kind, args: &CreateArgs) -> Result<Value, Failure> {
     // The daemon would invent a name for an instance.
     if args.name.is_empty() {
         let failure = Failure::usage(format!("the name of the {} is empty", words.spoken));
-        return Err(failure.hint(format!("name it: seedbed {} create NAME", words.noun)));
+        return Err(failure.hint(format!("name it: {}", suggest!("{} create NAME", ShellWords::fixed(words.noun)))));
     }
     let mut rest = args.words.as_slice();
     let mut body = json!({ "name": args.name, "description": args.description });
@@ -90,7 +90,7 @@ fn body(kind: &dyn Kind, args: &CreateArgs) -> Result<Value, Failure> {
     if let Some(field) = driver_field(kind) {
         let Some((driver, others)) = rest.split_first().filter(|(word, _)| !word.contains('=')) else {
             let message = format!("the {field} of {} `{}` is missing", words.spoken, args.name);
-            let example = format!("seedbed {} create {} dir", words.noun, args.name);
+            let example = suggest!("{} create {} dir", ShellWords::fixed(words.noun), args.name).to_string();
             return Err(Failure::usage(message).hint(format!("name it after the {}: {example}", words.spoken)));
         };
         body[field] = json!(driver);

@@ -10,7 +10,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use crate::session::Session;
 use seedbed_api::paths;
 use seedbed_kinds::{self as kinds, Kind, Scope};
-use seedbed_model::PlacementPolicy;
+use seedbed_model::{PlacementPolicy, ShellWords};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -79,8 +79,8 @@ impl NounVerb {
 
 impl ScopeArgs {
     /// The option for the project, for the end of a hint.
-    pub fn option(&self) -> String {
-        crate::instance::InProject { project: self.project.clone() }.option()
+    pub fn option_words(&self) -> ShellWords {
+        crate::instance::InProject { project: self.project.clone() }.option_words()
     }
 
     fn query(&self) -> Vec<String> {

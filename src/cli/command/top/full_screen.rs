@@ -5,6 +5,7 @@ use std::io;
 use ansi_to_tui::IntoText as _;
 use ratatui::DefaultTerminal;
 
+use seedbed_model::suggest;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{clipped, for_terminal};
 
@@ -36,5 +37,5 @@ impl Drop for FullScreen {
 }
 
 fn failed(cause: &io::Error) -> Failure {
-    Failure::because("use the terminal", cause).hint("print the status instead: seedbed status")
+    Failure::because("use the terminal", cause).hint(format!("print the status instead: {}", suggest!("status")))
 }

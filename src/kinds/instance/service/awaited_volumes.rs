@@ -7,12 +7,12 @@ use crate::instance::expand::expand;
 use crate::instance::{InstanceSpec, volumes};
 use crate::registry::{ContentInput, Local};
 use seedbed_host::{DesiredVolume, Host, HostError};
-use seedbed_model::ReasonCode;
+use seedbed_model::{ReasonCode, suggest};
 
 /// Fails while the volume of an optional disk is being renamed or moved. The host would leave that disk out.
 pub fn await_arriving_volumes(local: &Local<InstanceSpec>, doing: &str) -> Result<(), HostError> {
     let Some(key) = volumes::arriving(&expand(&local.spec, &local.inputs), &local.inputs) else { return Ok(()) };
-    let cause = format!("{key} does not have its files yet; see: seedbed status {key}");
+    let cause = format!("{key} does not have its files yet; see: {}", suggest!("status {}", key));
     Err(HostError::transient(doing, ReasonCode::AwaitsOthers, cause))
 }
 

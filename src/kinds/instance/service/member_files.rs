@@ -22,7 +22,7 @@ use crate::data::Predecessor;
 use crate::instance::desired::desired;
 use crate::instance::{InstanceSpec, expand, machine_name};
 use seedbed_host::health::run_command;
-use seedbed_model::{Config, ReasonCode, Revision};
+use seedbed_model::{Config, ReasonCode, Revision, suggest};
 
 /// The record as it is kept beside the root. A copy of the root has it too, and must not act on it.
 #[derive(Serialize, Deserialize)]
@@ -107,7 +107,7 @@ impl<'a> MemberFiles<'a> {
             && let Err(error) = self.sync().restore_disks(stored).await
         {
             let key = &self.local.key;
-            let stop = format!("seedbed stop {}{}", key.name, key.project.option());
+            let stop = suggest!("stop {} {}", key.name, key.project.option_words()).to_string();
             return Err(error.hinting(format!(
                 "its volume stays attached until the file is restored; to postpone that until it is attached there again: {stop}"
             )));

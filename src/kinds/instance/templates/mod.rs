@@ -23,7 +23,7 @@ use crate::registry::Local;
 use budget::Budget;
 use seedbed_host::archive::shown;
 use seedbed_host::{DesiredContainer, Host, HostError, ImageTemplate, MetadataFile, NewContent, NewFile, metadata_of};
-use seedbed_model::{ReasonCode, Revision};
+use seedbed_model::{ReasonCode, Revision, suggest};
 
 /// What each file costs of the budget, so that there are a few hundred at most.
 const FILE_COST: usize = 32 << 10;
@@ -103,7 +103,7 @@ impl Writer<'_> {
         let refused = |cause: String| {
             let doing = format!("render the template `{}`", shown(template.template.as_bytes()));
             HostError::permanent(doing, ReasonCode::BadTemplate, cause)
-                .hinting(format!("replace it: seedbed template set {hostname} TEMPLATE FILE"))
+                .hinting(format!("replace it: {}", suggest!("template set {} TEMPLATE FILE", hostname)))
         };
         self.budget.spend(FILE_COST).map_err(refused)?;
         let directories = directories(path).map_err(refused)?;

@@ -2,7 +2,7 @@
 
 use super::filter::{FilterTable, Hook};
 use super::traffic::{Flow, Probe};
-use seedbed_model::FirewallBlock;
+use seedbed_model::{FirewallBlock, words};
 
 /// The program that manages a table, whose own commands survive its reloads.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -23,7 +23,8 @@ pub fn describe(tables: &[FilterTable], bridge: &str, probes: &[Probe]) -> Optio
             if !flows.is_empty() {
                 let names = distinct(flows.iter().map(|flow| flow.name()));
                 faults.push(format!("chain {name} of {} drops {}", owner(table), names.join(" and ")));
-                commands.extend(flows.iter().flat_map(|flow| opening(table, name, &quoted(bridge), *flow)));
+                commands
+                    .extend(flows.iter().flat_map(|flow| opening(table, name, &words!("{}", bridge).line(), *flow)));
             }
         }
     }
@@ -109,11 +110,6 @@ fn with_nft(table: &FilterTable, chain: &str, bridge: &str, flow: Flow) -> Strin
         Flow::Outbound => format!("iifname {name}"),
         Flow::Replies => format!("oifname {name} ct state established,related"),
     };
-    format!("nft insert rule {} {} {} {matches} accept", table.family, quoted(&table.name), quoted(chain))
-}
-
-/// A name as one word of a shell.
-fn quoted(name: &str) -> String {
-    let is_plain = name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter));
-    if is_plain { name.to_owned() } else { format!("'{}'", name.replace('\'', r"'\''")) }
+    let insertion = words!("nft insert rule {} {} {}", table.family, table.name, chain);
+    format!("{} {matches} accept", insertion.line())
 }

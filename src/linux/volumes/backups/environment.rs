@@ -4,7 +4,7 @@ use std::path::Path;
 
 use seedbed_host::HostError;
 use seedbed_host::backups::BackupRepository;
-use seedbed_model::{ReasonCode, dotenv};
+use seedbed_model::{ReasonCode, dotenv, suggest};
 
 /// The variable with the address of the repository.
 pub const REPOSITORY: &str = "RESTIC_REPOSITORY";
@@ -30,8 +30,8 @@ pub fn read(repository: &BackupRepository) -> Result<Vec<(String, String)>, Host
             _ => continue,
         };
         let hint = format!(
-            "remove the line, after you have checked `{field}`: seedbed backup target show {}",
-            repository.target
+            "remove the line, after you have checked `{field}`: {}",
+            suggest!("backup target show {}", repository.target)
         );
         return Err(unusable(path, format!("line {line}: {name} contradicts `{field}` of the target")).hinting(hint));
     }

@@ -13,7 +13,7 @@ use crate::volumes::place::VolumeSlot;
 use crate::volumes::{VolumeContext, sparse};
 use seedbed_host::HostError;
 use seedbed_host::replication::{PieceTree, ReplicaContent};
-use seedbed_model::ReasonCode;
+use seedbed_model::{ReasonCode, suggest};
 
 /// The snapshots come first, so that they are found whenever the volume is.
 pub async fn promote(site: &VolumeContext<'_>, store: &PieceStore, content: &ReplicaContent) -> Result<(), HostError> {
@@ -45,7 +45,7 @@ pub async fn promote(site: &VolumeContext<'_>, store: &PieceStore, content: &Rep
 
 fn no_replica(doing: &str) -> HostError {
     HostError::permanent(doing, ReasonCode::SourceGone, "the replica is not on this member")
-        .hinting("restore a backup, or see what the earlier member has kept: seedbed kept list")
+        .hinting(format!("restore a backup, or see what the earlier member has kept: {}", suggest!("kept list")))
 }
 
 /// A volume with the name of the replica takes its pieces over. Any other is a clone, and can have no snapshots.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::command::hold;
 use crate::session::Session;
-use seedbed_model::{ClusterState, Desired, Heal, Key};
+use seedbed_model::{ClusterState, Desired, Heal, Key, suggest};
 
 /// Names the first changed object that a source would repair. Without any change, it may have done so already.
 pub async fn warn(changed: &BTreeSet<Key>, desired: &Desired, state: &ClusterState, session: &Session) {
@@ -16,7 +16,8 @@ pub async fn warn(changed: &BTreeSet<Key>, desired: &Desired, state: &ClusterSta
         if let Some(source) = desired.objects.keys().find_map(owner) {
             session.screen.say(&format!(
                 "If a loop follows the source {source}, it reverts manual changes within seconds. Hold an object \
-                 before you change it: seedbed hold KEY --for 1h --reason TEXT"
+                 before you change it: {}",
+                suggest!("hold KEY --for 1h --reason TEXT")
             ));
         }
         return;
@@ -28,8 +29,9 @@ pub async fn warn(changed: &BTreeSet<Key>, desired: &Desired, state: &ClusterSta
     let mut unheld = changed.iter().filter(|key| !held.contains(&key.to_string()));
     if let Some((key, source)) = unheld.find_map(|key| Some((key, owner(key)?))) {
         session.screen.say(&format!(
-            "If a loop follows the source {source}, it reverts the change within seconds. To keep it until your commit \
-             arrives: seedbed hold {key} --for 1h --reason TEXT"
+            "If a loop follows the source {source}, it reverts the change within seconds. To keep it until your \
+             commit arrives: {}",
+            suggest!("hold {} --for 1h --reason TEXT", key)
         ));
     }
 }

@@ -12,7 +12,7 @@ use seedbed_kinds::{self as kinds, Scope};
 use seedbed_manifest::edit::wanted::tree_of;
 use seedbed_manifest::sites::{self, SITES_FILE, SiteProduct};
 use seedbed_manifest::{EmitOptions, emit};
-use seedbed_model::{Desired, Key, plural};
+use seedbed_model::{Desired, Key, plural, suggest};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -38,7 +38,10 @@ pub fn check_empty(directory: &Path) -> Result<(), Failure> {
     }
     Err(Failure::new(Exit::Refused, format!("{} is not empty", directory.display()))
         .untouched("No file was written.")
-        .hint("name a new directory; to update existing files: seedbed drift PATH --write --undeclared"))
+        .hint(format!(
+            "name a new directory; to update existing files: {}",
+            suggest!("drift PATH --write --undeclared")
+        )))
 }
 
 /// Writes the repository. `heading` has the comments on what the export leaves out.
@@ -74,7 +77,7 @@ pub fn write(
     }
     let (objects, shown) = (plural(desired.objects.len(), "object"), directory.display());
     session.screen.say(&format!("{objects} written to {} in {shown}, as the site {site}.", plural(count, "manifest")));
-    session.screen.say(&format!("Check it: seedbed plan {shown} --site {site}"));
+    session.screen.say(&format!("Check it: {}", suggest!("plan {} --site {}", shown, site)));
     Ok(())
 }
 

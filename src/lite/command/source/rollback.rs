@@ -3,6 +3,7 @@
 use super::sync::await_suspension;
 use crate::session::{Session, failure};
 use seedbed_kinds::source::Suspension;
+use seedbed_model::suggest;
 use seedbed_plan::Plan;
 use seedbed_terminal::failure::Failure;
 
@@ -12,9 +13,10 @@ pub async fn suspend_controllers(plan: &Plan, session: &Session) -> Result<(), F
     let now = session.skew().await.display_time().after(std::time::Duration::ZERO);
     let until = Suspension::UntilResumed.stored_end(now);
     for name in target.suspend_for_rollback(plan, until).await.map_err(failure)? {
-        session
-            .screen
-            .say(&format!("Source {name} is suspended; revert its manifests, then: seedbed source resume {name}"));
+        session.screen.say(&format!(
+            "Source {name} is suspended; revert its manifests, then: {}",
+            suggest!("source resume {}", name)
+        ));
         await_suspension(&name, session).await?;
         target.forget_undone_set(&name, now).await.map_err(failure)?;
     }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::session::{Session, failure};
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_kinds::source::{SITES_FILE, SourceSpec, SourceState, SourceStatus, forge};
-use seedbed_model::Finding;
+use seedbed_model::{Finding, HintReader, suggest};
 use seedbed_status::DEGRADED;
 use seedbed_status::source_health::{SourceHealth, SourceObjects};
 use seedbed_sync::target::StoredSource;
@@ -56,11 +56,13 @@ pub async fn one(source: &StoredSource, session: &Session) -> Result<(), Failure
         return screen.write_value(&document(object, status, &health));
     }
     let display_time = DisplayTime::here();
-    let mut lines = vec![format!("{name}  {}", spec.shown()), format!("  {:?}: {}", status.state, status.message)];
+    let reader = HintReader::current();
+    let message = seedbed_status::source_message(name, &status.message, &reader);
+    let mut lines = vec![format!("{name}  {}", spec.shown()), format!("  {:?}: {message}", status.state)];
     if status.since.0 != 0 {
         lines.push(format!("  for {}", display_time.since(status.since)));
     }
-    lines.extend(degraded(&health).map(|degraded| format!("  {degraded}; see seedbed status --problems")));
+    lines.extend(degraded(&health).map(|degraded| format!("  {degraded}; see {}", suggest!("status --problems"))));
     if !status.reader.is_empty() {
         lines.push(format!("  read by {}, at least every {} s", status.reader, spec.interval_ms() / 1000));
     }
@@ -110,7 +112,13 @@ pub async fn one(source: &StoredSource, session: &Session) -> Result<(), Failure
         None => lines.push("  in force: nothing yet".to_owned()),
     }
     lines.extend(status.findings.iter().flat_map(finding_lines));
-    screen.write_advice(&(lines.join("\n") + "\n"))
+    // The findings are stored for all readers.
+    if let Some(server) = reader.server
+        && status.findings.iter().any(|finding| !finding.help.is_empty())
+    {
+        lines.push(format!("  add {} to any command of Seedbed in these findings", server.words().line()));
+    }
+    screen.write(&(lines.join("\n") + "\n"))
 }
 
 /// A finding and what to do about it.

@@ -8,6 +8,7 @@ use clap::Args;
 
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, ReasonDetail, SourceState, SourceStatus};
+use seedbed_model::{HintReader, suggest};
 use seedbed_sync::convergence::awaited_objects;
 use seedbed_sync::target::{Capability, RoundRequest, StoredSource};
 use seedbed_terminal::exit::Exit;
@@ -56,8 +57,14 @@ fn check_reader(source: &StoredSource, session: &Session) -> Result<(), Failure>
         return Ok(());
     }
     let reader = if has_controller(source, session) { "nobody" } else { "no member" };
-    Err(Failure::new(Exit::NotConverged, format!("{reader} reads source {name}: {}", status.message))
-        .hint(format!("its objects stay; to remove the source: seedbed source remove {name}")))
+    Err(Failure::new(
+        Exit::NotConverged,
+        format!(
+            "{reader} reads source {name}: {}",
+            seedbed_status::source_message(name, &status.message, &HintReader::current())
+        ),
+    )
+    .hint(format!("its objects stay; to remove the source: {}", suggest!("source remove {}", name))))
 }
 
 fn has_controller(source: &StoredSource, session: &Session) -> bool {
@@ -84,7 +91,7 @@ pub async fn await_suspension(name: &str, session: &Session) -> Result<(), Failu
             let message = format!("the controller of source {name} has not finished its round within {limit} s");
             return Err(Failure::new(Exit::Timeout, message)
                 .detail("the suspension is stored, and begins after that round")
-                .hint(format!("to see when it has begun: seedbed source show {name}")));
+                .hint(format!("to see when it has begun: {}", suggest!("source show {}", name))));
         }
         tokio::time::sleep(session.target().source_poll_interval()).await;
     }
@@ -106,7 +113,11 @@ pub async fn run(
         if status.handled >= round
             && (status.reason != Reason::Progressing || status.has_detail(ReasonDetail::AwaitsGate))
         {
-            session.screen.say(&format!("Source {name}: {:?}: {}", status.state, status.message));
+            session.screen.say(&format!(
+                "Source {name}: {:?}: {}",
+                status.state,
+                seedbed_status::source_message(name, &status.message, &HintReader::current())
+            ));
             status.findings.iter().flat_map(show::finding_lines).for_each(|line| session.screen.say(&line));
             return Ok(match status.state {
                 SourceState::Ready => converge(name, status, limit.saturating_sub(start.elapsed()), session).await?,
@@ -119,7 +130,7 @@ pub async fn run(
         // The status still says so for a moment after a resume.
         if status.reason == Reason::Suspended && is_suspended(&source, session).await {
             return Err(Failure::new(Exit::Refused, format!("source {name} is suspended"))
-                .hint(format!("end it first: seedbed source resume {name}")));
+                .hint(format!("end it first: {}", suggest!("source resume {}", name))));
         }
         if timeout.is_none() && start.elapsed() >= limit / 2 && is_on_trial(&source, session).await? {
             start = Instant::now();
@@ -127,7 +138,7 @@ pub async fn run(
         if start.elapsed() >= limit {
             return Err(Failure::new(Exit::Timeout, format!("source {name} was not read and applied in time"))
                 .detail(format!("its state is {:?}: {}", status.state, status.message))
-                .hint(format!("it continues; to see its status: seedbed source show {name}")));
+                .hint(format!("it continues; to see its status: {}", suggest!("source show {}", name))));
         }
         tokio::time::sleep(session.target().source_poll_interval()).await;
     }

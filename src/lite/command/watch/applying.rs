@@ -10,7 +10,7 @@ use crate::follow::Ended;
 use crate::session::{cause_of, failure_in};
 use crate::status_view::DisplayTime;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_model::Desired;
+use seedbed_model::{Desired, suggest};
 use seedbed_plan::Plan;
 use seedbed_sync::round::{CommittedSet, LoopHost as _, SetApplyOutcome, SourceSet};
 use seedbed_sync::target::Capability;
@@ -130,8 +130,9 @@ impl WatchHost<'_> {
             (_, Ended::Blocked | Ended::TimedOut | Ended::Interrupted, _) => {
                 let all = view.rows.len();
                 format!(
-                    "applied {changes}, {} of {all} converged; to follow it: seedbed status --watch",
-                    view.converged()
+                    "applied {changes}, {} of {all} converged; to follow it: {}",
+                    view.converged(),
+                    suggest!("status --watch")
                 )
             }
         };

@@ -17,6 +17,7 @@ use crate::session::{Session, failure};
 use crate::site::server;
 use crate::status_view::DisplayTime;
 use seedbed_kinds::source::forge;
+use seedbed_model::{HintReader, suggest};
 use seedbed_sync::TargetError;
 use seedbed_sync::controller::ControllerOrders;
 use seedbed_sync::round::{HostAbilities, LoopSettings, SyncLoop};
@@ -107,7 +108,8 @@ async fn warn_of_suspension(host: &WatchHost<'_>) -> Result<(), Failure> {
     let until = host.session.target().suspended_until(name).await.map_err(failure)?;
     if until.is_some_and(|until| !DisplayTime::here().is_past(until)) {
         host.log.line(&format!(
-            "warning: source {name} is suspended, which does not stop --once; to resume it: seedbed source resume {name}"
+            "warning: source {name} is suspended, which does not stop --once; to resume it: {}",
+            suggest!("source resume {}", name)
         ));
     }
     Ok(())
@@ -138,7 +140,8 @@ async fn control(rounds: &mut WatchLoop<'_>, seat: &mut ControllerSeat<'_>) -> R
         let lost = tokio::select! {
             biased;
             lost = seat.keep(&orders, reports) => lost,
-            ended = follow(rounds) => return ended,
+            // The messages of a round are stored for all who read the status, each with their own `--remote`.
+            ended = HintReader::default().within(Box::pin(follow(rounds))) => return ended,
         };
         rounds.host.board.set_active(false);
         rounds.host.log.line(&format!("no longer the controller: {lost}"));

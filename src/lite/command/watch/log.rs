@@ -6,9 +6,8 @@ use super::WatchArgs;
 use super::subject::WatchSubject;
 use crate::status_view::DisplayTime;
 use seedbed_manifest::{self as manifest, Source};
-use seedbed_model::Finding;
+use seedbed_model::{Finding, HintReader};
 use seedbed_terminal::failure::Failure;
-use seedbed_terminal::remote_hints;
 use seedbed_terminal::screen::Screen;
 
 /// How many failures are remembered. A server's messages may differ each time.
@@ -18,8 +17,10 @@ pub struct WatchLog {
     screen: Screen,
     /// `SITE: ` where several sites share the log.
     prefix: String,
-    /// The remote of that site, which the commands in its messages need.
-    remote: Option<String>,
+    /// The name of the source.
+    source: String,
+    /// Who reads the log. A controller writes the message of its status for no reader in particular.
+    reader: HintReader,
     /// The failures that were shown since the last success.
     failures: BTreeSet<String>,
     /// The lines on the objects that the last repair has left out.
@@ -33,19 +34,20 @@ impl WatchLog {
         Self {
             screen: subject.session.screen,
             prefix: if args.all_sites { format!("{}: ", subject.name) } else { String::new() },
-            remote: if args.all_sites { subject.remote().map(str::to_owned) } else { None },
+            source: subject.name.clone(),
+            reader: subject.reader(),
             failures: BTreeSet::new(),
             withheld: BTreeSet::new(),
             state: String::new(),
         }
     }
 
-    fn for_remote(&self, text: &str) -> String {
-        self.remote.as_deref().map_or_else(|| text.to_owned(), |remote| remote_hints::for_remote(text, remote))
+    fn for_reader(&self, text: &str) -> String {
+        seedbed_status::source_message(&self.source, text, &self.reader)
     }
 
     pub fn line(&self, text: &str) {
-        self.screen.say(&format!("{}  {}{}", DisplayTime::here().clock(), self.prefix, self.for_remote(text)));
+        self.screen.say(&format!("{}  {}{}", DisplayTime::here().clock(), self.prefix, self.for_reader(text)));
     }
 
     /// Logs a state that may last, unless it is the last one. Returns whether it has.
@@ -72,13 +74,13 @@ impl WatchLog {
     }
 
     pub fn fail(&self, failure: &Failure) {
-        let for_remote = |lines: &[String]| lines.iter().map(|line| self.for_remote(line)).collect();
+        let for_reader = |lines: &[String]| lines.iter().map(|line| self.for_reader(line)).collect();
         self.screen.fail(&Failure {
             exit: failure.exit,
-            message: format!("{}{}", self.prefix, self.for_remote(&failure.message)),
-            details: for_remote(&failure.details),
+            message: format!("{}{}", self.prefix, self.for_reader(&failure.message)),
+            details: for_reader(&failure.details),
             untouched: failure.untouched.clone(),
-            hints: for_remote(&failure.hints),
+            hints: for_reader(&failure.hints),
             cause: None,
         });
     }

@@ -40,6 +40,7 @@ use controller::stop_signal;
 use listener::ListenerSettings;
 use log::WatchLog;
 use seedbed_kinds::source::access::HOOK_SECRET;
+use seedbed_model::suggest;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
@@ -133,7 +134,7 @@ pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
     }
     if args.all_sites && args.statuses.is_of_one_site() {
         return Err(Failure::usage("--status-context and --status-requires are for one site")
-            .hint("run a controller for that site alone: seedbed watch --site NAME"));
+            .hint(format!("run a controller for that site alone: {}", suggest!("watch --site NAME"))));
     }
     let webhook = WebhookSender::start(&args.webhook, session.screen)?;
     let subjects = tokio::select! {
@@ -150,7 +151,9 @@ pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
         None => None,
     };
 
-    let ends = join_all(subjects.iter().zip(&boards).map(|(subject, board)| follow(args, subject, board))).await;
+    let loops = subjects.iter().zip(&boards);
+    let ends =
+        join_all(loops.map(|(subject, board)| subject.reader().within(Box::pin(follow(args, subject, board))))).await;
     if let Some(webhook) = &webhook {
         webhook.drain().await;
     }

@@ -14,7 +14,7 @@ use seedbed_kinds::Resource;
 use seedbed_kinds::source::forge::PREFIX as STATUS_PREFIX;
 use seedbed_kinds::source::{ROLLBACK, SITES_FILE, SourceKind, SourceSpec, access};
 use seedbed_kinds::source::{SourceLayers, signers};
-use seedbed_model::text_file;
+use seedbed_model::{suggest, text_file};
 use seedbed_sync::forge::{self, CommitGate};
 use seedbed_sync::git::{GitAccess, GitError, GitRemote};
 use seedbed_sync::round::FetchedCommit;
@@ -72,9 +72,8 @@ fn check(name: &str, spec: &SourceSpec) -> Result<(), Failure> {
     let problems = Resource::check(&SourceKind, &SourceKind::key(name), spec, &BTreeMap::new());
     let is_of_option = |path: &[String]| path.first().is_some_and(|field| field == "windows" || field == "config");
     match problems.into_iter().find(|problem| is_of_option(&problem.path)) {
-        Some(problem) => {
-            Err(Failure::usage(with_options(&problem.message)).hint("see the options: seedbed watch --help"))
-        }
+        Some(problem) => Err(Failure::usage(with_options(&problem.message))
+            .hint(format!("see the options: {}", suggest!("watch --help").without_remote()))),
         None => Ok(()),
     }
 }

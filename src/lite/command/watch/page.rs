@@ -9,7 +9,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use super::board::{BoardChange, BoardFacts, ChangeCause, SourceBoard};
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_kinds::source::{Reason, SourceState};
-use seedbed_model::{Timestamp, plural};
+use seedbed_model::{HintReader, ServerOptions, Timestamp, plural, suggest};
 
 /// How often a browser loads the page again, in seconds.
 const REFRESH_SECONDS: u32 = 10;
@@ -129,7 +129,8 @@ fn section(name: &str, facts: &BoardFacts) -> Markup {
                 span class=(state.class) { (state.why) }
                 @if state.class == "bad" && !facts.is_unreachable {
                     " It began " (ago(facts.status.since)) ". For the details: "
-                    code { "seedbed source show " (name) @if !facts.remote.is_empty() { " --remote " (facts.remote) } }
+                    @let server = (!facts.remote.is_empty()).then(|| ServerOptions::named(&facts.remote));
+                    code { (suggest!("source show {}", name).text_for(&HintReader { is_lite: false, server })) }
                 }
             }
             @if !facts.unrepaired.is_empty() {

@@ -10,7 +10,7 @@ use crate::session::failure_in;
 use crate::status_view::spoken;
 use seedbed_api::PlanRequest;
 use seedbed_manifest::Source;
-use seedbed_model::{Key, Revision, millis};
+use seedbed_model::{Key, Revision, millis, suggest};
 use seedbed_plan::Plan;
 use seedbed_sync::TargetError;
 use seedbed_sync::round::{RepairOrder, RepairReport, RepairRequest, RoundState, SourceSet, Withheld, repair};
@@ -133,7 +133,7 @@ fn described(key: &Key, why: &Withheld) -> Option<(String, String)> {
     match why {
         Withheld::Interrupts(what) => Some((
             format!("not repaired, as something would stop: {key} ({what})"),
-            "to repair it, run `seedbed source sync` for this source, or change its manifests".to_owned(),
+            format!("to repair it, run `{}` for this source, or change its manifests", suggest!("source sync")),
         )),
         Withheld::KeepsEnding(starts, next) => {
             let starts = plural(usize::try_from(*starts).unwrap_or(usize::MAX), "start");

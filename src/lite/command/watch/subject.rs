@@ -10,12 +10,12 @@ use crate::session::Session;
 use crate::site::{self, server};
 use seedbed_kinds::source::SourceSpec;
 use seedbed_manifest::sites::{SITES_FILE, Site};
+use seedbed_model::{HintReader, ServerOptions};
 use seedbed_sync::GitLock;
 use seedbed_sync::round::retry_delay;
 use seedbed_sync::site::{DefinitionFailure, LocalSitesParser, SiteRoot, SitesFile};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
-use seedbed_terminal::remote_hints;
 
 /// The owner of what is applied to an LXD or Incus without `--source`. Holds and the choice of a controller need one.
 const USUAL_SOURCE: &str = "watch";
@@ -34,6 +34,12 @@ pub struct WatchSubject {
 }
 
 impl WatchSubject {
+    /// Who reads the log of this subject. With `--all-sites`, each has its own server.
+    pub fn reader(&self) -> HintReader {
+        let user = HintReader::current();
+        HintReader { server: user.server.or_else(|| self.remote().map(ServerOptions::named)), is_lite: user.is_lite }
+    }
+
     /// Finds out what its server is.
     pub async fn connect(&self) -> Result<Session, Failure> {
         let Some(site) = &self.site else { return Ok(self.session.clone()) };
@@ -99,7 +105,7 @@ pub async fn find(args: &WatchArgs, spec: &SourceSpec, session: &Session) -> Res
     };
     let subjects: Vec<WatchSubject> = sites.into_iter().map(of_site).collect();
     if let Some(remote) = subjects.first().and_then(WatchSubject::remote).filter(|_| !args.all_sites) {
-        remote_hints::declare(&["--remote".to_owned(), remote.to_owned()]);
+        ServerOptions::named(remote).declare();
     }
     Ok(subjects)
 }

@@ -8,7 +8,7 @@ use seedbed_api::ApiError;
 use seedbed_kinds::member::id_of;
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::records::vacancy::Vacancy;
-use seedbed_model::{Change, MemberName, Object, ReadSet};
+use seedbed_model::{Change, MemberName, Object, ReadSet, suggest};
 use seedbed_plan::membership::vacancy_of;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::cluster::configuration::offline_after_ms;
@@ -49,9 +49,10 @@ fn refuse_if_online(replica: &Replica, name: &MemberName) -> Result<(), ApiError
         return Ok(());
     }
     Err(ApiError::conflict(format!(
-        "member {name} is online until it has been silent for {} s, and only an offline member can be replaced: nothing was \
-         changed. If it works, move what it has and run `seedbed cluster remove {name}`",
-        threshold_ms / 1000
+        "member {name} is online until it has been silent for {} s, and only an offline member can be replaced: \
+         nothing was changed. If it works, move what it has and run `{}`",
+        threshold_ms / 1000,
+        suggest!("cluster remove {}", name)
     )))
 }
 

@@ -10,7 +10,7 @@ use crate::parts::{action, button, prose, table, text, time, timestamp};
 use crate::visit::Visit;
 use seedbed_api::paths;
 use seedbed_api::replication::ReplicationOverview;
-use seedbed_model::{Object, OrderBy as _, Timestamp};
+use seedbed_model::{Object, OrderBy as _, Timestamp, suggest};
 use seedbed_status::backups::BackupOverview;
 
 const SNAPSHOTS_MAX: usize = 10;
@@ -107,7 +107,7 @@ impl Protection {
                 div class="bar" { h2 { "Snapshots" } (action(visit, "snapshot", &[("key", &object.key.to_string())], &controls)) }
                 @if snapshots.total == 0 { p class="muted" { "It has no snapshots." } }
                 @else { (table("Snapshots", &["Snapshot", "Taken", "Expires"], &rows)) }
-                (snapshots.rest(&format!("seedbed info {} --project {}", object.key.name, object.key.project)))
+                (snapshots.rest(&suggest!("info {} --project {}", object.key.name, object.key.project).plain()))
             }
         }
     }

@@ -19,7 +19,7 @@ use seedbed_api::ApiError;
 use seedbed_api::paths::{HISTORY, escape};
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::{ReasonDetail, SourceSpec, SourceStatus};
-use seedbed_model::{Finding, Key, OrderBy as _, Timestamp};
+use seedbed_model::{Finding, Key, OrderBy as _, Timestamp, suggest};
 use seedbed_status::source_health::{SourceHealth, SourceObjects};
 
 const SOURCES_MAX: usize = 25;
@@ -137,7 +137,7 @@ fn summary(visit: &Visit, source: &Shown) -> Markup {
                 p { @if let Some(place) = &finding.place { (place.file) ":" (place.line) ": " } (prose(&clipped(&finding.message))) }
             }
         }
-        (source.findings.rest(&format!("seedbed source show {}", source.name)))
+        (source.findings.rest(&suggest!("source show {}", source.name).plain()))
         div { @for commit in &source.commits { (commit_line(visit, commit, commit.hash == status.commit)) } }
         (details)
         div class="actions" {

@@ -9,7 +9,7 @@ use crate::editing::diff;
 use seedbed_manifest::edit::file::FileEdit;
 use seedbed_manifest::edit::wanted::{NotWritten, WantedValue};
 use seedbed_manifest::edit::write_back::WrittenBack;
-use seedbed_model::{Key, plural};
+use seedbed_model::{Key, ShellWords, plural, suggest};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Screen;
 
@@ -97,7 +97,7 @@ impl WriteReport {
         let left = if self.left.is_empty() { String::new() } else { format!(", {} left", self.left.len()) };
         let changes = plural(self.written.len(), "change");
         let files = plural(self.files.len(), "file");
-        let apply = format!("seedbed apply {}", arguments.join(" "));
+        let apply = suggest!("apply {}", ShellWords::each(arguments)).to_string();
         match (self.written.is_empty(), self.is_dry_run) {
             (true, _) if self.present > 0 && self.left.is_empty() => {
                 format!("Nothing to write: the files have the changed values already. Commit them, or run: {apply}")
