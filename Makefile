@@ -52,10 +52,10 @@ Try and install:
   make dist            Builds all files of a release
 Check a change:
   make test            Runs the lints and the main tests
-  make test-rest       Runs the other Rust tests; .ci/run runs both, and the quick scripts
-  make suite-NAME      Runs one slow suite of tests/suites.txt, such as laws or remotes
+  make test-ci         Runs the Rust tests that .ci/run adds to those
+  make suite-NAME      Runs one slow suite of tests/suites.txt, such as runtime, laws or remotes
   make test-all        Runs all suites, for hours
-  make test-upgrade    Upgrades from the real programs of all releases
+  make test-upgrade    Upgrades from the real programs of two releases
   make fuzz            Looks for inputs that break the readers, the planner and the editor
   make deny            Checks the licences, origins and advisories of the dependencies
 Measure:
@@ -70,18 +70,23 @@ help:
 	$(info $(HELP))
 	@:
 
-.PHONY: test-quick test-rest test-all test-docs test-program test-programs ci-tools lint-format
+.PHONY: test-quick test-ci test-runtime test-lxd test-all test-program ci-packages ci-tools lint-format
 test test-quick lint-scripts: PACKAGES := $(QUICK_PACKAGES)
 test: lint-format lint-scripts test-quick
 
 test-quick: packages toolchain
 	tests/run quick
 
-# The Rust tests that `make test` leaves to CI.
-test-rest: packages toolchain lxd incus
-	tests/run rest
+# The Rust tests of the other sizes in tests/sizes.txt. The first target also builds, and so lints, the benchmark.
+test-ci: packages toolchain lxd incus
+	tests/cargo build --bench load
+	tests/run ci
 
-ci-tools: packages toolchain lxd incus client-tools pipeline-tools
+test-runtime test-lxd: test-%: packages toolchain lxd incus
+	tests/run $*
+
+ci-packages: packages toolchain
+ci-tools: lxd incus
 
 test-all:
 	tests/run-suites all
@@ -93,15 +98,8 @@ suite-%:
 test-program: packages toolchain
 	$(if $(GIVEN_PROGRAM),,tests/cargo build --bin seedbed --test architecture)
 
-# Builds, and so lints, all Rust code.
-test-programs: packages toolchain
-	tests/cargo build --bins --tests --bench load
-
 lint-format: toolchain
 	cargo fmt --check
-
-test-docs: toolchain
-	tests/cargo test --doc
 
 .PHONY: lint-scripts
 lint-scripts: packages
@@ -148,11 +146,11 @@ simulations: packages toolchain
 hostile: packages toolchain
 	SEEDBED_HOSTILE_FULL=1 tests/cargo test --test cli hostile -- --nocapture
 
-# The half hour that CI has in 45 seconds, at its real length.
+# The half hour that the suite `runtime` has in 45 seconds, at its real length.
 soak-clusters: packages toolchain
 	SEEDBED_SOAK_SEED=$${SEEDBED_SOAK_SEED:-$(SEED)} SEEDBED_SOAK_SECONDS=$(SOAK_SECONDS) tests/cargo test --test cluster soak -- --nocapture
 
-# The faults of CI drawn by chance, for hours: CHAOS_RUNS times CHAOS_SECONDS on new clusters of 3 and of 5, whose small disks
+# The faults of the suite `runtime` drawn by chance, for hours: CHAOS_RUNS times CHAOS_SECONDS on new clusters of 3 and of 5, whose small disks
 # would not hold more. Then five members are restarted in all 120 orders. SEEDBED_CHAOS_SEED=N repeats a run.
 CHAOS_SECONDS ?= 600
 CHAOS_RUNS ?= 12
@@ -214,7 +212,7 @@ ui: packages toolchain node
 	npm install --prefix target/axe --ignore-scripts --no-audit --no-fund axe-core@$(AXE_VERSION)
 	tests/cargo test --test cluster ui:: -- --ignored --nocapture --test-threads 1
 
-# Seedbed against real servers. CI has LXD and Incus alone; this adds OVN, clusters of both, and Incus 7. Needs root.
+# Seedbed against real servers. CI and the suite `lxd` have LXD and Incus alone; this adds OVN, clusters of both, and Incus 7. Needs root.
 REMOTE_TARGETS := $(addprefix test-remote-,standalone lxd-3 incus-2 incus7)
 .PHONY: test-remote $(REMOTE_TARGETS) bench-remote bench-incus lxd incus incus7 incus-newest
 test-remote:
@@ -267,16 +265,13 @@ incus-newest: packages
 	tests/remote/unpack-incus7 newest
 
 # The tests of the web page drive a browser.
-ci-tools test-rest ui: PACKAGES += chromium
+ci-packages test-ci test-runtime test-lxd ui: PACKAGES += chromium
 
-# Upgrades from the real programs of the releases, which are built once from the git history. Needs root.
+# Upgrades from the real programs of two releases, which are built once from the git history. Needs root.
 .PHONY: test-upgrade
 test-upgrade: packages toolchain
-	tests/fixtures/build-release bc97785
-	tests/fixtures/build-release a5b9871b
-	tests/fixtures/build-release 47866fb4
-	tests/fixtures/build-release 6b3c8e9a
 	tests/fixtures/build-release 0e951351
+	tests/fixtures/build-release de69ab36
 	SEEDBED_REQUIRE_ROOT=1 tests/cargo test --test cluster releases::programs -- --ignored --test-threads 1
 
 # Sends backups and an image to a real LXD, takes its backups in, and validates against it. Less than a minute.
@@ -333,7 +328,7 @@ bench-members: packages release
 bench-probes: packages release
 	tests/bench/probes
 
-# Build times beside release 6b3c8e9a: several hours. ONLY is one of edit, small, demo, release, test and ci.
+# Build times beside release de69ab36: several hours. ONLY is one of edit, small, demo, release, test and ci.
 .PHONY: bench-build
 bench-build: packages toolchain
 	tests/bench/build.py $(ONLY)

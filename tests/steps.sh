@@ -39,15 +39,21 @@ lane() {
     set +m
 }
 
-# Waits for the lanes, prints the summary, and fails if a step has failed.
-finish() {
-    local lane skipped
+# Waits for the lanes, and prints their output.
+join_lanes() {
+    local lane
     for lane in "${lanes[@]}"; do
         wait "$lane" || echo "== FAILED: a lane ended early, with status $?" >>"$steps/results"
     done
     lanes=()
     cat "$steps"/*.lane 2>/dev/null
     rm -f "$steps"/*.lane
+}
+
+# Joins the lanes, prints the summary, and fails if a step has failed.
+finish() {
+    local skipped
+    join_lanes
     # The causes come last, because a log is often read, or kept, from its end.
     awk '/^thread .* panicked at|: FAILED|^(FAIL|FAILED|ERROR): / { left = seen[$0]++ ? 0 : 16 } /^$/ { left = 0 } left-- > 0' \
         "$steps"/*.log | grep -av '^note: run with' | cut -c 1-600 | tail -n 64

@@ -17,7 +17,7 @@ impl Checkout {
             true,
             r#"mkdir bin tests .ci; ln -s "$REPOSITORY/tests/architecture/noting-cargo" bin/cargo
             for file in .ci/run tests/{run,run-suites,cargo,steps.sh}; do ln -s "$REPOSITORY/$file" $file; done
-            printf '%s\n' 'plan all' 'lib except slow' 'cluster only main' >tests/quick.txt
+            printf '%s\n' 'plan quick' 'lib ci slow' 'lib quick' 'cluster quick main' 'cluster runtime' 'remote-lxd lxd' >tests/sizes.txt
             printf '%s\n' calls target >.gitignore
             git init -q; git add .; git -c user.name=t -c user.email=t@example.org commit -qm first"#,
         );
@@ -52,8 +52,8 @@ fn every_target_runs_and_any_failure_fails_the_run() {
     let (checkout, parts) = (Checkout::new(), [targets(), vec!["--lib".to_owned()]].concat());
     assert!(parts.len() > 5, "found only {parts:?}");
     for failing in parts.iter().map(String::as_str).chain(["nothing"]) {
-        let both = format!("export FAILING={failing}; tests/run quick || code=1; tests/run rest; exit ${{code:-0}}");
-        let (calls, _) = checkout.sh(failing == "nothing", &both);
+        let each_size = "for size in quick ci runtime lxd; do tests/run $size || code=1; done; exit ${code:-0}";
+        let (calls, _) = checkout.sh(failing == "nothing", &format!("export FAILING={failing}; {each_size}"));
         for part in &parts {
             // Two are divided between the sizes, and one runs on LXD and on Incus.
             let runs = if ["--lib", "--test=cluster", "--test=remote"].contains(&part.as_str()) { 2 } else { 1 };
@@ -70,18 +70,37 @@ fn the_sizes_complement_each_other_and_the_quick_one_builds_only_its_targets() {
     let checkout = Checkout::new();
     let (quick, _) =
         checkout.sh(true, "tests/run quick; grep -x 'test --no-run --lib --test=cluster --test=plan' builds");
-    assert!(quick.contains("--lib -- --skip=slow ") && quick.contains("cluster -- main "), "{quick}");
-    let (rest, _) = checkout.sh(true, "tests/run rest");
-    assert!(rest.contains("--lib -- slow ") && rest.contains("cluster -- --skip=main "), "{rest}");
+    assert_eq!([selected(&quick, "--lib"), selected(&quick, "--test=cluster")], ["main", "main"]);
+    assert_eq!(selected(&quick, "--test=plan"), "main slow");
+    assert_eq!(selected(&checkout.sh(true, "tests/run ci").0, "--lib"), "slow");
+    assert_eq!(selected(&checkout.sh(true, "tests/run runtime").0, "--test=cluster"), "slow");
+}
+
+/// The names of the tests that the call for a part has run.
+fn selected<'a>(calls: &'a str, part: &str) -> &'a str {
+    let call = calls.lines().find(|call| call.contains(&format!(" {part} "))).expect("a call");
+    call.split_once("--exact").expect("names").1.trim()
+}
+
+#[test]
+fn every_size_runs_in_ci_or_in_a_suite() {
+    let read = |path: &str| fs::read_to_string(root().join(path)).expect(path);
+    let runners = read(".ci/run") + &read("tests/suites.txt");
+    let sizes = read("tests/sizes.txt");
+    let lines = sizes.lines().filter(|line| !line.starts_with('#'));
+    for size in lines.filter_map(|line| line.split(' ').nth(1)) {
+        let command =
+            if size == "quick" { "make --keep-going test\n".to_owned() } else { format!("make test-{size}\n") };
+        assert!(runners.contains(&command), "nothing runs the size `{size}`");
+    }
 }
 
 #[test]
 fn an_entry_that_selects_nothing_is_refused() {
-    for entry in
-        ["cluster only renamed", "cluster only ignored", "lib except gone", "gone all", "lib only main", "cli only"]
+    for entry in ["cluster quick renamed", "cluster quick ignored", "lib ci gone", "gone quick", "lib huge main", "cli"]
     {
-        let (_, output) = Checkout::new().sh(false, &format!("echo {entry} >>tests/quick.txt; tests/run quick"));
-        assert!(output.contains("tests/quick.txt: "), "{output}");
+        let (_, output) = Checkout::new().sh(false, &format!("sed -i '1i {entry}' tests/sizes.txt; tests/run quick"));
+        assert!(output.contains("tests/sizes.txt: "), "{output}");
     }
 }
 
@@ -101,7 +120,7 @@ fn suites_resume_with_their_seed_unless_the_sources_have_changed() {
     assert_eq!(checkout.sh(false, "DURING_B=false tests/run-suites all").0, "b7 c7 ");
     let (calls, output) = checkout.sh(true, "tests/run-suites all");
     assert!(calls == "b7 " && output.contains("SEED=7 "), "{calls}\n{output}");
-    for change in ["echo >>tests/quick.txt", "echo >>step", "export SEED=8", "export PROGRAM=step"] {
+    for change in ["echo >>tests/sizes.txt", "echo >>step", "export SEED=8", "export PROGRAM=step"] {
         interrupt();
         let (calls, _) = checkout.sh(true, &format!("{change}; tests/run-suites all"));
         assert!(calls.starts_with('a') && !calls.starts_with("a7 "), "{change}: {calls}");
@@ -118,7 +137,7 @@ fn ci_goes_on_after_a_failure_and_bounds_the_size_of_the_program() {
         r#"printf '%s\n' '#!/bin/sh' 'echo "$*" >>calls; [ "$*" != "$FAILING" ]' >bin/make; chmod +x bin/make
         mkdir -p target/debug; touch target/debug/seedbed; .ci/run"#,
     );
-    for failing in all.lines().filter(|call| !["ci-tools", "test-programs"].contains(call)) {
+    for failing in all.lines().filter(|call| !["ci-packages", "test-program"].contains(call)) {
         let (calls, output) = checkout.sh(false, &format!("FAILING='{failing}' .ci/run"));
         assert_eq!(calls.len(), all.len(), "{calls}");
         assert!(output.lines().any(|line| line.starts_with("== FAILED") && line.ends_with(failing)), "{output}");

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""build.py [edit|small|demo|release|test|ci]...: build times of the newest commit beside those of release 6b3c8e9a.
+"""build.py [edit|small|demo|release|test|ci]...: build times of the newest commit beside those of release de69ab36.
 
 Each side is built in a clone of its own with an empty target directory, one build at a time. Run it on an idle machine.
 """
@@ -13,7 +13,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-RIVAL = "6b3c8e9a"
+RIVAL = "de69ab36"
 EDITED = {"cli": "src/cli/editor.rs", "ui": "src/ui/links.rs", "linux": "src/linux/clock.rs"}
 
 

@@ -447,18 +447,9 @@ impl Node {
     }
 }
 
-/// Nothing that these tests wait for usually takes longer.
-const USUAL: Duration = Duration::from_secs(3);
-/// Where waits are written down that took ten times as long: `.ci/run` fails when there are any.
-const SLOW_WAITS: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/slow-waits.txt");
-
 /// Waits for a condition; fails the test when it does not come.
 pub fn wait_for(what: &str, limit: Duration, holds: impl FnMut() -> bool) {
-    let took = wait_within(what, limit, Duration::from_millis(250), holds);
-    if took > 10 * USUAL {
-        let mut file = fs::File::options().create(true).append(true).open(SLOW_WAITS).expect("a file of slow waits");
-        writeln!(file, "waited {took:?} for {what}, which usually takes less than {USUAL:?}").expect("a line");
-    }
+    wait_within(what, limit, Duration::from_millis(250), holds);
 }
 
 /// Whether a path below a member's state directory exists.

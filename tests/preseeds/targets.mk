@@ -1,7 +1,7 @@
 # Preseeds beside a real LXD and Incus. With PROGRAM=FILE, nothing is built for that.
 
 .PHONY: corpus preseeds preseeds-quick write-back
-ci-tools corpus preseeds preseeds-quick write-back: PACKAGES += python3-yaml
+ci-packages corpus preseeds preseeds-quick write-back: PACKAGES += python3-yaml
 corpus preseeds preseeds-quick write-back: test-program lxd incus
 PRESEEDS = tests/preseeds/run --program $(TEST_PROGRAM)
 
