@@ -1,7 +1,7 @@
 //! Seedbed against real LXD and Incus.
 //!
 //! `SEEDBED_REMOTE` chooses the product and the number of members: `lxd-1`, which is the default, `lxd-3`, `incus-1`, `incus-2`,
-//! `incus7-1` or `incus-newest-1`. CI runs `lxd-1` and `incus-1`. `make test-remote` runs the others, and the ignored tests.
+//! `incus7-1` or `incus-newest-1`. CI runs `incus-1`, and the suite `lxd` runs `lxd-1`. `make test-remote` runs the others, and the ignored tests.
 
 mod access;
 mod certificates;
