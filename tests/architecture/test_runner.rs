@@ -55,8 +55,12 @@ fn every_target_runs_and_any_failure_fails_the_run() {
         let each_size = "for size in quick ci runtime lxd; do tests/run $size || code=1; done; exit ${code:-0}";
         let (calls, _) = checkout.sh(failing == "nothing", &format!("export FAILING={failing}; {each_size}"));
         for part in &parts {
-            // Two are divided between the sizes, and one runs on LXD and on Incus.
-            let runs = if ["--lib", "--test=cluster", "--test=remote"].contains(&part.as_str()) { 2 } else { 1 };
+            // Two are divided between the sizes, the unit tests have two parts, and one target runs on LXD and on Incus.
+            let runs = match part.as_str() {
+                "--lib" => 3,
+                "--test=cluster" | "--test=remote" => 2,
+                _ => 1,
+            };
             assert_eq!(calls.matches(&format!(" {part} ")).count(), runs, "{part} when {failing} fails:\n{calls}");
         }
     }
@@ -69,7 +73,7 @@ fn every_target_runs_and_any_failure_fails_the_run() {
 fn the_sizes_complement_each_other_and_the_quick_one_builds_only_its_targets() {
     let checkout = Checkout::new();
     let (quick, _) =
-        checkout.sh(true, "tests/run quick; grep -x 'test --no-run --lib --test=cluster --test=plan' builds");
+        checkout.sh(true, "tests/run quick; grep -x 'test --no-run --lib .*-plan .* --test=cluster --test=plan' builds");
     assert_eq!([selected(&quick, "--lib"), selected(&quick, "--test=cluster")], ["main", "main"]);
     assert_eq!(selected(&quick, "--test=plan"), "main slow");
     assert_eq!(selected(&checkout.sh(true, "tests/run ci").0, "--lib"), "slow");
