@@ -2,5 +2,5 @@
 
 fn main() -> std::process::ExitCode {
     seedbed_model::program::declare_commit(option_env!("SEEDBED_COMMIT"));
-    seedbed_cli::main()
+    seedbed_member_commands::main()
 }

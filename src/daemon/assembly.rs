@@ -9,6 +9,7 @@ use crate::loops;
 use crate::options::{DaemonOptions, HostChoice};
 use seedbed_backups::{BackupService, StoredTargets};
 use seedbed_fake::FakeHost;
+use seedbed_gitops_member::{ControllerLeases, Loader, UserError};
 use seedbed_host::{ClusterClock, ClusterServices, Host};
 use seedbed_http::connection::limits::ConnectionLimits;
 use seedbed_http::server::frontend::FeatureMetrics;
@@ -22,7 +23,6 @@ use seedbed_replication::{MemberReplication, ReplicationService};
 use seedbed_service::peers::prerequisites::MemberInstances;
 use seedbed_service::peers::volumes::MemberVolumes;
 use seedbed_service::{Events, Operations, Peers, Replica, ServerCore, Trust};
-use seedbed_sources::{ControllerLeases, Loader, UserError};
 use seedbed_workloads::{ImageQueue, OtherMembers, Workloads};
 
 /// The states of a member's features.
@@ -131,7 +131,7 @@ fn cluster_services(
 
 fn metrics(replication: Arc<ReplicationService>) -> Vec<FeatureMetrics> {
     let of_replication = move |_: &Replica| seedbed_replication::metrics(&replication);
-    vec![Box::new(seedbed_sources::metrics), Box::new(seedbed_backups::metrics), Box::new(of_replication)]
+    vec![Box::new(seedbed_gitops_member::metrics), Box::new(seedbed_backups::metrics), Box::new(of_replication)]
 }
 
 fn routes(
@@ -141,7 +141,7 @@ fn routes(
     loader: Arc<Loader>,
     leases: Arc<ControllerLeases>,
 ) -> Router {
-    seedbed_sources::routes(loader, leases)
+    seedbed_gitops_member::routes(loader, leases)
         .merge(seedbed_webhooks::routes())
         .with_state(Arc::clone(&membership.server))
         .merge(seedbed_membership::routes(membership))

@@ -10,9 +10,9 @@ mod run;
 pub use halt::stop_containers;
 pub use options::{DaemonOptions, HostChoice};
 pub use run::{Daemon, run};
+pub use seedbed_gitops_member::SourceReading;
 pub use seedbed_membership::error::DaemonError;
 pub use seedbed_service::{Failpoint, Failpoints};
-pub use seedbed_sources::SourceReading;
 
 #[cfg(test)]
 mod tests;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use seedbed_backups::{BackupLoop, BackupService, DatabaseSource, TargetLoop};
+use seedbed_gitops_member::{ControllerLeases, Loader, SourceLoop};
 use seedbed_host::Clock;
 use seedbed_membership::state::{Membership, StartLoops};
 use seedbed_reconcile::background::LoopDriver;
@@ -11,7 +12,6 @@ use seedbed_replication::ReplicationService;
 use seedbed_service::SystemRng;
 use seedbed_service::events::changes::ChangeEvents;
 use seedbed_service::events::members::MemberEvents;
-use seedbed_sources::{ControllerLeases, Loader, SourceLoop};
 use seedbed_webhooks::WebhookLoop;
 use seedbed_workloads::Workloads;
 

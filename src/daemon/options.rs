@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use seedbed_gitops_member::SourceReading;
 use seedbed_service::{Failpoints, TraceExporter};
-use seedbed_sources::SourceReading;
 use seedbed_store::Timing;
 
 /// The options of the command line.

@@ -5,10 +5,10 @@ use std::process::ExitCode;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use seedbed_terminal::usage;
 
-use seedbed_lite::command::ManifestVerb;
-use seedbed_lite::global::Global;
-use seedbed_lite::session::Session;
-use seedbed_lite::{explain, help, schema};
+use seedbed_commands::global::Global;
+use seedbed_commands::session::Session;
+use seedbed_commands::{explain, help, schema};
+use seedbed_lite::ManifestVerb;
 use seedbed_model::program;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;

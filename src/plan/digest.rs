@@ -6,8 +6,8 @@ use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 
 use super::change::{FieldChange, PlannedChange};
+use super::open_apply::planned_waves::PlannedWaves;
 use super::report::Plan;
-use super::rollout::planned_waves::PlannedWaves;
 use seedbed_model::MemberName;
 
 impl Plan {

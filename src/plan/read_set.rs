@@ -128,7 +128,7 @@ pub fn of_comparison(desired: &Desired) -> ReadSet {
     reads
 }
 
-/// The read set of the `define`, `create` and `update` of [`lxd`](super::lxd).
+/// The read set of the `define`, `create` and `update` of [`lxd`](super::requests).
 pub fn of_request(key: &Key, spec: &Spec, is_targeted: bool, known: &PartialState) -> ReadSet {
     let mut reads = ReadSet::default();
     let is_record = kinds::of(key).is_none_or(|kind| kind.placement_policy() == PlacementPolicy::Record);
@@ -178,14 +178,14 @@ pub fn of_snapshots(key: &Key, known: &PartialState) -> ReadSet {
     reads
 }
 
-/// The read set of [`lxd::move_instance`](super::lxd::move_instance).
+/// The read set of [`requests::move_instance`](super::requests::move_instance).
 pub fn of_move(key: &Key, known: &PartialState) -> ReadSet {
     let mut reads = of_request(key, &Spec::default(), true, known);
     scheduler::read(&mut reads, &key.kind, PlacementPolicy::One, None);
     reads
 }
 
-/// The read set of [`lxd::delete`](super::lxd::delete).
+/// The read set of [`requests::delete`](super::requests::delete).
 pub fn of_removal(key: &Key, known: &PartialState) -> ReadSet {
     let mut reads = of_users(std::slice::from_ref(key), known);
     reads.kinds.insert(Key::MEMBER.into());
@@ -196,14 +196,14 @@ pub fn of_removal(key: &Key, known: &PartialState) -> ReadSet {
     {
         reads.keys.insert(other);
     }
-    if known.state.get(key).is_some_and(crate::rollout::interrupted::holds_wave) {
+    if known.state.get(key).is_some_and(crate::open_apply::interrupted::holds_wave) {
         reads.kinds.insert(Instance::KIND.into());
     }
     reads.owned.extend(ownership::owner(key).map(str::to_owned));
     reads
 }
 
-/// The read set of [`lxd::rename`](super::lxd::rename).
+/// The read set of [`requests::rename`](super::requests::rename).
 pub fn of_rename(key: &Key, name: &str, known: &PartialState) -> ReadSet {
     let mut reads = of_removal(key, known);
     let new = Key { name: name.to_owned(), ..key.clone() };

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::change::{Action, PlannedChange};
 use super::impact::consequence::Consequence;
-use super::rollout::planned_waves::PlannedWaves;
+use super::open_apply::planned_waves::PlannedWaves;
 use seedbed_model::{Change, Command, Expect, Finding, Key, MemberName, Revision, Timestamp, Write};
 
 /// The version of the plan's JSON format. The major number grows with incompatible changes.

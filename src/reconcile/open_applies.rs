@@ -24,7 +24,7 @@ use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{Resource as _, Rng};
 use seedbed_model::{Change, Command, Expect, Key, Object, ReadSet, Version, Write, decode};
-use seedbed_plan::lxd::Stamp;
+use seedbed_plan::requests::Stamp;
 use seedbed_plan::{ApplyVerdict, Context, Mode, OpenApply, RecordedApply, RollbackInput};
 use seedbed_store::{Leadership, Store, StoreError, block_in_place};
 

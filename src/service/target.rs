@@ -11,7 +11,7 @@ use crate::server::ServerCore;
 use seedbed_api::{ApplyReply, ApplyRequest, ObjectsReply, PlanRequest};
 use seedbed_model::{Key, Revision};
 use seedbed_plan::Plan;
-use seedbed_sync::target::{SecretsInPlan, TargetCore, TargetFuture};
+use seedbed_target::{SecretsInPlan, TargetCore, TargetFuture};
 
 /// The cluster of this member.
 pub struct StoreTarget<'a> {

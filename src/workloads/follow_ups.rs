@@ -17,7 +17,7 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_model::{Expect, Key, Object, PartialState, Phase, ReadSet, Revision};
 use seedbed_plan::kept::cancelled;
-use seedbed_plan::lxd::{self, ApiRequest};
+use seedbed_plan::requests::{self, ApiRequest};
 use seedbed_plan::{read_set, turns};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::access::caller::Caller;
@@ -134,6 +134,6 @@ async fn delete_replaced(server: &ServerCore, copy: &Object, (key, uid): (&Key, 
         reads.kinds.insert(StorageVolume::KIND.into());
         reads
     };
-    let decide = |request: &ApiRequest<'_>| lxd::end_move(request, (copy, uid));
+    let decide = |request: &ApiRequest<'_>| requests::end_move(request, (copy, uid));
     change::begin(server, &Caller::Member(server.replica.node().name.clone()), &path, &extent, decide).await.map(drop)
 }

@@ -26,9 +26,9 @@ fn a_route_that_commits_is_caught() {
         ("fn f() { seedbed_service::commit_once(); }", 1),
         ("use seedbed_service::commit::host_check::check_here;", 0),
     ] {
-        for route in ["src/http/lxd/root.rs", "src/sources/routes.rs"] {
+        for route in ["src/http/lxd/root.rs", "src/gitops-member/routes.rs"] {
             assert_eq!(planted(http_commits_nothing, route, text), count, "{text}");
         }
-        assert_eq!(planted(http_commits_nothing, "src/sources/requests.rs", text), 0, "{text}");
+        assert_eq!(planted(http_commits_nothing, "src/gitops-member/requests.rs", text), 0, "{text}");
     }
 }

@@ -5,7 +5,8 @@ use proc_macro2::TokenTree;
 use super::{Source, every_token, is_punct, planted};
 
 /// Where the product may be asked for: the code that speaks to it, that which detects it, and the commands that translate it.
-const KNOWING: [&str; 4] = ["src/remote/", "src/lite/session.rs", "src/lite/command/export", "src/lite/migrate/"];
+const KNOWING: [&str; 4] =
+    ["src/target-lxd/", "src/commands/session.rs", "src/commands/command/export", "src/commands/migrate/"];
 
 pub(super) fn commands_do_not_ask_for_the_product(source: &Source) -> Vec<String> {
     let mut faults = Vec::new();
@@ -28,10 +29,10 @@ pub(super) fn commands_do_not_ask_for_the_product(source: &Source) -> Vec<String
 fn a_command_that_asks_for_the_product_is_caught() {
     for (text, count) in [
         ("fn f() { if session.lxd().is_some() {} }", 1),
-        ("use seedbed_remote::LxdTarget;", 1),
+        ("use seedbed_target_lxd::LxdTarget;", 1),
         ("fn f() { lxd::query(session.can(Capability::SavesPlans)); }", 0),
     ] {
-        assert_eq!(planted(commands_do_not_ask_for_the_product, "src/lite/command/hold.rs", text), count, "{text}");
-        assert_eq!(planted(commands_do_not_ask_for_the_product, "src/lite/migrate/mod.rs", text), 0, "{text}");
+        assert_eq!(planted(commands_do_not_ask_for_the_product, "src/commands/command/hold.rs", text), count, "{text}");
+        assert_eq!(planted(commands_do_not_ask_for_the_product, "src/commands/migrate/mod.rs", text), 0, "{text}");
     }
 }

@@ -72,8 +72,8 @@ fn every_target_runs_and_any_failure_fails_the_run() {
 #[test]
 fn the_sizes_complement_each_other_and_the_quick_one_builds_only_its_targets() {
     let checkout = Checkout::new();
-    let (quick, _) =
-        checkout.sh(true, "tests/run quick; grep -x 'test --no-run --lib .*-plan .* --test=cluster --test=plan' builds");
+    let (quick, _) = checkout
+        .sh(true, "tests/run quick; grep -x 'test --no-run --lib .*-plan .* --test=cluster --test=plan' builds");
     assert_eq!([selected(&quick, "--lib"), selected(&quick, "--test=cluster")], ["main", "main"]);
     assert_eq!(selected(&quick, "--test=plan"), "main slow");
     assert_eq!(selected(&checkout.sh(true, "tests/run ci").0, "--lib"), "slow");

@@ -40,26 +40,26 @@ const OF_RECORDS: &[(&str, usize, &str)] = &[
 
 /// The readers of texts that others have written.
 const OF_OTHERS: &[(&str, usize, &str)] = &[
-    ("src/cli/instance.rs", 1, "the wording of LXD's API"),
+    ("src/member-commands/instance.rs", 1, "the wording of LXD's API"),
     ("src/client/calls.rs", 1, "the same"),
     ("src/client/missing.rs", 1, "the same"),
-    ("src/lite/base/mod.rs", 1, "git"),
-    ("src/lite/command/drift/expect.rs", 1, "a user's file"),
-    ("src/remote/events.rs", 1, "the events of LXD and Incus"),
-    ("src/remote/snapshot/stale_profiles.rs", 2, "the same"),
-    ("src/remote/write/executor.rs", 2, "the answers of LXD and Incus"),
-    ("src/remote/write/images.rs", 1, "the same"),
-    ("src/remote/write/requests.rs", 3, "the same"),
-    ("src/remote/write/run.rs", 2, "the same"),
-    ("src/remote/write/service.rs", 1, "the same"),
+    ("src/commands/base/mod.rs", 1, "git"),
+    ("src/commands/command/drift/expect.rs", 1, "a user's file"),
+    ("src/target-lxd/events.rs", 1, "the events of LXD and Incus"),
+    ("src/target-lxd/snapshot/stale_profiles.rs", 2, "the same"),
+    ("src/target-lxd/write/executor.rs", 2, "the answers of LXD and Incus"),
+    ("src/target-lxd/write/images.rs", 1, "the same"),
+    ("src/target-lxd/write/requests.rs", 3, "the same"),
+    ("src/target-lxd/write/run.rs", 2, "the same"),
+    ("src/target-lxd/write/service.rs", 1, "the same"),
     ("src/terminal/process.rs", 1, "a panic of tokio"),
 ];
 
 /// The readers that only word a text anew for display.
 const FOR_DISPLAY: &[(&str, usize, &str)] = &[
-    ("src/cli/command/power.rs", 2, "names an instance only once"),
-    ("src/lite/command/watch/reporting.rs", 1, "shortens a line of the log"),
-    ("src/lite/refusals.rs", 1, "folds findings with the same wording"),
+    ("src/member-commands/command/power.rs", 2, "names an instance only once"),
+    ("src/controller/reporting.rs", 1, "shortens a line of the log"),
+    ("src/commands/refusals.rs", 1, "folds findings with the same wording"),
     ("src/service/telemetry/log_buffer.rs", 1, "a user searches the log"),
     ("src/ui/parts.rs", 1, "sets quoted words as code"),
 ];

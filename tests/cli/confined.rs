@@ -5,8 +5,8 @@ use std::io::Write as _;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, ChildStdin, Command, Output, Stdio};
 
-use seedbed_sync::child_protocol::Header;
-use seedbed_sync::{RawSource, Recipe};
+use seedbed_gitops::child_protocol::Header;
+use seedbed_gitops::{RawSource, Recipe};
 use seedbed_test_support::lab::eventually;
 
 const ENOUGH: &str = "805306368";

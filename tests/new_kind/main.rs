@@ -43,11 +43,11 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::sync::Once;
 
-use seedbed_cli::{self as cli, Exit};
 use seedbed_client::Client;
 use seedbed_daemon::{Daemon, DaemonOptions, Failpoints, HostChoice, SourceReading};
 use seedbed_kinds::{self as kinds, Kind};
 use seedbed_manifest::{self as manifest, EmitOptions, Options, Source};
+use seedbed_member_commands::{self as cli, Exit};
 use seedbed_model::{Change, Command, Key, PlacementPolicy, SyncPolicy, Timestamp, Write};
 use seedbed_plan::{self as plan, Action, Mode};
 use seedbed_store::Timing;

@@ -2,7 +2,7 @@
 
 use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_model::{Object, Timestamp};
-use seedbed_plan::lxd::Stamp;
+use seedbed_plan::requests::Stamp;
 use serde::de::DeserializeOwned;
 
 use crate::world::World;

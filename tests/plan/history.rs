@@ -3,7 +3,7 @@
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects, RECORDS_MAX};
 use seedbed_model::Code;
 use seedbed_model::{Change, Command, Desired, Finding, Key, Object, PlacementPolicy, Revision, Timestamp};
-use seedbed_plan::lxd::Stamp;
+use seedbed_plan::requests::Stamp;
 use seedbed_plan::{
     Action, Context, Mode, Occasion, Plan, PriorState, RenderOptions, applied_changes, applies_since, revert,
 };

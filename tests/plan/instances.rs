@@ -2,7 +2,7 @@
 
 use seedbed_kinds::instance::{InstanceSpec, LAST_POWER, PowerState, StopRequest};
 use seedbed_model::{ClusterState, Command, Config, Finding, Key, MemberName, Phase, PlacementPolicy, Reply, Spec};
-use seedbed_plan::lxd::{
+use seedbed_plan::requests::{
     ApiRequest, Refusal, SnapshotChange, Stamp, change_snapshots, create, delete, next_snapshot_name, rename_instance,
     restore_snapshot, set_power, undelete, update,
 };

@@ -6,7 +6,7 @@ use seedbed_model::{
     ApplyMode, Change, ClusterState, Command, Config, Declared, Desired, Finding, Generation, Key, Phase,
     PlacementPolicy, Policy, SyncPolicy, Timestamp, Write,
 };
-use seedbed_plan::lxd::{ApiRequest, Refusal, Stamp, delete};
+use seedbed_plan::requests::{ApiRequest, Refusal, Stamp, delete};
 use seedbed_plan::{self as plan, Action, Mode, Plan, RenderOptions, read_set};
 use serde_json::json;
 

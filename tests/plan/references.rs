@@ -6,7 +6,7 @@ use seedbed_model::{
     ClusterState, Command, Config, Desired, FailedPrecondition, Key, Object, Phase, ProjectName, Reply, Spec,
     SyncPolicy, Write,
 };
-use seedbed_plan::lxd::{self, ApiRequest, Refusal, Stamp};
+use seedbed_plan::requests::{self, ApiRequest, Refusal, Stamp};
 use seedbed_plan::{Mode, read_set};
 use serde_json::{Value, json};
 
@@ -140,10 +140,10 @@ fn decision(world: &mut World, dice: &mut Lcg, step: usize) -> Option<Command> {
     };
     let ask = ApiRequest { state: &state, liveness: &world.liveness, here: &world.here, key: &key, stamp };
     let decided: Result<Command, Refusal> = match action {
-        2 | 3 => lxd::create(&ask, &spec, dice),
-        4 => lxd::update(&ask, &spec, None, dice),
-        5 => lxd::rename(&ask, renamed),
-        _ => lxd::delete(&ask),
+        2 | 3 => requests::create(&ask, &spec, dice),
+        4 => requests::update(&ask, &spec, None, dice),
+        5 => requests::rename(&ask, renamed),
+        _ => requests::delete(&ask),
     };
     decided.ok().filter(|command| matches!(command, Command::Write(Write { changes, .. }) if !changes.is_empty()))
 }

@@ -2,8 +2,8 @@
 
 use seedbed_kinds as kinds;
 use seedbed_model::{ClusterState, Command, Config, Key, MemberName, Phase, PlacementPhase, PlacementPolicy, Spec};
-use seedbed_plan::lxd::{ApiRequest, Refusal, Stamp, create, create_everywhere, define, delete, undelete, update};
 use seedbed_plan::read_set;
+use seedbed_plan::requests::{ApiRequest, Refusal, Stamp, create, create_everywhere, define, delete, undelete, update};
 use serde_json::json;
 
 use seedbed_plan::Mode;

@@ -4,7 +4,7 @@ use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmati
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
 use seedbed_kinds::records::trial::Trial;
 use seedbed_model::{ClusterState, Command, Desired, Key, Reply, Revision, Timestamp};
-use seedbed_plan::lxd::Stamp;
+use seedbed_plan::requests::Stamp;
 use seedbed_plan::{
     Action, Confirm, Context, Mode, Occasion, PriorState, RecordedApply, Rollback, Undo, UndoTerms, expect_no_pending,
 };

@@ -13,7 +13,7 @@ mod trials;
 use seedbed_kinds::instance::{LAST_POWER, PowerState};
 use seedbed_manifest::{self as manifest, EmitOptions};
 use seedbed_model::{Canary, Config, Key, PlacementPolicy, Severity, SyncPolicy};
-use seedbed_plan::lxd::{ApiRequest, Stamp, set_power};
+use seedbed_plan::requests::{ApiRequest, Stamp, set_power};
 use seedbed_plan::{self as plan, Action, Mode, Plan};
 use serde_json::json;
 

@@ -10,7 +10,7 @@ use seedbed_model::{
     Stage, SyncPolicy, Timestamp, Write,
 };
 use seedbed_plan::Overlay;
-use seedbed_plan::lxd::{self, ApiRequest, Stamp};
+use seedbed_plan::requests::{self, ApiRequest, Stamp};
 use seedbed_plan::{Context, Mode, Plan, plan, read_set};
 use seedbed_store::MemoryState;
 use serde_json::json;
@@ -128,7 +128,7 @@ impl World {
         let stamp = Stamp { request: format!("put-{}", self.revision), at: Timestamp(2), by: "test".to_owned() };
         let state = self.ledger.state.part(&|known| read_set::of_request(key, &spec, false, known));
         let ask = ApiRequest { state: &state, liveness: &self.liveness, here: &self.here, key, stamp };
-        match lxd::update(&ask, &spec, None, &mut Lcg(self.dice.0)) {
+        match requests::update(&ask, &spec, None, &mut Lcg(self.dice.0)) {
             Ok(Command::Write(write)) if !write.changes.is_empty() => self.commit(&Command::Write(write)),
             Ok(_) | Err(_) => {}
         }

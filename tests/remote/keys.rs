@@ -2,7 +2,7 @@
 
 use seedbed_kinds::tables::dialect::{Product, gap_of_key};
 use seedbed_kinds::tables::{incus_values, key_table};
-use seedbed_remote::product::listed::{EXTENSION, ListedKeys};
+use seedbed_target_lxd::product::listed::{EXTENSION, ListedKeys};
 use serde_json::json;
 
 use crate::server::{Server, assert_has, with, with_standalone};

@@ -8,7 +8,7 @@ use seedbed_model::{
     Canary, Change, ClusterState, Command, Config, Declared, Desired, Expect, Finding, Key, Liveness, MemberName,
     Object, Phase, PlacementPolicy, Put, Spec, Stage, SyncPolicy, Timestamp, Write,
 };
-use seedbed_plan::lxd::{self, ApiRequest, Refusal, Stamp};
+use seedbed_plan::requests::{self, ApiRequest, Refusal, Stamp};
 use seedbed_plan::{self as plan, Context, Mode, Plan, read_set};
 use serde_json::{Value, json};
 
@@ -174,16 +174,16 @@ impl People {
         let reply = match stored.map(|object| object.phase) {
             Some(Phase::Created) => {
                 let spec = self.spec_beside(&key, known.state);
-                request(known, &key, &spec, stamp, |ask| lxd::update(ask, &spec, None, &mut self.dice))
+                request(known, &key, &spec, stamp, |ask| requests::update(ask, &spec, None, &mut self.dice))
             }
             None | Some(Phase::Pending) if !is_record && !undefined.is_empty() => {
                 let target = self.dice.pick(&undefined)?.clone();
                 let spec = self.definition(&key);
-                request(known, &key, &spec, stamp, |ask| lxd::define(ask, &spec, &target))
+                request(known, &key, &spec, stamp, |ask| requests::define(ask, &spec, &target))
             }
             None | Some(_) => {
                 let spec = self.spec_beside(&key, known.state);
-                request(known, &key, &spec, stamp, |ask| lxd::create(ask, &spec, &mut self.dice))
+                request(known, &key, &spec, stamp, |ask| requests::create(ask, &spec, &mut self.dice))
             }
         };
         self.n_refusals += u64::from(reply.is_err());
@@ -203,7 +203,7 @@ impl People {
         let stamp = self.stamp(known);
         let part = known.state.part(&|known| read_set::of_removal(key, known));
         let ask = ApiRequest { state: &part, liveness: known.liveness, here: known.here, key, stamp };
-        let reply = lxd::delete(&ask);
+        let reply = requests::delete(&ask);
         self.n_refusals += u64::from(reply.is_err());
         reply.ok()
     }

@@ -7,7 +7,7 @@ use seedbed_kinds::{self as kinds, Rng};
 use seedbed_model::{
     Assignment, Change, Command, Config, Declared, Key, MemberName, PlacementPhase, PlacementPolicy, Put, Spec, Stage,
 };
-use seedbed_plan::lxd::{self, ApiRequest};
+use seedbed_plan::requests::{self, ApiRequest};
 use seedbed_plan::{self as plan, read_set};
 use serde_json::json;
 
@@ -142,9 +142,9 @@ impl Workloads {
         let stamp = world.people.stamp(&Known { state: &state, liveness: &liveness, here: &here, at: world.now });
         let request = ApiRequest { state: &state, liveness: &liveness, here: &here, key, stamp };
         let decided = match world.schedule.below(10) {
-            0..2 => lxd::set_power(&request, PowerState::Running, None),
-            2..5 => lxd::set_power(&request, PowerState::Stopped, None),
-            _ => lxd::move_instance(&request, &target),
+            0..2 => requests::set_power(&request, PowerState::Running, None),
+            2..5 => requests::set_power(&request, PowerState::Stopped, None),
+            _ => requests::move_instance(&request, &target),
         };
         world.under_way.extend(decided.ok());
     }

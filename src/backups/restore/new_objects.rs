@@ -17,7 +17,7 @@ use seedbed_kinds::backups::{BackupRestore, TARGET};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::{Resource as _, secrets};
 use seedbed_model::{Change, ClusterState, Command, Config, Key, MemberName, PartialState, Spec, suggest};
-use seedbed_plan::{lxd, read_set};
+use seedbed_plan::{read_set, requests};
 use seedbed_service::commit::commit_changes;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
@@ -179,9 +179,9 @@ impl NewObject<'_> {
         let mut marks = Spec::default();
         secrets::mark(&mut marks, self.described.secrets.clone());
         let extent = |key: &Key, known: &PartialState| read_set::of_request(key, spec, true, known);
-        let decide = |request: &lxd::ApiRequest<'_>| {
+        let decide = |request: &requests::ApiRequest<'_>| {
             let mut command =
-                lxd::create_on(request, spec, is_instance(request.key).then_some(member), &mut SystemRng)?;
+                requests::create_on(request, spec, is_instance(request.key).then_some(member), &mut SystemRng)?;
             if let Command::Write(write) = &mut command
                 && let Some(Change::Put(put)) = write.changes.first_mut()
             {

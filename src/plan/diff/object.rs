@@ -13,7 +13,7 @@ use super::{fields, spelling};
 use crate::change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
 use crate::context::{HostedBy, Mode, PlanInput};
 use crate::maintenance::held;
-use crate::rollout::turns;
+use crate::open_apply::turns;
 use crate::rules::constraints::refuse;
 use crate::rules::grant;
 use crate::rules::ownership::{self, Ownership};

@@ -5,7 +5,7 @@ use seedbed_kinds::holders;
 use std::collections::BTreeSet;
 
 use crate::change::unchanged;
-use crate::lxd::Refusal;
+use crate::requests::Refusal;
 use crate::rules::preconditions::Preconditions;
 use crate::rules::{addresses, references};
 use crate::{AcceptedLosses, Action, PlannedChange};

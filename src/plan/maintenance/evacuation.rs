@@ -3,7 +3,7 @@
 use super::destination::destination;
 use super::relocation::{EvacuationStep, Relocator};
 use super::situation::Situation;
-use crate::lxd::Refusal;
+use crate::requests::Refusal;
 use seedbed_kinds::data;
 use seedbed_kinds::instance::{EvacuationPolicy, PowerState};
 use seedbed_kinds::member::id_of;

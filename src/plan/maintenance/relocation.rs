@@ -3,7 +3,7 @@
 
 use super::destination::{Destination, destination};
 use super::situation::Situation;
-use crate::lxd;
+use crate::requests;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{EvacuationPolicy, InstanceSpec, PowerState, StopRequest, expanded, power};
 use seedbed_kinds::records::maintenance::{Displaced, Evacuation, Relocation, RelocationStage as Stage};
@@ -97,13 +97,13 @@ impl Relocator<'_> {
                 return Some(evacuation.into());
             }
             Ok(Destination::Member(to)) if self.moves_while_running() => {
-                return lxd::move_with_restart(&self.now.request(&self.current.key), &to)
+                return requests::move_with_restart(&self.now.request(&self.current.key), &to)
                     .map_or_else(|_| self.stop(self.timeout_s()), |command| Some(self.step(Stage::Moving, command)));
             }
             Ok(Destination::Member(_) | Destination::Stays(_)) if !is_off => return self.stop(self.timeout_s()),
             Ok(Destination::Stays(reason)) => return Some(self.finish(Some(reason))),
             Ok(Destination::Member(_)) if !self.answers() => return None,
-            Ok(Destination::Member(to)) => match lxd::move_instance(&self.now.request(&self.current.key), &to) {
+            Ok(Destination::Member(to)) => match requests::move_instance(&self.now.request(&self.current.key), &to) {
                 Ok(command) => return Some(self.step(Stage::Moving, command)),
                 Err(refusal) => refusal.message,
             },
@@ -154,14 +154,15 @@ impl Relocator<'_> {
             Some((to, _)) if self.now.is_offline(to) => self.error("cannot move", &format!("{to} is offline")),
             Some((to, _)) => self.error(&format!("cannot move to {to}"), self.lasting_failure()?),
         };
-        let command = lxd::move_instance(&self.now.request(&self.current.key), from).ok()?;
+        let command = requests::move_instance(&self.now.request(&self.current.key), from).ok()?;
         Some(self.step(Stage::Returning, command).failing(error))
     }
 
     fn stop(&self, timeout_s: u32) -> Option<EvacuationStep> {
         // As part of a restart, so that an ephemeral instance is not deleted.
         let stop = StopRequest { force: timeout_s == 0, timeout_s: Some(timeout_s), restart: true };
-        let command = lxd::set_power(&self.now.request(&self.current.key), PowerState::Stopped, Some(stop)).ok()?;
+        let command =
+            requests::set_power(&self.now.request(&self.current.key), PowerState::Stopped, Some(stop)).ok()?;
         Some(self.step(if stop.force { Stage::Killing } else { Stage::Stopping }, command))
     }
 
@@ -169,7 +170,7 @@ impl Relocator<'_> {
         if self.current.power == PowerState::Stopped || self.current.power == power::wanted(self.instance) {
             return Some(self.finish(None));
         }
-        let command = lxd::set_power(&self.now.request(&self.current.key), self.current.power, None).ok()?;
+        let command = requests::set_power(&self.now.request(&self.current.key), self.current.power, None).ok()?;
         Some(self.step(Stage::Starting, command))
     }
 

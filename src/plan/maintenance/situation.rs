@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::lxd::{ApiRequest, Stamp};
+use crate::requests::{ApiRequest, Stamp};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::cluster_group::ClusterGroup;
 use seedbed_kinds::instance::Instance;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::Migration;
+use crate::open_apply::trial::{add_known, of_known};
 use crate::rollback::history::{record, spec_of};
-use crate::rollback::trial::{add_known, of_known};
 use seedbed_kinds::records::confirmation::{AppliedObject, Content, PendingConfirmation};
 use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::records::superseded::AppliedObjects;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::unsaved_files;
 use crate::change::{Action, PlannedChange};
 use crate::context::AddedEntry;
-use crate::lxd::Stamp;
 use crate::report::Plan;
+use crate::requests::Stamp;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects, outdated};
 use seedbed_kinds::source::SourceKind;
@@ -36,7 +36,7 @@ fn linked_key(row: &PriorObject) -> Option<Key> {
 }
 
 /// The two rows that record a rename or a move, each a key and an action.
-pub(super) fn rename_rows(earlier: Key, new: &Key) -> [(Key, PriorAction); 2] {
+pub(crate) fn rename_rows(earlier: Key, new: &Key) -> [(Key, PriorAction); 2] {
     [(new.clone(), PriorAction::RenamedFrom(earlier.clone())), (earlier, PriorAction::Rename)]
 }
 
@@ -140,7 +140,7 @@ impl Plan {
     }
 
     /// What it writes first under each key.
-    pub(super) fn puts(&self) -> BTreeMap<&Key, &Put> {
+    pub(crate) fn puts(&self) -> BTreeMap<&Key, &Put> {
         let puts = self.planned_write.changes.iter().rev().filter_map(|change| match change {
             Change::Put(put) => Some((&put.key, put)),
             _ => None,
@@ -189,7 +189,7 @@ impl Plan {
 }
 
 /// The changes that remove the oldest `records`, to make room for one of this size.
-pub(super) fn forget_outdated<'a>(records: impl Iterator<Item = &'a Object>, bytes: usize) -> Vec<Change> {
+pub(crate) fn forget_outdated<'a>(records: impl Iterator<Item = &'a Object>, bytes: usize) -> Vec<Change> {
     let known: Vec<_> = records.map(|record| (record.key.name.clone(), record.uid, bytes_of(record))).collect();
     let keys = outdated(&known, bytes).into_iter().flat_map(|name| [ApplyRecord::key(&name), PriorObjects::key(&name)]);
     keys.map(|key| Change::Forget { key }).collect()

@@ -2,14 +2,12 @@
 
 pub mod applied_changes;
 mod changed_paths;
-pub mod commit_confirm;
 mod earlier_disks;
 mod follow_data;
 pub mod hand_edits;
 pub mod history;
 pub mod later_edits;
 mod leftovers;
-pub mod open_apply;
 mod open_rebuilds;
 pub mod prior_state;
 pub mod reads;
@@ -19,8 +17,6 @@ pub mod restore_record;
 pub mod revert;
 mod suspension;
 pub mod three_way;
-pub mod trial;
 pub mod undo;
 pub(crate) mod undone_files;
 pub(crate) mod unsaved_files;
-pub mod witnesses;

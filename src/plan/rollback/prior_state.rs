@@ -24,15 +24,15 @@ use seedbed_model::{ApplyMode, ClusterState, CollectMap as _, Declared, Desired,
 /// The objects as they were before the first of some applies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PriorState {
-    pub(super) objects: BTreeMap<Key, Option<Object>>,
+    pub(crate) objects: BTreeMap<Key, Option<Object>>,
     /// For each key that the applies have renamed an object to, the key that it had before them.
-    pub(super) earlier_keys: BTreeMap<Key, Key>,
+    pub(crate) earlier_keys: BTreeMap<Key, Key>,
     /// What the applies are known to have added to each object.
     pub(crate) added: BTreeMap<Key, Vec<AddedEntry>>,
     /// The paths that all but the last apply of each instance have changed.
-    pub(super) paths: Vec<(DataId, String)>,
+    pub(crate) paths: Vec<(DataId, String)>,
     pub(super) unsaved: UnsavedChanges,
-    pub(super) disks: Vec<EarlierDisk>,
+    pub(crate) disks: Vec<EarlierDisk>,
 }
 
 impl PriorState {
@@ -69,27 +69,27 @@ impl PriorState {
     }
 
     /// The number of objects that the applies have changed.
-    pub(super) fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.objects.len()
     }
 
     /// Whether one of the applies has created an object, other than by a rename.
-    pub(super) fn is_created_since(&self, key: &Key) -> bool {
+    pub(crate) fn is_created_since(&self, key: &Key) -> bool {
         self.object(key) == Some(None) && !self.earlier_keys.contains_key(key)
     }
 
     /// The renames and moves of the applies, each as the earlier and the last key.
-    pub(super) fn renames(&self) -> impl Iterator<Item = (&Key, &Key)> {
+    pub(crate) fn renames(&self) -> impl Iterator<Item = (&Key, &Key)> {
         self.earlier_keys.iter().map(|(last, earlier)| (earlier, last))
     }
 
     /// The key that the applies have left an object with.
-    pub(super) fn last_key<'a>(&'a self, first: &'a Key) -> &'a Key {
+    pub(crate) fn last_key<'a>(&'a self, first: &'a Key) -> &'a Key {
         self.renames().find(|(earlier, _)| *earlier == first).map_or(first, |(_, last)| last)
     }
 
     /// Removes an object together with its rename, and returns it.
-    pub(super) fn take(&mut self, first: &Key) -> Option<Object> {
+    pub(crate) fn take(&mut self, first: &Key) -> Option<Object> {
         let last = self.last_key(first).clone();
         self.earlier_keys.retain(|_, earlier| earlier != first);
         if self.object(&last) == Some(None) {
@@ -133,7 +133,7 @@ impl PriorState {
     }
 
     /// The same objects with the protection that they have in `state`.
-    pub(super) fn protected(&self, state: &ClusterState) -> Cow<'_, Self> {
+    pub(crate) fn protected(&self, state: &ClusterState) -> Cow<'_, Self> {
         let mut protected = Cow::Borrowed(self);
         for was in self.existing() {
             let Some(now) = self.successor(was, state).or(state.get(&was.key)) else { continue };
@@ -214,7 +214,7 @@ impl PriorState {
     }
 
     /// The objects that exist now but did not exist before, in the order of deletion.
-    pub(super) fn created_since(&self, state: &ClusterState) -> Vec<Key> {
+    pub(crate) fn created_since(&self, state: &ClusterState) -> Vec<Key> {
         let exists = |key: &&Key| state.get(key).is_some_and(|object| object.phase != Phase::Deleting);
         let new = self.objects.iter().filter(|(_, object)| object.is_none()).map(|(key, _)| key).filter(exists);
         // Companions are deleted together with their object, and records of the cluster stay.

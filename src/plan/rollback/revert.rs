@@ -9,9 +9,9 @@ use crate::compute::{PlanGoal, compute, for_display};
 use crate::context::{Context, HostedBy};
 use crate::diff::fields;
 use crate::diff::subject::{ObjectFinding, PlanFindings};
-use crate::lxd::{self, ApiRequest, Stamp};
 use crate::overlay::Overlay;
 use crate::report::{Plan, Summary};
+use crate::requests::{self, ApiRequest, Stamp};
 use crate::rules::{ownership, references};
 use seedbed_kinds::data::{DataId, holds_data};
 use seedbed_kinds::{self as kinds, Rng, secrets};
@@ -35,7 +35,7 @@ pub fn revert(
 }
 
 /// [`revert`], with the object that each error is about.
-pub(super) fn revert_with_subjects(
+pub(crate) fn revert_with_subjects(
     (past, hosts): (&PriorState, HostedBy),
     state: &ClusterState,
     context: &Context<'_>,
@@ -162,20 +162,23 @@ fn holds_data_without_id(object: &Object) -> bool {
     has_data && object.placement_policy.is_chosen() && !DataId::applies_to(&object.key)
 }
 
-fn removal(key: &Key, after: &ClusterState, context: &Context<'_>) -> Result<Write, lxd::Refusal> {
+fn removal(key: &Key, after: &ClusterState, context: &Context<'_>) -> Result<Write, requests::Refusal> {
     if after.get(key).is_some_and(|object| holds_data(object) || holds_data_without_id(object)) {
         let hint = Some("that destroys its data; to keep it, apply the earlier manifests instead".to_owned());
-        return Err(lxd::Refusal { hint, ..lxd::Refusal::new(409, "it may contain data: delete it by hand") });
+        return Err(requests::Refusal {
+            hint,
+            ..requests::Refusal::new(409, "it may contain data: delete it by hand")
+        });
     }
     let stamp = Stamp { request: String::new(), at: Timestamp(0), by: String::new() };
     let request = ApiRequest { state: after, liveness: context.liveness, here: context.here, key, stamp };
-    match lxd::delete(&request)? {
+    match requests::delete(&request)? {
         Command::Write(write) => Ok(write),
-        Command::Report(_) => Err(lxd::Refusal::new(500, "a removal is a write")),
+        Command::Report(_) => Err(requests::Refusal::new(500, "a removal is a write")),
     }
 }
 
-fn refused(key: &Key, refusal: lxd::Refusal) -> ObjectFinding {
+fn refused(key: &Key, refusal: requests::Refusal) -> ObjectFinding {
     let finding = Code::RevertCannotDelete.error(format!("cannot be deleted: {}", refusal.message));
     ObjectFinding::predicate(key, refusal.hint.into_iter().fold(finding, Finding::helping))
 }

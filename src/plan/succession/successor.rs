@@ -1,7 +1,7 @@
 //! The stored form of an object that takes the place of another one. Manifests, rollbacks and commands all get it here.
 //!
 //! A rename is one entry. A move stores the copy beside the original, and the member of the copy
-//! [ends it](crate::lxd::end_move), whoever has begun it.
+//! [ends it](crate::requests::end_move), whoever has begun it.
 
 use seedbed_kinds::data::DataState;
 use seedbed_kinds::holders;

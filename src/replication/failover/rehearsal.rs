@@ -15,7 +15,7 @@ use seedbed_kinds::standby::{InstanceFiles, attached};
 use seedbed_model::{
     Change, ClusterState, CollectMap as _, Command, Config, Key, MemberName, Object, PartialState, Spec, suggest, words,
 };
-use seedbed_plan::{lxd, read_set};
+use seedbed_plan::{read_set, requests};
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::operations::follow::follow;
@@ -142,9 +142,13 @@ impl CloneObject {
         let path =
             ObjectPath::of(&self.key).ok_or_else(|| ApiError::bad_request("this version does not know its kind"))?;
         let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &self.spec, true, known);
-        let decide = |request: &lxd::ApiRequest<'_>| {
-            let mut command =
-                lxd::create_on(request, &self.spec, self.key.location.is_none().then_some(member), &mut SystemRng)?;
+        let decide = |request: &requests::ApiRequest<'_>| {
+            let mut command = requests::create_on(
+                request,
+                &self.spec,
+                self.key.location.is_none().then_some(member),
+                &mut SystemRng,
+            )?;
             if let Command::Write(write) = &mut command
                 && let Some(Change::Put(put)) = write.changes.first_mut()
             {

@@ -8,7 +8,7 @@ use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_model::{Change, Command, Expect, FailedPrecondition, Reply, Revision, Write};
-use seedbed_plan::lxd::Stamp;
+use seedbed_plan::requests::Stamp;
 use seedbed_plan::{AcceptedLosses, receiving_members};
 use seedbed_reconcile::loss_check;
 

@@ -26,8 +26,8 @@ use seedbed_model::{
     CollectMap as _, Command, Key, MemberName, Object, PartialState, Phase, PlacementPolicy, ReadSet, Revision,
     ShellWords, Spec, Write, suggest, words,
 };
-use seedbed_plan::lxd::{self, ApiRequest, Refusal};
 use seedbed_plan::read_set;
+use seedbed_plan::requests::{self, ApiRequest, Refusal};
 
 /// The limit for the members. Even a large pool is created in less.
 const WAIT: Duration = Duration::from_secs(120);
@@ -94,11 +94,11 @@ pub async fn begin_create(
     let decide = |request: &ApiRequest<'_>| {
         let decided = match mode {
             CreateMode::DefineOn(target) if is_chosen(request.key) => {
-                lxd::create_on(request, spec, Some(target), &mut SystemRng)
+                requests::create_on(request, spec, Some(target), &mut SystemRng)
             }
-            CreateMode::DefineOn(target) => lxd::define(request, spec, target),
-            CreateMode::Create => lxd::create(request, spec, &mut SystemRng),
-            CreateMode::Everywhere => lxd::create_everywhere(request, spec, &mut SystemRng),
+            CreateMode::DefineOn(target) => requests::define(request, spec, target),
+            CreateMode::Create => requests::create(request, spec, &mut SystemRng),
+            CreateMode::Everywhere => requests::create_everywhere(request, spec, &mut SystemRng),
         };
         decided.map_err(refused)
     };
@@ -159,7 +159,7 @@ pub async fn update(
     let decide = |request: &ApiRequest<'_>| {
         let object = request.state.get(request.key).ok_or_else(|| path.not_found())?;
         let spec = update.spec(path.kind, object)?;
-        let decided = lxd::update(request, &spec, update.target, &mut SystemRng).map_err(refused);
+        let decided = requests::update(request, &spec, update.target, &mut SystemRng).map_err(refused);
         change = Some((object.clone(), spec));
         decided
     };
@@ -183,7 +183,7 @@ pub async fn begin_update(
     let extent = |key: &Key, known: &PartialState| read_set::of_request(key, requested, false, known);
     let decide = move |request: &ApiRequest<'_>| {
         let object = request.state.get(request.key).ok_or_else(|| path.not_found())?;
-        lxd::update(request, &revise(object)?, None, &mut SystemRng).map_err(refused)
+        requests::update(request, &revise(object)?, None, &mut SystemRng).map_err(refused)
     };
     commit(server, caller, path, &extent, decide).await
 }
@@ -197,7 +197,7 @@ pub async fn begin_power(
     stop: Option<StopRequest>,
 ) -> Result<Key, ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &Spec::default(), true, known);
-    begin(server, caller, path, &extent, |request| lxd::set_power(request, state, stop)).await
+    begin(server, caller, path, &extent, |request| requests::set_power(request, state, stop)).await
 }
 
 /// Commits what `decide` makes of an object, without waiting for its members. `extent` selects the state that it is given.
@@ -276,7 +276,7 @@ pub async fn begin_delete(server: &ServerCore, caller: &Caller, path: &ObjectPat
     let mut uid = None;
     let decide = |request: &ApiRequest<'_>| {
         uid = request.state.get(request.key).map(|object| object.uid);
-        lxd::delete(request).map_err(refused)
+        requests::delete(request).map_err(refused)
     };
     let key = commit(server, caller, path, &extent, decide).await?;
     Ok((key, uid))
@@ -308,14 +308,14 @@ async fn removal_candidates(server: &ServerCore, path: &ObjectPath) -> Result<Ve
     let stamp = stamp(&server.replica, "");
     let request =
         ApiRequest { state: &state, liveness: &server.replica.liveness(), here: &node.name, key: &key, stamp };
-    lxd::delete(&request).map_err(refused)?;
+    requests::delete(&request).map_err(refused)?;
     Ok(state.get(&key).cloned().into_iter().collect())
 }
 
 /// Cancels a removal and waits until all members have the object again, unless one of them is offline.
 pub async fn undelete(server: &ServerCore, caller: &Caller, path: &ObjectPath) -> Result<(), ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_removal(key, known);
-    let decide = |request: &ApiRequest<'_>| lxd::undelete(request).map_err(refused);
+    let decide = |request: &ApiRequest<'_>| requests::undelete(request).map_err(refused);
     let key = commit(server, caller, path, &extent, decide).await?;
     let object = server.replica.store().get(&key).map_err(store_failed)?;
     let (me, liveness) = (server.replica.node().name.clone(), server.replica.liveness());
@@ -343,7 +343,7 @@ fn held_by_offline_members(server: &ServerCore, object: &Object) -> Option<Resul
 /// Renames an object. Returns its new key.
 pub async fn rename(server: &ServerCore, caller: &Caller, path: &ObjectPath, name: &str) -> Result<Key, ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_rename(key, name, known);
-    let old = commit(server, caller, path, &extent, |request| lxd::rename(request, name).map_err(refused)).await?;
+    let old = commit(server, caller, path, &extent, |request| requests::rename(request, name).map_err(refused)).await?;
     let new = Key { name: name.to_owned(), ..old };
     wait_until_done(server, &new, None).await?;
     Ok(new)

@@ -14,7 +14,7 @@ use seedbed_api::ApiError;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObject, PriorObjects};
 use seedbed_model::{ClusterState, Code, Key, Object, PriorAction, Revision, suggest};
 use seedbed_plan::{Context, Mode, Plan, PriorState, RecordedApply, Undo, UndoTerms, applies_since, revert};
-use seedbed_sync::target::HistoryEntry;
+use seedbed_target::HistoryEntry;
 
 /// The plan that reverts to a revision, and the state that it was made on. Random choices are those of the plan with
 /// the digest `seen`.

@@ -11,7 +11,7 @@ use seedbed_kinds::SeededRng;
 use seedbed_model::{ClusterState, Desired, Key, Selection, SyncPolicy};
 use seedbed_plan::{self as plan, Context, Mode, Plan, Selected, of_selection, plan, read_set, select};
 
-pub use seedbed_sync::refusal::barred;
+pub use seedbed_target::refusal::barred;
 
 /// How a desired state is compared with the stored one.
 #[derive(Clone, Copy, Debug)]

@@ -6,8 +6,8 @@ use super::place;
 use seedbed_api::{ApiError, InstanceSource, InstancesPost};
 use seedbed_kinds::instance::InstanceSpec;
 use seedbed_model::{Config, Key, MemberName, Object, PartialState, ProjectName, Spec};
-use seedbed_plan::lxd::{self, ApiRequest, CopiedPart};
 use seedbed_plan::read_set;
+use seedbed_plan::requests::{self, ApiRequest, CopiedPart};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
@@ -62,7 +62,7 @@ impl NewCopy {
     /// Commits it, and returns its key. `replaced` is the instance whose place it is to take: nothing is copied unless it can.
     ///
     /// # Errors
-    /// See [`lxd::copy`] and [`lxd::must_be_replaceable`].
+    /// See [`requests::copy`] and [`requests::must_be_replaceable`].
     pub async fn commit(
         &self,
         server: &ServerCore,
@@ -77,10 +77,11 @@ impl NewCopy {
         };
         change::begin(server, caller, path, &extent, |request| {
             if let Some(old) = replaced {
-                lxd::must_be_replaceable(&ApiRequest { key: &old.key, ..request.clone() }, old)?;
+                requests::must_be_replaceable(&ApiRequest { key: &old.key, ..request.clone() }, old)?;
             }
-            let copy = lxd::copy(request, &self.spec, (&self.of, self.part), self.target.as_ref(), &mut SystemRng)?;
-            Ok(lxd::with_fields(copy, &self.carried))
+            let copy =
+                requests::copy(request, &self.spec, (&self.of, self.part), self.target.as_ref(), &mut SystemRng)?;
+            Ok(requests::with_fields(copy, &self.carried))
         })
         .await
     }

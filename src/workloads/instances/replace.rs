@@ -22,8 +22,8 @@ use seedbed_api::{ApiError, InstancePost, InstancesPost};
 use seedbed_kinds::data::InstanceIdentity;
 use seedbed_kinds::data::{self, Predecessor};
 use seedbed_kinds::instance::{InstanceSpec, ReplacedInstance, RootVolume};
-use seedbed_plan::lxd::{self, CopiedPart};
 use seedbed_plan::read_set;
+use seedbed_plan::requests::{self, CopiedPart};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::change;
@@ -200,12 +200,12 @@ impl Replacement {
             Some(it) => {
                 refuse_protected(server, it)?;
                 check(server, &it.key, &|key, known| of_deletion(key, copy, known), &|request| {
-                    lxd::delete_replaced(request, &self.old, copy)
+                    requests::delete_replaced(request, &self.old, copy)
                 })
             }
             None if copy.name == name => Ok(()),
             None => check(server, copy, &|key, known| read_set::of_rename(key, name, known), &|request| {
-                lxd::rename_instance(request, name)
+                requests::rename_instance(request, name)
             }),
         }
     }
@@ -219,7 +219,7 @@ impl Replacement {
             reads
         };
         let path = place::path(copy.key.project.clone(), &copy.key.name);
-        change::begin(server, caller, &path, &extent, |request| lxd::discard_copy(request, original)).await?;
+        change::begin(server, caller, &path, &extent, |request| requests::discard_copy(request, original)).await?;
         // A member that is offline removes its files when it returns.
         let _is_committed = change::wait_until_gone(server, &(copy.key, Some(copy.uid))).await;
         Ok(())
@@ -246,11 +246,11 @@ fn check(
     server: &ServerCore,
     key: &Key,
     extent: &dyn Fn(&Key, &PartialState) -> ReadSet,
-    decide: &dyn Fn(&lxd::ApiRequest<'_>) -> Result<Command, lxd::Refusal>,
+    decide: &dyn Fn(&requests::ApiRequest<'_>) -> Result<Command, requests::Refusal>,
 ) -> Result<(), ApiError> {
     let (node, stamp) = (server.replica.node(), seedbed_service::commit::stamp(&server.replica, ""));
     let state = node.store.part(&|known| extent(key, known)).map_err(store_failed)?;
-    decide(&lxd::ApiRequest { state: &state, liveness: &server.replica.liveness(), here: &node.name, key, stamp })
+    decide(&requests::ApiRequest { state: &state, liveness: &server.replica.liveness(), here: &node.name, key, stamp })
         .map(drop)
         .map_err(seedbed_service::objects::change::refused)
 }
@@ -292,7 +292,7 @@ pub async fn advance(server: &ServerCore, copy: &Object) -> Result<(), ApiError>
     let Some(original) = instances.iter().find(|it| data::includes(it, &read.key, read.uid)) else {
         return match is_unused && !has_name {
             true => rename::begin(server, &caller, &copy.key, &terms.name).await.map(drop),
-            false => change::begin(server, &caller, &path(&copy.key), &read_set::of_snapshots, lxd::take_over)
+            false => change::begin(server, &caller, &path(&copy.key), &read_set::of_snapshots, requests::take_over)
                 .await
                 .map(drop),
         };
@@ -303,7 +303,7 @@ pub async fn advance(server: &ServerCore, copy: &Object) -> Result<(), ApiError>
     }
     let extent = |key: &Key, known: &PartialState| of_deletion(key, &copy.key, known);
     match change::begin(server, &caller, &path(&original.key), &extent, |request| {
-        lxd::delete_replaced(request, original, &copy.key)
+        requests::delete_replaced(request, original, &copy.key)
     })
     .await
     {

@@ -10,7 +10,7 @@ use seedbed_kinds::instance::Instance;
 use seedbed_kinds::snapshots::WithSnapshots;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_model::{MemberName, Object, Timestamp};
-use seedbed_plan::lxd::SnapshotChange;
+use seedbed_plan::requests::SnapshotChange;
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;

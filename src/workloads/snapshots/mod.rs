@@ -12,8 +12,8 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{Instance, InstanceSpec, machine_name};
 use seedbed_kinds::tables::value::read_expiry_ms;
 use seedbed_model::{Key, Timestamp};
-use seedbed_plan::lxd::{self, SnapshotChange};
 use seedbed_plan::read_set;
+use seedbed_plan::requests::{self, SnapshotChange};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
@@ -64,9 +64,10 @@ async fn begin_with_expiry(
     let expires_at = post.expires_at.as_deref().map_or(Ok(usual), moment)?;
     let pattern = config.value("snapshots.pattern");
     let mut name = String::new();
-    let decide = |api_request: &lxd::ApiRequest<'_>| {
-        name = if post.name.is_empty() { lxd::next_snapshot_name(api_request, pattern) } else { post.name.clone() };
-        lxd::change_snapshots(api_request, &SnapshotChange::Add { name: name.clone(), expires_at })
+    let decide = |api_request: &requests::ApiRequest<'_>| {
+        name =
+            if post.name.is_empty() { requests::next_snapshot_name(api_request, pattern) } else { post.name.clone() };
+        requests::change_snapshots(api_request, &SnapshotChange::Add { name: name.clone(), expires_at })
     };
     let parent = change::begin(server, caller, path, &read_set::of_snapshots, decide).await?;
     Ok(NewSnapshot { parent, path: path.clone(), name })
@@ -125,7 +126,7 @@ pub async fn revise(
     change: &SnapshotChange,
 ) -> Result<Key, ApiError> {
     change::begin(server, caller, path, &read_set::of_snapshots, |api_request| {
-        lxd::change_snapshots(api_request, change)
+        requests::change_snapshots(api_request, change)
     })
     .await
 }
@@ -134,7 +135,7 @@ pub async fn revise(
 /// warning for each address that does not come back.
 ///
 /// # Errors
-/// See [`lxd::restore_snapshot`].
+/// See [`requests::restore_snapshot`].
 pub async fn restore(
     server: &ServerCore,
     caller: &Caller,
@@ -147,11 +148,11 @@ pub async fn restore(
         Some(_) => return Err(ApiError::bad_request(format!("{snapshot} is not a snapshot of {}", path.name))),
         None => snapshot,
     };
-    let restore = if is_disk_only { lxd::restore_root } else { lxd::restore_snapshot };
+    let restore = if is_disk_only { requests::restore_root } else { requests::restore_snapshot };
     let mut warnings = Vec::new();
-    let decide = |api_request: &lxd::ApiRequest<'_>| {
+    let decide = |api_request: &requests::ApiRequest<'_>| {
         let command = restore(api_request, name)?;
-        warnings = if is_disk_only { Vec::new() } else { lxd::restore_warnings(&command, name) };
+        warnings = if is_disk_only { Vec::new() } else { requests::restore_warnings(&command, name) };
         Ok(command)
     };
     let key = change::begin(server, caller, path, &read_set::of_snapshots, decide).await?;

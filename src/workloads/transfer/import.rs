@@ -27,7 +27,7 @@ use seedbed_kinds::snapshots::SnapshotRecord;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_kinds::tables::value::read_size;
-use seedbed_plan::{lxd, read_set};
+use seedbed_plan::{read_set, requests};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::failed;
@@ -147,8 +147,8 @@ impl ImportRequest {
         let transfer = Transfer::Backup { file: file.to_owned(), sections };
         advance_log(server, Revision(snapshots.len() as u64)).await?;
         let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
-        let decide = |api_request: &lxd::ApiRequest<'_>| {
-            let mut command = lxd::import(api_request, &spec, (&transfer, &snapshots), &mut SystemRng)?;
+        let decide = |api_request: &requests::ApiRequest<'_>| {
+            let mut command = requests::import(api_request, &spec, (&transfer, &snapshots), &mut SystemRng)?;
             if let Command::Write(write) = &mut command
                 && let Some(Change::Put(put)) = write.changes.first_mut()
             {
@@ -156,7 +156,7 @@ impl ImportRequest {
                     self.kind == BackupType::Container && own.secrets.iter().any(|it| it == name)
                 });
             }
-            Ok(lxd::with_fields(command, &carried))
+            Ok(requests::with_fields(command, &carried))
         };
         Ok((change::begin(server, caller, &path, &extent, decide).await?, path))
     }

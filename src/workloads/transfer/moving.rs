@@ -7,7 +7,7 @@ use crate::state::Workloads;
 use seedbed_api::{ApiError, paths};
 use seedbed_model::{Command, Generation, Key, MemberName, Object, PartialState, PlacementPhase, suggest};
 use seedbed_plan::kept::exchanged_disks;
-use seedbed_plan::{lxd, read_set};
+use seedbed_plan::{read_set, requests};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
@@ -33,7 +33,7 @@ impl Move {
     /// Commits a move, without waiting for it. Nothing moves unless the instance can also get the new `name`.
     ///
     /// # Errors
-    /// See [`lxd::move_instance`].
+    /// See [`requests::move_instance`].
     pub async fn begin(
         server: &ServerCore,
         caller: &Caller,
@@ -42,14 +42,17 @@ impl Move {
         name: Option<&str>,
     ) -> Result<Self, ApiError> {
         let (mut from, mut exchanged) = (None, Vec::new());
-        let decide = |request: &lxd::ApiRequest<'_>| {
+        let decide = |request: &requests::ApiRequest<'_>| {
             from = request.state.get(request.key).and_then(member_of).cloned();
-            let moved =
-                if may_run { lxd::move_with_restart(request, target) } else { lxd::move_instance(request, target) }?;
+            let moved = if may_run {
+                requests::move_with_restart(request, target)
+            } else {
+                requests::move_instance(request, target)
+            }?;
             if let Command::Write(write) = &moved {
                 exchanged = exchanged_disks(&write.changes, request.state).iter().map(ToString::to_string).collect();
             }
-            name.map(|name| lxd::rename_instance(request, name)).transpose().map(|_| moved)
+            name.map(|name| requests::rename_instance(request, name)).transpose().map(|_| moved)
         };
         let extent = |key: &Key, known: &PartialState| {
             let mut reads = read_set::of_move(key, known);

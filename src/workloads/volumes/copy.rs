@@ -7,7 +7,7 @@ use crate::instances::progress::follow;
 use seedbed_api::{ApiError, StorageVolumeSource, StorageVolumesPost};
 use seedbed_kinds::snapshots::WithSnapshots;
 use seedbed_model::{Key, MemberName, Object, PartialState, Spec, suggest};
-use seedbed_plan::lxd::{self, ApiRequest, CopiedPart};
+use seedbed_plan::requests::{self, ApiRequest, CopiedPart};
 use seedbed_plan::{left_by_volume_move, of_left_by_volume_move, read_set};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::scope::AccessScope;
@@ -50,14 +50,14 @@ pub async fn copy(
     };
     let spec = spec_of(post, &then)?;
     let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
-    let decide = |request: &ApiRequest<'_>| lxd::copy_volume(request, &spec, (&of, part), &mut SystemRng);
+    let decide = |request: &ApiRequest<'_>| requests::copy_volume(request, &spec, (&of, part), &mut SystemRng);
     change::begin(server, caller, &destination(server, new, &of)?, &extent, decide).await
 }
 
 /// Gives a volume another name in its pool, and waits for its member.
 ///
 /// # Errors
-/// See [`lxd::rename_volume`].
+/// See [`requests::rename_volume`].
 pub async fn rename(
     server: &ServerCore,
     caller: &Caller,
@@ -66,7 +66,7 @@ pub async fn rename(
 ) -> Result<(), ApiError> {
     let name = to.path().name;
     let extent = |key: &Key, known: &PartialState| read_set::of_rename(key, &name, known);
-    let old = change::begin(server, caller, from, &extent, |request| lxd::rename_volume(request, &name)).await?;
+    let old = change::begin(server, caller, from, &extent, |request| requests::rename_volume(request, &name)).await?;
     change::wait_until_done(server, &Key { name, ..old }, None).await
 }
 
@@ -74,7 +74,7 @@ pub async fn rename(
 /// Returns warnings.
 ///
 /// # Errors
-/// See [`lxd::movable_volume`]; and why the copy cannot be made.
+/// See [`requests::movable_volume`]; and why the copy cannot be made.
 pub async fn relocate(
     server: &ServerCore,
     caller: &Caller,
@@ -93,10 +93,10 @@ pub async fn relocate(
         reads.extend(read_set::of_removal(&of.key, known));
         reads
     };
-    let decide = |request: &ApiRequest<'_>| lxd::move_volume(request, &spec, &of.key, &mut SystemRng);
+    let decide = |request: &ApiRequest<'_>| requests::move_volume(request, &spec, &of.key, &mut SystemRng);
     let key = change::begin(server, caller, &destination(server, to, &of)?, &extent, decide).await?;
     if let Err(error) = follow(server, &key, handle).await {
-        let cancel = change::begin(server, caller, from, &read_set::of_removal, lxd::cancel_move);
+        let cancel = change::begin(server, caller, from, &read_set::of_removal, requests::cancel_move);
         let left = match error.status != 504 && cancel.await.is_ok() {
             true => format!("{} stays", of.key),
             false => format!("its members continue automatically: see {}", suggest!("status")),

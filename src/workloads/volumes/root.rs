@@ -10,7 +10,7 @@ use crate::instances::view::View;
 use seedbed_api::{ApiError, StorageVolume};
 use seedbed_kinds::instance::RootVolume;
 use seedbed_model::Object;
-use seedbed_plan::{lxd, read_set};
+use seedbed_plan::{read_set, requests};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::objects::change;
 use seedbed_service::replica::Replica;
@@ -37,7 +37,7 @@ pub fn editable(shown: &StorageVolume) -> RootVolume {
 /// Commits a `PUT` or a `PATCH`, and waits for the member of the instance.
 ///
 /// # Errors
-/// 412 when the volume has changed since it was read, and those of [`lxd::annotate_root`].
+/// 412 when the volume has changed since it was read, and those of [`requests::annotate_root`].
 pub async fn update(
     server: &ServerCore,
     caller: &Caller,
@@ -52,12 +52,12 @@ pub async fn update(
     new.config.retain(|key, value| !value.is_empty() && (key != "size" || now.config.get(key) != Some(&*value)));
     let path = place::path(instance.key.project.clone(), &instance.key.name);
     let before = instance.spec.0.get(RootVolume::FIELD);
-    let decide = |request: &lxd::ApiRequest<'_>| match request.state.get(request.key) {
+    let decide = |request: &requests::ApiRequest<'_>| match request.state.get(request.key) {
         Some(stored) if stored.spec.0.get(RootVolume::FIELD) != before => {
             let message = format!("the volume of {} has changed meanwhile", request.key);
-            Err(lxd::Refusal { status: 412, message, hint: Some("try again".to_owned()) })
+            Err(requests::Refusal { status: 412, message, hint: Some("try again".to_owned()) })
         }
-        Some(_) | None => lxd::annotate_root(request, &new),
+        Some(_) | None => requests::annotate_root(request, &new),
     };
     let key = change::begin(server, caller, &path, &read_set::of_snapshots, decide).await?;
     change::wait_until_done(server, &key, None).await

@@ -13,7 +13,7 @@ use seedbed_kinds::instance::{Instance, RootVolume};
 use seedbed_kinds::snapshots::{SnapshotRecord, WithSnapshots};
 use seedbed_kinds::{Resource as _, effective_key_of};
 use seedbed_model::{Key, Object, OrderBy as _};
-use seedbed_plan::lxd::SnapshotChange;
+use seedbed_plan::requests::SnapshotChange;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::events::rfc3339;

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use regex::Regex;
-use seedbed_cli as cli;
 use seedbed_manifest::{Options, Source, load};
+use seedbed_member_commands as cli;
 
 use super::markdown::{Block, blocks, heading, read, root};
 use super::step::Step;

@@ -66,6 +66,6 @@ fn main_of_later_releases() {
     let (Some(arguments), Some(level_min)) = (read("LATER_ARGUMENTS"), read("LATER_LEVEL_MIN")) else { return };
     let level_min = Level(level_min.parse().expect("a level"));
     Release { version: "99.0.0".to_owned(), level: NEXT, level_min }.declare().expect("the first");
-    let exit = seedbed_cli::run(["seedbed"].into_iter().chain(arguments.split(' ')).map(OsString::from));
+    let exit = seedbed_member_commands::run(["seedbed"].into_iter().chain(arguments.split(' ')).map(OsString::from));
     std::process::exit(i32::from(exit.code()));
 }

@@ -10,7 +10,7 @@ use seedbed_kinds::holders;
 use seedbed_kinds::replication::{ReplicatedPart, Takeover};
 use seedbed_model::{Change, Management, Object};
 use seedbed_plan::failover::{self, ReplicatedObject};
-use seedbed_plan::{AcceptedLosses, kept, lxd, with_management};
+use seedbed_plan::{AcceptedLosses, kept, requests, with_management};
 use serde_json::json;
 
 use super::services::{replicate, repository};
@@ -32,13 +32,14 @@ pub fn displace(site: &mut Site) -> bool {
     println!("{} leaves {from}", object.key);
     if object.key.location.is_some() {
         let key = object.key.unlocated().located(&to);
-        return site.request(&key, |request| lxd::move_volume(request, &Default::default(), &object.key, &mut Lcg(0)));
+        return site
+            .request(&key, |request| requests::move_volume(request, &Default::default(), &object.key, &mut Lcg(0)));
     }
     let (state, hosts) = (site.world.state(), &site.services.hosts);
     let volumes: Vec<&Object> =
         holders::attached_volumes(&object, &from, state).iter().filter_map(|(key, _)| state.get(key)).collect();
     if volumes.is_empty() && site.rng.below(2) == 0 {
-        return site.request(&object.key, |request| lxd::move_with_restart(request, &to));
+        return site.request(&object.key, |request| requests::move_with_restart(request, &to));
     }
     let is_shared = !volumes.is_empty() && state.of_kind("instance").count() > 1;
     if is_shared || volumes.iter().any(|it| state.get(&it.key.unlocated().located(&to)).is_some()) {

@@ -2,7 +2,7 @@
 
 use seedbed_kinds::data::DataId;
 use seedbed_model::{Change, Key};
-use seedbed_plan::{AcceptedLosses, Mode, lxd, with_management};
+use seedbed_plan::{AcceptedLosses, Mode, requests, with_management};
 use serde_json::json;
 
 use super::site::Site;
@@ -39,7 +39,7 @@ fn a_move_by_hand_refuses_users_and_changes_and_is_finished_or_cancelled_whole()
         site.settle();
         let (id, witness) =
             (DataId::of(site.world.object(OLD)), site.witnesses().into_values().next().expect("a witness"));
-        assert!(site.request(&new, |request| lxd::move_volume(request, &Default::default(), &old, &mut Lcg(0))));
+        assert!(site.request(&new, |request| requests::move_volume(request, &Default::default(), &old, &mut Lcg(0))));
 
         let mut edit = with_management(site.world.object(OLD), Default::default());
         edit.spec.0.insert("config".to_owned(), json!({"user.late": "1"}));
@@ -53,7 +53,12 @@ fn a_move_by_hand_refuses_users_and_changes_and_is_finished_or_cancelled_whole()
         }
 
         assert!(
-            !cancels || if deletes { site.request(&new, lxd::delete) } else { site.request(&old, lxd::cancel_move) }
+            !cancels
+                || if deletes {
+                    site.request(&new, requests::delete)
+                } else {
+                    site.request(&old, requests::cancel_move)
+                }
         );
         site.settle();
         let holder = site.world.object(if cancels { OLD } else { NEW });

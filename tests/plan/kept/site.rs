@@ -14,7 +14,7 @@ use seedbed_model::{
     Assignment, Change, ClusterState, Command, Condition, Expect, Key, MemberName, Object, Phase, PlacementPhase,
     PlacementPolicy, PlacementReport, Report, SyncPolicy, Write,
 };
-use seedbed_plan::lxd::{self, ApiRequest, Refusal};
+use seedbed_plan::requests::{self, ApiRequest, Refusal};
 use seedbed_plan::{AcceptedLosses, Mode, Plan, kept, turns};
 use serde_json::json;
 
@@ -195,7 +195,7 @@ impl Site {
             _ => None,
         });
         drop(complete);
-        found.is_some_and(|(copy, key, uid)| self.request(&key, |request| lxd::end_move(request, (&copy, uid))))
+        found.is_some_and(|(copy, key, uid)| self.request(&key, |request| requests::end_move(request, (&copy, uid))))
     }
 
     fn collect(&mut self) -> bool {

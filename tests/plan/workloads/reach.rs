@@ -1,13 +1,13 @@
 //! A round that loads only the files that an edit reaches has the findings and the commit of a round of the whole set.
 
+use seedbed_gitops::child_protocol::OutlinedSet;
+use seedbed_gitops::round::{FileDigests, KnownFiles, ReachedFiles, StoredChanges};
+use seedbed_gitops::{OmittedObjects, RawSource, Recipe};
 use seedbed_kinds::{Rng as _, SeededRng};
 use seedbed_model::{
     ClusterState, Command, Config, Desired, Finding, Key, PlacementPhase, PlacementPolicy, SyncPolicy, Timestamp,
 };
 use seedbed_plan::{Context, Mode, Plan, plan, read_set};
-use seedbed_sync::child_protocol::OutlinedSet;
-use seedbed_sync::round::{FileDigests, KnownFiles, ReachedFiles, StoredChanges};
-use seedbed_sync::{OmittedObjects, RawSource, Recipe};
 use serde_json::json;
 
 use crate::world::{Lcg, World, name};

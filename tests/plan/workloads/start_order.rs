@@ -1,7 +1,7 @@
 //! The names under `after`, when the instances that they mean are renamed.
 
 use seedbed_model::{Change, Command, Key, SyncPolicy, Write};
-use seedbed_plan::lxd::{ApiRequest, Stamp, rename_instance};
+use seedbed_plan::requests::{ApiRequest, Stamp, rename_instance};
 use seedbed_plan::{Mode, Plan, read_set};
 
 use super::{applied, with_source};

@@ -10,8 +10,8 @@ use seedbed_plan::Mode;
 use seedbed_service::plans::apply::{ApplyOptions, commit_plan};
 use seedbed_service::plans::make::{PlanOptions, planned};
 use seedbed_service::target::StoreTarget;
-use seedbed_sync::target::{SecretsInPlan, TargetCore, TargetInspection as _};
-use seedbed_sync::{Outage, TargetError, TargetErrorKind, Verdict};
+use seedbed_target::{Outage, TargetError, TargetErrorKind, Verdict};
+use seedbed_target::{SecretsInPlan, TargetCore, TargetInspection as _};
 
 fn profile(name: &str, cpus: u8) -> Desired {
     let text = format!("profiles:\n- {{name: {name}, config: {{limits.cpu: {cpus}}}}}\n");

@@ -6,7 +6,7 @@ use super::*;
 use crate::instance::{LAST_POWER, PowerState, with_power};
 use seedbed_host::{Ending, Power};
 
-/// Asks for another state, as `plan::lxd::set_power` does.
+/// Asks for another state, as `plan::requests::set_power` does.
 fn ask_for(work: &mut Work, state: PowerState) {
     work.local.spec = with_power(&work.local.spec, state, None);
     work.local.config.remove(LAST_POWER);

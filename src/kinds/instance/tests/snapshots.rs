@@ -7,7 +7,7 @@ use crate::instance::{InstanceSpec, LAST_POWER, Snapshot};
 use seedbed_host::{DesiredVolume, HostError, Power, VolumeId, VolumeKind, VolumeStep};
 use seedbed_model::Timestamp;
 
-/// Changes what is stored of the instance, as `plan::lxd` does.
+/// Changes what is stored of the instance, as `plan::requests` does.
 fn revise(work: &mut Work, revise: impl FnOnce(&mut InstanceSpec)) {
     let mut spec: InstanceSpec = work.local.spec.read().expect("a spec");
     revise(&mut spec);

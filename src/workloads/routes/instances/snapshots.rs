@@ -18,7 +18,7 @@ use seedbed_api::{
 use seedbed_http::server::query::RequestQuery;
 use seedbed_http::server::requests::ObjectRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
-use seedbed_plan::lxd::SnapshotChange;
+use seedbed_plan::requests::SnapshotChange;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::{check_match, parse};

@@ -17,8 +17,8 @@ use crate::volumes::{VolumeRequest, root, snapshots};
 use seedbed_api::{ApiError, InstanceSnapshotPost, StorageVolumeSnapshot, paths};
 use seedbed_http::server::requests::ObjectRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
-use seedbed_plan::lxd::{self, ApiRequest, SnapshotChange};
 use seedbed_plan::read_set;
+use seedbed_plan::requests::{self, ApiRequest, SnapshotChange};
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::operations::handle::OperationHandle;
@@ -75,7 +75,8 @@ async fn replace(request: VolumeSnapshotRequest, headers: HeaderMap, body: Bytes
     let put: StorageVolumeSnapshot = patched(&now, &body)?;
     let expires_at = moment(put.expires_at.as_deref().unwrap_or_default())?;
     let (State(server), Extension(caller), ..) = request;
-    let decide = |request: &ApiRequest<'_>| lxd::annotate_snapshot(request, &now.name, &put.description, expires_at);
+    let decide =
+        |request: &ApiRequest<'_>| requests::annotate_snapshot(request, &now.name, &put.description, expires_at);
     change::begin(&server, &caller, &path, &read_set::of_snapshots, decide).await?;
     ApiResponse::done()
 }

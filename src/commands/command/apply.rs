@@ -1,0 +1,261 @@
+//! `seedbed apply PATH…`: shows the plan, commits it as one entry, and waits until all members have applied it.
+
+use std::io::{IsTerminal, Write};
+use std::path::Path;
+use std::time::Duration;
+
+use clap::Args;
+
+use super::confirm;
+use super::source::rollback::suspend_controllers;
+use crate::apply::Done;
+use crate::apply::from_backups::{SiteRestore, SiteRestoreArgs};
+use crate::apply::remote_plan::{self, RemotePlan};
+use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
+use crate::duration;
+use crate::session::Session;
+use crate::site::{self, LocalSites, server};
+use seedbed_gitops::open_git_operation;
+use seedbed_kinds::records::history::checked_reason;
+use seedbed_model::{Code, Revision, suggest};
+use seedbed_plan::Summary;
+use seedbed_target::Capability;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::Input;
+use seedbed_terminal::layers::LayerArgs;
+
+/// The arguments of `seedbed apply`.
+#[derive(Args, Debug, Default)]
+pub struct ApplyArgs {
+    /// Files, directories, or `-` for standard input; together they are one desired state. Or one file of seedbed plan --out
+    #[arg(required_unless_present_any = ["revision", "plan", "site"], value_name = "PATH")]
+    pub paths: Vec<String>,
+    /// Apply this site of .seedbed.yaml to its server; PATH is then the directory of that file, and may be left out
+    #[arg(long, value_name = "NAME", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = site::DECLARED_RULES,
+        conflicts_with_all = ["revision", "plan"])]
+    pub site: Option<String>,
+    /// Instead of files: roll back to the state after the apply with this revision (see seedbed history)
+    #[arg(long, value_name = "REVISION", conflicts_with_all = ["paths", "merge", "target", "exclude"])]
+    revision: Option<u64>,
+    /// Instead of files: apply the saved plan of this name, which can be used once
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["paths", "merge", "target", "exclude", "revision"])]
+    plan: Option<String>,
+    #[command(flatten)]
+    how: How,
+    #[command(flatten)]
+    part: ApplySelection,
+    #[command(flatten)]
+    layers: LayerArgs,
+    /// Roll back after this time unless you confirm: at this terminal, or with seedbed confirm
+    #[arg(long, value_parser = confirm::limit, value_name = "TIME", conflicts_with = "rollback")]
+    confirm: Option<Duration>,
+    #[command(flatten)]
+    rollback: RollbackArgs,
+    /// Restore the instances and volumes that have no files yet from their latest backups
+    #[arg(long, conflicts_with_all = ["revision", "plan", "confirm", "rollback"])]
+    from_backups: bool,
+    #[command(flatten)]
+    restore: SiteRestoreArgs,
+    #[command(flatten)]
+    commit: CommitArgs,
+}
+
+/// The options that `apply` and `rollback` share.
+#[derive(Args, Clone, Debug, Default)]
+pub(super) struct CommitArgs {
+    /// The reason, in one line, for seedbed history
+    #[arg(long, value_parser = reason, value_name = "TEXT")]
+    reason: Option<String>,
+    /// How long to wait for the members; the cluster continues after that
+    #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
+    timeout: Duration,
+    /// Do not ask, even at a terminal
+    #[arg(short, long)]
+    yes: bool,
+}
+
+/// The plan to apply.
+enum Subject {
+    /// A saved plan.
+    Saved(saved::File),
+    /// A new plan.
+    New(Box<Invocation>),
+}
+
+/// Runs it.
+///
+/// # Errors
+/// Findings in the manifest, a stale plan, or an error of the daemon.
+pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
+    let screen = session.screen;
+    let alternative = "apply manifests, or a file of `seedbed plan --out`";
+    if args.confirm.is_some() {
+        session.require(Capability::ConfirmsApplies, "--confirm", alternative)?;
+    }
+    if args.plan.is_some() {
+        session.require(Capability::SavesPlans, "--plan", alternative)?;
+    }
+    if args.from_backups {
+        let alternative = "apply the manifests, and import the exports of that server";
+        session.require(Capability::RestoresBackups, "--from-backups", alternative)?;
+    }
+    let unsigned = remote_plan::find(&args.paths);
+    let subject = match saved::find(&args.paths, args.plan.as_deref(), session).await? {
+        Some(_) if args.rollback.time().is_some() => {
+            return Err(Failure::usage("--rollback does not work with a saved plan").hint("apply the manifests"));
+        }
+        Some(_) if args.from_backups => {
+            return Err(Failure::usage("--from-backups does not work with a saved plan").hint("apply the manifests"));
+        }
+        Some(file) => Subject::Saved(file),
+        None => Subject::New(Box::new(args.invocation(unsigned.as_ref(), session).await?)),
+    };
+    let (mut plan, title) = match &subject {
+        Subject::Saved(file) => (file.check(session).await?, file.title()),
+        Subject::New(invocation) => (apply::plan(invocation, session).await?, invocation.title.as_str()),
+    };
+    unsigned.iter().try_for_each(|saved| saved.check(&plan))?;
+    // These warn that the objects must be handed over to the source, which this apply does.
+    plan.notes.retain(|note| note.code != Code::NotAdopted);
+    apply::show(&plan, title, screen)?;
+    apply::unmigrated::warnings(&plan).iter().for_each(|line| screen.say(line));
+    let site = match &subject {
+        Subject::New(invocation) if args.from_backups => Some(SiteRestore::of(invocation, &plan, &args.restore)),
+        Subject::New(_) | Subject::Saved(_) => None,
+    };
+    if let Some(site) = &site {
+        site.show(session).await?;
+    }
+    if !plan.is_empty() && !args.commit.yes && !is_wanted() {
+        screen.say("Nothing was changed.");
+        return Ok(Exit::Refused);
+    }
+    if let Some(site) = &site {
+        site.request(session).await?;
+    }
+    if matches!(&subject, Subject::New(invocation) if invocation.back_to.is_some()) {
+        suspend_controllers(&plan, session).await?;
+    }
+    let mut done = match &subject {
+        Subject::Saved(file) => file.apply(plan, args.confirm, args.reason(), args.limit(), session).await?,
+        Subject::New(invocation) => apply::commit(plan, invocation, args.limit(), session).await?,
+    };
+    // A saved plan allows nothing but what it shows.
+    if let (Subject::New(invocation), None) = (&subject, &unsigned) {
+        done = with_rest(done, invocation, args, session).await?;
+    }
+    let exit = apply::report(&done, session)?;
+    if args.how.merge && !session.can(Capability::ComparesMergedValues) {
+        screen.say(&format!(
+            "note: `drift` and `status` do not compare merged values. To find a changed one: {}",
+            suggest!("plan PATH --merge")
+        ));
+    }
+    match done.confirm_until {
+        Some(until) => confirm::ask(until, !args.commit.yes, exit, session).await,
+        None => Ok(exit),
+    }
+}
+
+/// Applies what an apply has left out for a silent member, if that answers in time. The result has the changes of both.
+async fn with_rest(first: Done, invocation: &Invocation, args: &ApplyArgs, session: &Session) -> Result<Done, Failure> {
+    let Some(rest) = apply::rest_after(&first.plan, invocation, session).await? else { return Ok(first) };
+    apply::show(&rest, &invocation.title, session.screen)?;
+    if !rest.is_empty() && !args.commit.yes && !is_wanted() {
+        return Ok(first);
+    }
+    let mut done = apply::commit(rest, invocation, args.limit(), session).await?;
+    done.plan.changes.splice(0..0, first.plan.changes);
+    done.plan.summary = Summary::of_changes(&done.plan.changes);
+    done.revision = done.revision.or(first.revision);
+    Ok(done)
+}
+
+impl ApplyArgs {
+    /// The arguments of `apply --revision`.
+    pub(super) fn back_to(revision: u64, commit: CommitArgs) -> Self {
+        Self { revision: Some(revision), commit, ..Self::default() }
+    }
+
+    async fn invocation(&self, saved: Option<&RemotePlan>, session: &Session) -> Result<Invocation, Failure> {
+        let invocation = match (saved, self.revision) {
+            (Some(saved), _) => saved.invocation(session).await?,
+            (None, Some(revision)) => Invocation::back_to(Revision(revision)),
+            (None, None) => match &self.site {
+                Some(name) => self.of_site(name, session).await?,
+                None => self.of_paths(session).await?,
+            },
+        };
+        Ok(Invocation {
+            confirm: self.confirm,
+            rollback: self.rollback.time(),
+            reason: self.reason().to_owned(),
+            shows_secrets: self.how.show_secrets,
+            member_timeout: self.commit.timeout,
+            ..invocation
+        })
+    }
+
+    async fn of_paths(&self, session: &Session) -> Result<Invocation, Failure> {
+        let input = apply::as_source::gather(&self.paths, &self.layers, &self.how, session).await?;
+        let input = input.checked(&self.paths, session.screen)?;
+        if let Some(operation) = self.paths.iter().find_map(|path| open_git_operation(Path::new(path))) {
+            session.screen.say(&format!(
+                "warning: git is in the middle of {}, so these files may be no commit's",
+                operation.name
+            ));
+        }
+        self.of_input(input, &self.paths, &self.how, session).await
+    }
+
+    async fn of_site(&self, name: &str, session: &Session) -> Result<Invocation, Failure> {
+        let sites = LocalSites::open(&self.paths, session.screen).await?;
+        let site = sites.site(name, session.screen)?;
+        sites.check_finished()?;
+        server::check_product(site, session)?;
+        let input = sites.input(site, &|input| session.adapt(input)).await;
+        let input = input.checked(&site::arguments(site, &self.paths), session.screen)?;
+        let invocation = self.of_input(input, &[site::title(site)], &site::how(site, &self.how), session).await?;
+        server::provide_owner(name, &sites.dir, session).await?;
+        Ok(Invocation { site_root: Some(sites.root()), ..invocation })
+    }
+
+    async fn of_input(
+        &self,
+        input: Input,
+        title: &[String],
+        how: &How,
+        session: &Session,
+    ) -> Result<Invocation, Failure> {
+        if how.prune {
+            input.check_prunable()?;
+        }
+        let not_in_force = apply::not_in_force::findings(&input.loaded, session).await;
+        let plain = Invocation::new(input.loaded.desired, input.sources, title, how);
+        Invocation { not_in_force, variables: input.reading.variables, ..plain }.of(&self.part).resolved(session).await
+    }
+
+    fn reason(&self) -> &str {
+        self.commit.reason.as_deref().unwrap_or_default()
+    }
+
+    /// How long to wait for the members: the result must be known before the deadline of the confirmation.
+    fn limit(&self) -> Duration {
+        self.confirm.map_or(self.commit.timeout, |confirm| confirm.min(self.commit.timeout))
+    }
+}
+
+fn reason(text: &str) -> Result<String, String> {
+    checked_reason(text).map(str::to_owned)
+}
+
+// Only a person at a terminal is asked. A script has decided before.
+pub(crate) fn is_wanted() -> bool {
+    if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+        return true;
+    }
+    let _ = std::io::stderr().write_all(b"Apply this? (yes/no): ");
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer).is_ok() && matches!(answer.trim(), "yes" | "y")
+}

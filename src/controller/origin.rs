@@ -1,0 +1,145 @@
+//! The options of `seedbed watch` as the settings of a source, and the repository that they name.
+
+use std::collections::BTreeMap;
+use std::path::{Component, Path};
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use tempfile::TempDir;
+
+use super::WatchArgs;
+use seedbed_commands::apply;
+use seedbed_commands::command::source::statuses::with_options;
+use seedbed_gitops::forge::{self, CommitGate};
+use seedbed_gitops::git::{GitAccess, GitError, GitRemote};
+use seedbed_gitops::round::FetchedCommit;
+use seedbed_kinds::Resource;
+use seedbed_kinds::source::forge::PREFIX as STATUS_PREFIX;
+use seedbed_kinds::source::{ROLLBACK, SITES_FILE, SourceKind, SourceSpec, access};
+use seedbed_kinds::source::{SourceLayers, signers};
+use seedbed_model::{suggest, text_file};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+
+/// The settings, with the credentials. The layers are only for display: the paths, and then each overlay.
+pub fn spec_of(args: &WatchArgs) -> Result<SourceSpec, Failure> {
+    let mut spec = SourceSpec {
+        git: args.git.clone().unwrap_or_default(),
+        reference: args.reference.clone().unwrap_or_default(),
+        verify: args.verify.as_deref().map(signers).transpose()?.unwrap_or_default(),
+        interval: format!("{}s", args.interval().as_secs().max(1)),
+        windows: args.windows.iter().filter(|window| !window.is_empty()).cloned().collect(),
+        ..SourceSpec::default()
+    };
+    for (key, value) in args.access.keys()?.into_iter().chain(args.statuses.keys()?) {
+        spec.config.insert(key.to_owned(), value);
+    }
+    if let Some(time) = args.rollback.time() {
+        spec.config.insert(ROLLBACK.to_owned(), format!("{}s", time.as_secs()));
+    }
+    if args.has_sites() {
+        spec.layers = SourceLayers::Site;
+    }
+    check(args.site.as_deref().unwrap_or("watch"), &spec)?;
+    if args.git.is_some() {
+        check_paths_in_repository(args)?;
+    }
+    if args.has_sites() {
+        return Ok(spec);
+    }
+    let directories = [args.paths.join(" ")].into_iter().chain(args.layers.overlays.iter().cloned());
+    spec.layers = SourceLayers::Directories(directories.collect());
+    if args.git.is_none() {
+        let absolute =
+            |path: &String| std::path::absolute(path).map_or(path.clone(), |path| path.display().to_string());
+        spec.path = args.paths.iter().map(absolute).collect::<Vec<_>>().join(" ");
+    }
+    spec.merge = args.how.merge;
+    spec.prune = args.how.prune;
+    spec.max_deletes = if args.how.prune { u32::try_from(args.how.max_deletes).ok() } else { None };
+    Ok(spec)
+}
+
+/// The settings that the server may show: no credentials, and nothing that names them.
+pub fn shown(spec: &SourceSpec) -> SourceSpec {
+    let mut shown = SourceSpec { heal: None, suspended_until: None, ..spec.clone() };
+    shown.config.retain(|key, _| !access::KEYS.contains(&key.as_str()) && !key.starts_with(STATUS_PREFIX));
+    shown
+}
+
+/// The rules of a source for its windows, credentials and statuses.
+fn check(name: &str, spec: &SourceSpec) -> Result<(), Failure> {
+    let problems = Resource::check(&SourceKind, &SourceKind::key(name), spec, &BTreeMap::new());
+    let is_of_option = |path: &[String]| path.first().is_some_and(|field| field == "windows" || field == "config");
+    match problems.into_iter().find(|problem| is_of_option(&problem.path)) {
+        Some(problem) => Err(Failure::usage(with_options(&problem.message))
+            .hint(format!("see the options: {}", suggest!("watch --help").without_remote()))),
+        None => Ok(()),
+    }
+}
+
+fn check_paths_in_repository(args: &WatchArgs) -> Result<(), Failure> {
+    if args.has_sites() && !args.paths.is_empty() {
+        return Err(Failure::usage(format!(
+            "with --git, the sites are those of the {SITES_FILE} at its top: leave out PATH"
+        )));
+    }
+    match args.paths.iter().chain(&args.layers.overlays).find(|path| !is_in_repository(Path::new(path))) {
+        Some(path) => {
+            Err(Failure::usage(format!("{path} is not a path in the repository"))
+                .hint("for the whole repository, use: ."))
+        }
+        None => Ok(()),
+    }
+}
+
+pub fn is_in_repository(path: &Path) -> bool {
+    path.components().all(|step| matches!(step, Component::Normal(_) | Component::CurDir))
+}
+
+/// An empty list would accept every commit.
+fn signers(file: &Path) -> Result<String, Failure> {
+    let read = text_file::read(file);
+    let text =
+        read.map_err(|cause| Failure::because(format!("read {}", file.display()), &cause).exiting(Exit::NoInput))?;
+    if let Some(fault) = signers::fault(&text) {
+        return Err(Failure::usage(format!("{} {fault}", file.display())).hint(signers::FORMAT));
+    }
+    Ok(text)
+}
+
+/// The copy of a repository, in a temporary directory.
+pub struct RepositoryCopy {
+    spec: Arc<SourceSpec>,
+    home: TempDir,
+}
+
+impl RepositoryCopy {
+    /// `None` if the settings name no repository.
+    pub fn of(spec: &SourceSpec) -> Result<Option<Self>, Failure> {
+        if spec.git.is_empty() {
+            return Ok(None);
+        }
+        let home =
+            tempfile::tempdir().map_err(|cause| Failure::because("create a directory for the repository", &cause))?;
+        Ok(Some(Self { spec: Arc::new(spec.clone()), home }))
+    }
+
+    /// Fetches the newest commit, or the newest that passes a gate.
+    pub fn fetch(&self, gate: Option<CommitGate>) -> BoxFuture<'static, FetchedCommit> {
+        let spec = Arc::clone(&self.spec);
+        let home = self.home.path().join("git");
+        Box::pin(async move {
+            let access = GitAccess::of_source(&spec, apply::resolver().env).await;
+            let access =
+                access.map_err(|why| GitError::without_access(&spec.git, format!("cannot read --token: {why}")))?;
+            let remote = GitRemote {
+                url: spec.git.clone(),
+                reference: spec.reference.clone(),
+                signers: spec.verify.clone(),
+                user: None,
+            };
+            forge::fetch(&remote, access, &home, gate).await
+        })
+    }
+}

@@ -1,0 +1,174 @@
+//! What the loops of one `seedbed watch` follow, and on which servers. Both are fixed at the start: a commit cannot change them.
+
+use std::path::{Path, PathBuf};
+
+use tokio::time::sleep;
+
+use super::WatchArgs;
+use super::origin::RepositoryCopy;
+use seedbed_commands::session::Session;
+use seedbed_commands::site::{self, server};
+use seedbed_gitops::GitLock;
+use seedbed_gitops::round::retry_delay;
+use seedbed_gitops::site::{DefinitionFailure, LocalSitesParser, SiteRoot, SitesFile};
+use seedbed_kinds::source::SourceSpec;
+use seedbed_manifest::sites::{SITES_FILE, Site};
+use seedbed_model::{HintReader, ServerOptions};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+
+/// The owner of what is applied to an LXD or Incus without `--source`. Holds and the choice of a controller need one.
+const USUAL_SOURCE: &str = "watch";
+
+/// What one loop follows.
+pub struct WatchSubject {
+    /// The name of its source.
+    pub name: String,
+    /// The site as it was declared at the start.
+    pub site: Option<Site>,
+    /// The directory with the file of sites, unless that is in a repository.
+    pub dir: PathBuf,
+    pub spec: SourceSpec,
+    /// The session of the command line.
+    pub session: Session,
+}
+
+impl WatchSubject {
+    /// Who reads the log of this subject. With `--all-sites`, each has its own server.
+    pub fn reader(&self) -> HintReader {
+        let user = HintReader::current();
+        HintReader { server: user.server.or_else(|| self.remote().map(ServerOptions::named)), is_lite: user.is_lite }
+    }
+
+    /// Finds out what its server is.
+    pub async fn connect(&self) -> Result<Session, Failure> {
+        let Some(site) = &self.site else { return Ok(self.session.clone()) };
+        let session = server::session_for(site, &self.session)?;
+        let session = if self.session.remote.remote_url.is_some() { session } else { session.detected().await? };
+        server::check_product(site, &session)?;
+        Ok(session)
+    }
+
+    /// The name of its server, if that is not the daemon of this machine.
+    pub fn remote(&self) -> Option<&str> {
+        self.session.remote.remote_url.as_deref().or(self.site.as_ref()?.remote.as_deref())
+    }
+
+    /// Why the site of a later commit is not for the server of this loop.
+    pub fn other_server(&self, now: &Site, session: &Session) -> Option<String> {
+        let first = self.site.as_ref()?;
+        if self.session.remote.remote_url.is_some() || now.remote == first.remote {
+            return server::other_product(now, session);
+        }
+        let server = |site: &Site| site.remote.clone().unwrap_or_else(|| "the local daemon".to_owned());
+        Some(format!(
+            "{SITES_FILE} now gives the site {} to {}, and this controller stays with {}: restart it to follow",
+            now.name,
+            server(now),
+            server(first)
+        ))
+    }
+}
+
+/// The subjects of a command line.
+pub async fn find(args: &WatchArgs, spec: &SourceSpec, session: &Session) -> Result<Vec<WatchSubject>, Failure> {
+    let mut subject = WatchSubject {
+        name: args.how.source.clone().unwrap_or_else(|| USUAL_SOURCE.to_owned()),
+        site: None,
+        dir: PathBuf::new(),
+        spec: spec.clone(),
+        session: session.clone(),
+    };
+    if !args.has_sites() {
+        return Ok(vec![subject]);
+    }
+    if args.all_sites && session.remote.remote_url.is_some() {
+        return Err(Failure::usage("--all-sites takes no --remote: each site names its server")
+            .hint("or choose one: --site NAME"));
+    }
+    if args.git.is_none() {
+        subject.dir = site::dir_of(&args.paths)?;
+        let absolute = std::path::absolute(Path::new(".").join(&subject.dir));
+        subject.spec.path =
+            absolute.map_err(|cause| Failure::because("find the directory", &cause))?.display().to_string();
+    }
+    // Several sites cannot share the lines of a terminal.
+    subject.session.screen.is_live &= !args.all_sites;
+
+    let sites = first_sites(args, &subject).await?;
+    let of_site = |site: Site| WatchSubject {
+        name: site.name.clone(),
+        site: Some(site),
+        dir: subject.dir.clone(),
+        spec: subject.spec.clone(),
+        session: subject.session.clone(),
+    };
+    let subjects: Vec<WatchSubject> = sites.into_iter().map(of_site).collect();
+    if let Some(remote) = subjects.first().and_then(WatchSubject::remote).filter(|_| !args.all_sites) {
+        ServerOptions::named(remote).declare();
+    }
+    Ok(subjects)
+}
+
+/// The sites of the command line. Unless it has `--once`, it waits until they can be read: only they name the servers.
+async fn first_sites(args: &WatchArgs, subject: &WatchSubject) -> Result<Vec<Site>, Failure> {
+    let screen = subject.session.screen;
+    // With its server, a controller can report there that its site is missing.
+    if let Some(name) = args.site.clone().filter(|_| subject.session.remote.remote_url.is_some()) {
+        return Ok(vec![Site { name, ..Site::default() }]);
+    }
+    let repository = RepositoryCopy::of(&subject.spec)?;
+    let mut shown = String::new();
+    for failures in 1.. {
+        let failure = match read_sites(args, subject, repository.as_ref()).await {
+            Ok(sites) => return Ok(sites),
+            Err(failure) => failure,
+        };
+        if args.once {
+            return Err(failure);
+        }
+        let text = failure.render(screen.talk);
+        if text != shown {
+            screen.fail(&failure);
+            screen.say("trying again");
+            shown = text;
+        }
+        sleep(retry_delay(failures, args.interval())).await;
+    }
+    Ok(Vec::new())
+}
+
+async fn read_sites(
+    args: &WatchArgs,
+    subject: &WatchSubject,
+    repository: Option<&RepositoryCopy>,
+) -> Result<Vec<Site>, Failure> {
+    let root = match repository {
+        Some(repository) => {
+            let chosen =
+                repository.fetch(None).await.map_err(|error| Failure::new(Exit::NoInput, error.to_string()))?;
+            let checkout =
+                chosen.checkout.ok_or_else(|| Failure::new(Exit::NoInput, "the repository has no commit"))?;
+            SiteRoot { dir: checkout.dir, is_commit: true }
+        }
+        None => SiteRoot { dir: subject.dir.clone(), is_commit: false },
+    };
+    let checkout = format!("{}/", root.dir.display());
+    let described = |failure: DefinitionFailure| match failure {
+        DefinitionFailure::Files(why) if repository.is_some() => {
+            Failure::new(Exit::NoInput, format!("in the repository, {}", why.to_string().replace(&checkout, "")))
+        }
+        DefinitionFailure::Files(why) => Failure::new(Exit::NoInput, why.to_string()),
+        failure => {
+            let findings = site::input_of(failure).loaded.findings;
+            let lines =
+                findings.iter().flat_map(|finding| [finding.to_string()].into_iter().chain(finding.help.clone()));
+            lines.fold(Failure::new(Exit::Failed, "the site cannot be read"), Failure::detail)
+        }
+    };
+    let file = SitesFile::read(root, GitLock::Respected, &LocalSitesParser).await.map_err(described)?;
+    match &args.site {
+        Some(name) => Ok(vec![file.site(name).map_err(described)?.clone()]),
+        None => Ok(file.sites),
+    }
+}

@@ -1,0 +1,49 @@
+//! An LXD or Incus as a [`Target`]. `server` has its objects, plans and commits, and the other files one further part each.
+
+mod inspection;
+mod lease;
+mod ownership;
+mod server;
+mod sources;
+
+use futures_util::future::BoxFuture;
+
+use seedbed_api::PlanRequest;
+use seedbed_manifest::Dialect;
+use seedbed_target::{Capability, Target, TargetCapabilities, TargetFuture};
+
+pub use server::LxdTarget;
+
+const CAPABILITIES: &[Capability] = &[
+    Capability::FormsFromManifests,
+    Capability::DecidesKeys,
+    Capability::ComparesMergedValues,
+    Capability::ListsDriftWithStatus,
+];
+
+impl Target for LxdTarget {
+    fn capabilities(&self) -> TargetCapabilities {
+        TargetCapabilities { dialect: Dialect::Of(self.product), all: CAPABILITIES }
+    }
+
+    fn name(&self) -> String {
+        self.info.display_name()
+    }
+
+    fn client_program(&self) -> &'static str {
+        self.info.client_program()
+    }
+
+    fn plan_binding(&self) -> Option<&str> {
+        Some(&self.info.fingerprint)
+    }
+
+    fn tidy<'a>(&'a self, request: &'a PlanRequest) -> TargetFuture<'a, ()> {
+        Box::pin(self.tidy_records(request))
+    }
+
+    /// Later commits are refused too.
+    fn interrupt(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.control.interrupt())
+    }
+}
