@@ -12,7 +12,7 @@ workflow:
 stages: [validate, plan, apply]
 variables:
   # The image of `make dist`, where you have pushed it. It stands here because forks get no variables of the project.
-  SEEDBED_IMAGE: registry.example.org/seedbed-lite:0.4.0
+  SEEDBED_IMAGE: registry.example.org/seedbed-lite:0.5.0
 default:
   image: {name: $SEEDBED_IMAGE, entrypoint: [""]}
 
