@@ -11,10 +11,10 @@ use super::{files_under, root};
 /// Libraries that few crates keep to themselves, so that they can be exchanged.
 const CONFINED: &[(&str, &[&str])] = &[
     ("bzip2", &["host"]),
-    ("clap", &["cli", "lite", "terminal"]),
+    ("clap", &["commands", "controller", "lite", "member-commands", "terminal"]),
     ("granit-parser", &["manifest"]),
     ("lzma-rust2", &["host"]),
-    ("maud", &["lite", "ui"]),
+    ("maud", &["controller", "ui"]),
     ("minijinja", &["kinds"]),
     ("openraft", &["store"]),
     ("rtnetlink", &["linux"]),
@@ -53,15 +53,29 @@ fn below(name: &str, crates: &BTreeMap<String, BTreeSet<String>>) -> BTreeSet<St
 
 #[test]
 fn the_small_program_has_no_daemon() {
-    let without_daemon =
-        ["api", "client", "host", "kinds", "manifest", "model", "plan", "remote", "status", "sync", "terminal"];
+    let without_daemon = [
+        "api",
+        "client",
+        "commands",
+        "controller",
+        "gitops",
+        "host",
+        "kinds",
+        "manifest",
+        "model",
+        "plan",
+        "status",
+        "target",
+        "target-lxd",
+        "terminal",
+    ];
     assert_eq!(Vec::from_iter(below("lite", &dependencies())), without_daemon);
 }
 
 #[test]
 fn only_recovery_uses_another_feature() {
     const FEATURES: [&str; 7] =
-        ["backups", "membership", "recovery", "replication", "sources", "webhooks", "workloads"];
+        ["backups", "gitops-member", "membership", "recovery", "replication", "webhooks", "workloads"];
     let crates = dependencies();
     let pairs = FEATURES.into_iter().flat_map(|user| FEATURES.map(|used| (user, used)));
     let found: Vec<_> = pairs.filter(|(user, used)| crates[*user].contains(&format!("seedbed-{used}"))).collect();

@@ -14,7 +14,7 @@ from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 RIVAL = "de69ab36"
-EDITED = {"cli": "src/member-commands/editor.rs", "ui": "src/ui/links.rs", "linux": "src/linux/clock.rs"}
+EDITED = {"ui": "src/ui/links.rs", "linux": "src/linux/clock.rs"}
 
 
 def run(clone: Path, command: str) -> tuple[float, float]:
