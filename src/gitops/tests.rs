@@ -11,9 +11,8 @@ use std::time::{Duration, Instant};
 use tokio::time::timeout;
 
 use super::tree::{GitLock, TreeRead};
-use super::{
-    Follower, FollowerEvent, IgnoreScope, ReadOutcome, Roots, SetLoader, Tree, Unfit, Verdict, WatchTiming, load,
-};
+use super::{Follower, FollowerEvent, IgnoreScope, ReadOutcome, Roots, SetLoader, Tree, Unfit, WatchTiming, load};
+use seedbed_target::Verdict;
 
 /// Time limit for a result that must come.
 const TIMEOUT: Duration = Duration::from_secs(90);
