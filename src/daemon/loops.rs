@@ -7,7 +7,7 @@ use seedbed_gitops_member::{ControllerLeases, Loader, SourceLoop};
 use seedbed_host::Clock;
 use seedbed_membership::state::{Membership, StartLoops};
 use seedbed_reconcile::background::LoopDriver;
-use seedbed_reconcile::{Activity, run_leader_with_statuses, run_member};
+use seedbed_reconcile::{Activity, run_leader, run_member};
 use seedbed_replication::ReplicationService;
 use seedbed_service::SystemRng;
 use seedbed_service::events::changes::ChangeEvents;
@@ -30,7 +30,7 @@ pub fn of_features(
         let (clock, services) = (|| Arc::clone(&server.replica.clock) as Arc<dyn Clock>, server.services());
         driver.start_controller(|stop| run_member(store(), services, clock(), me, Box::new(SystemRng), activity, stop));
         let statuses = server.replica.loops.clone();
-        driver.start_controller(|stop| run_leader_with_statuses(store(), clock(), Box::new(SystemRng), statuses, stop));
+        driver.start_controller(|stop| run_leader(store(), clock(), Box::new(SystemRng), statuses, stop));
         driver.start(ChangeEvents::new(context.clone()));
         driver.start(MemberEvents::new(context.clone()));
         // A blocked member renews its leases too, or its instances would be frozen.

@@ -1,7 +1,7 @@
 //! Parses the manifests of sources in a sandboxed process.
 //!
 //! Everybody who may commit to a source controls its text, and a YAML parser is a large program. So the daemon, which
-//! is root, only finds the files and reads their bytes: regular files below the source, up to a limit (`seedbed_sync`).
+//! is root, only finds the files and reads their bytes: regular files below the source, up to a limit (`seedbed_gitops`).
 //! A child process of the same program parses the text: it gets the bytes, and returns the declared objects. It runs as
 //! a user without rights, opens no file and no socket, starts nothing, has little memory and time, and ends with the
 //! daemon (`seedbed_linux::confine`).

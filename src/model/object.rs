@@ -276,11 +276,6 @@ impl Object {
         Version { uid: self.uid, generation: self.generation }
     }
 
-    /// The generation that `member` has observed, or `None` without a placement.
-    pub fn observed_by(&self, member: &MemberName) -> Option<Generation> {
-        self.placements.get(member).map(|placement| placement.observed)
-    }
-
     /// Whether every member has realised the newest generation. True for objects that are realised nowhere.
     pub fn is_converged(&self) -> bool {
         let is_settled =

@@ -47,7 +47,6 @@ fn lines(before: &str, after: &str, shows_secrets: bool) -> Vec<(ChangeTag, Stri
 }
 
 /// The changed lines with one line of context. The real lines are compared, so that a changed secret shows as a change.
-/// A daemon of an earlier release sends values unmasked.
 fn diff(before: &str, after: &str, shows_secrets: bool) -> Vec<(ChangeTag, String)> {
     let (old, new): (Vec<&str>, Vec<&str>) = (before.lines().collect(), after.lines().collect());
     if old.len().max(new.len()) > COMPARED_LINES_MAX {

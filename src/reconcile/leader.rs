@@ -29,17 +29,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const SETTLE: Duration = Duration::from_millis(50);
 
 /// Runs the duties of the leader while this member leads, until `shutdown` is true or its sender is dropped.
+/// It counts the rounds that judge open applies in `statuses`.
 pub async fn run_leader(
-    store: Store,
-    clock: Arc<dyn Clock>,
-    rng: Box<dyn Rng + Send>,
-    shutdown: watch::Receiver<bool>,
-) {
-    run_leader_with_statuses(store, clock, rng, LoopStatuses::default(), shutdown).await;
-}
-
-/// The same, and counts the rounds that judge open applies in `statuses`.
-pub async fn run_leader_with_statuses(
     store: Store,
     clock: Arc<dyn Clock>,
     rng: Box<dyn Rng + Send>,

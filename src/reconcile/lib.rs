@@ -34,7 +34,7 @@ mod tests;
 mod work_queue;
 
 pub use controller::Controller;
-pub use leader::{run_leader, run_leader_with_statuses};
+pub use leader::run_leader;
 pub use lister::Lister;
 pub use member::{Activity, run_member};
 pub use member_status::MemberSet;

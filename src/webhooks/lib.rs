@@ -10,7 +10,6 @@ mod watched_status;
 mod webhook_loop;
 mod workload_status;
 
-pub use message::WebhookMessage;
 pub use routes::routes;
 pub use status::set_webhook_status;
 pub use webhook_loop::WebhookLoop;

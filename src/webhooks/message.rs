@@ -22,41 +22,26 @@ const PREFIX: usize = 12;
 
 /// A message about one event.
 #[derive(Clone, Debug, PartialEq)]
-pub struct WebhookMessage {
+pub struct OutgoingMessage {
     /// The id. It is the same for each attempt, so that receivers can detect duplicates.
     pub id: String,
     /// The kind of the event.
-    pub kind: EventKind,
+    pub kind: &'static str,
     /// The time of the event.
     pub at: Timestamp,
     /// The details of the event.
     pub data: Value,
 }
 
-impl WebhookMessage {
+impl OutgoingMessage {
     /// Sends the message, signed with `key`. `dropped` is the number of messages that were given up so far.
     ///
     /// # Errors
     /// Why the receiver has not accepted it, without secrets.
     pub async fn send(&self, server: &ServerCore, to: &ExternalServer, key: &[u8], dropped: u64) -> Result<(), String> {
-        let Self { id, kind, at, data } = self.clone();
-        OutgoingMessage { id, kind: kind.word(), at, data }
-            .attempt(server, to, key, dropped)
-            .await
-            .map_err(|(why, _)| why)
+        self.attempt(server, to, key, dropped).await.map_err(|(why, _)| why)
     }
-}
 
-/// The same for any type of event. The released [`EventKind`] cannot grow.
-#[derive(Clone, Debug, PartialEq)]
-pub struct OutgoingMessage {
-    pub id: String,
-    pub kind: &'static str,
-    pub at: Timestamp,
-    pub data: Value,
-}
-
-impl OutgoingMessage {
     /// Sends the message. An error comes with what the receiver has said of further attempts.
     pub(crate) async fn attempt(
         &self,
@@ -109,9 +94,9 @@ pub enum NextAttempt {
 }
 
 /// A message for a test of a webhook.
-pub fn test_message(now: Timestamp, by: &str) -> WebhookMessage {
+pub fn test_message(now: Timestamp, by: &str) -> OutgoingMessage {
     let id = format!("test-{}", uuid::Uuid::new_v4().simple());
-    WebhookMessage { id, kind: EventKind::Test, at: now, data: json!({ "by": by }) }
+    OutgoingMessage { id, kind: EventKind::Test.word(), at: now, data: json!({ "by": by }) }
 }
 
 /// The receiver of a webhook.
