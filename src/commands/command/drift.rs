@@ -12,7 +12,7 @@ use crate::site::{self, LocalSites, server};
 use crate::status_view::{DisplayTime, add_merged, add_uncompared, merged_objects, say_uncompared, warn_of_merged};
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
-use seedbed_model::{Key, suggest};
+use seedbed_model::{Key, ShellWords, suggest};
 use seedbed_target::{Capability, ServerDrift, UncomparedSecret};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -54,8 +54,8 @@ pub struct DriftArgs {
 /// The manifests of the command.
 struct DeclaredSet {
     input: Input,
-    /// The arguments that name them to another command.
-    arguments: Vec<String>,
+    /// How to apply them, in the words of a hint.
+    how_to_apply: String,
     /// The layer to edit, with `--write`.
     target: Option<TargetLayer>,
 }
@@ -140,14 +140,16 @@ async fn declared(args: &DriftArgs, session: &Session) -> Result<Option<Declared
         let target = args.write.write.then(|| TargetLayer::of_site(&sites, site)).transpose()?;
         let arguments = site::arguments(site, &args.paths);
         let input = sites.input(site, &|input| session.adapt(input)).await.checked(&arguments, session.screen)?;
-        return Ok(Some(DeclaredSet { input, arguments, target }));
+        let how_to_apply = suggest!("apply {}", ShellWords::each(&arguments)).to_string();
+        return Ok(Some(DeclaredSet { input, how_to_apply, target }));
     }
     let target = args.write.write.then(|| TargetLayer::of_paths(&args.paths, &args.layers)).transpose()?;
     if !args.paths.is_empty() {
         let input = session.read_manifests(&args.paths, &args.layers)?;
         // The options of layers may have values that do not belong into a log.
-        let options = (!args.layers.is_empty()).then(|| "(with the same overlays and variables)".to_owned());
-        return Ok(Some(DeclaredSet { input, arguments: args.paths.iter().cloned().chain(options).collect(), target }));
+        let options = if args.layers.is_empty() { "" } else { " (with the same overlays and variables)" };
+        let how_to_apply = format!("{}{options}", suggest!("apply {}", ShellWords::each(&args.paths)));
+        return Ok(Some(DeclaredSet { input, how_to_apply, target }));
     }
     if !args.layers.is_empty() {
         return Err(Failure::usage("overlays and variables need a PATH"));

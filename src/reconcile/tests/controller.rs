@@ -114,8 +114,8 @@ async fn a_failure_is_explained_and_tried_again_when_it_is_due() {
     assert_eq!(bench.change(&object).await, [], "not due");
     bench.machine.clock.advance_ms(1);
     assert_eq!(bench.change(&object).await, [], "failed again, and statuses so before");
-    assert_eq!(bench.controller.next_due(), Some(Timestamp(500)));
-    bench.machine.clock.advance_ms(250);
+    assert_eq!(bench.controller.next_due(), Some(Timestamp(750)), "the second wait is twice as long");
+    bench.machine.clock.advance_ms(500);
     assert_eq!(statuses(&bench.change(&object).await), ["Some(Created) ready Ready: "]);
     assert_eq!(bench.controller.next_due(), None);
 }

@@ -77,7 +77,7 @@ pub async fn run(
     report.show(session.screen)?;
     if !session.screen.format.is_for_programs() {
         super::say_unsettled(drift, session.screen);
-        session.screen.say(&report.summary(&set.arguments));
+        session.screen.say(&report.summary(&set.how_to_apply));
         super::repairs::warn(&report.keys(), desired, &state, session).await;
     }
     Ok(if report.has_differences() {

@@ -9,7 +9,7 @@ use crate::editing::diff;
 use seedbed_manifest::edit::file::FileEdit;
 use seedbed_manifest::edit::wanted::{NotWritten, WantedValue};
 use seedbed_manifest::edit::write_back::WrittenBack;
-use seedbed_model::{Key, ShellWords, plural, suggest};
+use seedbed_model::{Key, plural};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Screen;
 
@@ -92,12 +92,11 @@ impl WriteReport {
         })
     }
 
-    /// `arguments` name the set to another command.
-    pub fn summary(&self, arguments: &[String]) -> String {
+    /// `apply` says how to apply the set.
+    pub fn summary(&self, apply: &str) -> String {
         let left = if self.left.is_empty() { String::new() } else { format!(", {} left", self.left.len()) };
         let changes = plural(self.written.len(), "change");
         let files = plural(self.files.len(), "file");
-        let apply = suggest!("apply {}", ShellWords::each(arguments)).to_string();
         match (self.written.is_empty(), self.is_dry_run) {
             (true, _) if self.present > 0 && self.left.is_empty() => {
                 format!("Nothing to write: the files have the changed values already. Commit them, or run: {apply}")
