@@ -150,6 +150,18 @@ impl Place {
     }
 }
 
+impl Code {
+    /// An error with this code, without a place.
+    pub fn error(self, message: impl Into<String>) -> Finding {
+        Finding::error(self, message)
+    }
+
+    /// A warning with this code, without a place.
+    pub fn warning(self, message: impl Into<String>) -> Finding {
+        Finding::warning(self, message)
+    }
+}
+
 impl Finding {
     /// An error without a place.
     pub fn error(code: Code, message: impl Into<String>) -> Self {

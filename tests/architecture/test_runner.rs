@@ -52,7 +52,8 @@ fn every_target_runs_and_any_failure_fails_the_run() {
     let (checkout, parts) = (Checkout::new(), [targets(), vec!["--lib".to_owned()]].concat());
     assert!(parts.len() > 5, "found only {parts:?}");
     for failing in parts.iter().map(String::as_str).chain(["nothing"]) {
-        let each_size = "for size in quick ci runtime lxd; do tests/run $size || code=1; done; exit ${code:-0}";
+        let each_size = "for size in quick ci runtime lxd; do tests/run $size & runs+=($!); done
+            for run in ${runs[@]}; do wait $run || code=1; done; exit ${code:-0}";
         let (calls, _) = checkout.sh(failing == "nothing", &format!("export FAILING={failing}; {each_size}"));
         for part in &parts {
             // Two are divided between the sizes, the unit tests have two parts, and one target runs on LXD and on Incus.
@@ -72,8 +73,8 @@ fn every_target_runs_and_any_failure_fails_the_run() {
 #[test]
 fn the_sizes_complement_each_other_and_the_quick_one_builds_only_its_targets() {
     let checkout = Checkout::new();
-    let (quick, _) = checkout
-        .sh(true, "tests/run quick; grep -x 'test --no-run --lib .*-plan .* --test=cluster --test=plan' builds");
+    let (quick, _) =
+        checkout.sh(true, "tests/run quick; grep -x 'test --no-run --lib .*-plan .*--test=cluster --test=plan' builds");
     assert_eq!([selected(&quick, "--lib"), selected(&quick, "--test=cluster")], ["main", "main"]);
     assert_eq!(selected(&quick, "--test=plan"), "main slow");
     assert_eq!(selected(&checkout.sh(true, "tests/run ci").0, "--lib"), "slow");

@@ -21,7 +21,7 @@ pub struct StatusFacts {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detail: Option<ReasonDetail>,
     /// The drifted objects that are not repaired, each with what its repair would stop.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty", with = "by_text_of_key")]
     pub unhealed: BTreeMap<Key, String>,
     /// What the forge says or fails to do.
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -93,6 +93,28 @@ impl StatusFacts {
     }
 }
 
+/// The keys of a JSON object are texts.
+mod by_text_of_key {
+    use std::collections::BTreeMap;
+
+    use serde::de::Error as _;
+    use serde::{Deserialize as _, Deserializer, Serializer};
+
+    use seedbed_model::Key;
+
+    pub fn serialize<S: Serializer>(map: &BTreeMap<Key, String>, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(map.iter().map(|(key, value)| (key.to_string(), value)))
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<Key, String>, D::Error> {
+        let mut map = BTreeMap::new();
+        for (text, value) in BTreeMap::<String, String>::deserialize(deserializer)? {
+            map.insert(text.parse().map_err(D::Error::custom)?, value);
+        }
+        Ok(map)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -131,6 +153,15 @@ mod tests {
         assert_eq!(status.clone().with_forge_remark("403"), status);
         let cleared = status.with_unhealed(BTreeMap::new()).with_forge_remark("").lacking_set(false);
         assert_eq!((cleared.message.as_str(), cleared.facts), ("set 1 is in force", StatusFacts::default()));
+    }
+
+    #[test]
+    fn a_status_with_unhealed_objects_is_stored_and_read_again() {
+        let unhealed = BTreeMap::from([(Key::new("network", "br0"), "its DHCP server".to_owned())]);
+        let status = SourceStatus::default().with_unhealed(unhealed);
+        let stored = json!(status);
+        assert_eq!(stored["facts"]["unhealed"], json!({"network/br0": "its DHCP server"}));
+        assert_eq!(decode::value::<SourceStatus>(&stored).expect("a status"), status);
     }
 
     #[test]

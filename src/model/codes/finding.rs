@@ -5,8 +5,6 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::finding::Finding;
-
 macro_rules! codes {
     ($($variant:ident = $text:literal,)+) => {
         /// The rule that a finding is about. The text of a code never changes and is never reused.
@@ -242,16 +240,6 @@ impl Code {
     pub fn is_any(&self, codes: &[Self]) -> bool {
         codes.contains(self)
     }
-
-    /// An error with this code, without a place.
-    pub fn error(self, message: impl Into<String>) -> Finding {
-        Finding::error(self, message)
-    }
-
-    /// A warning with this code, without a place.
-    pub fn warning(self, message: impl Into<String>) -> Finding {
-        Finding::warning(self, message)
-    }
 }
 
 impl fmt::Display for Code {
@@ -300,7 +288,7 @@ mod tests {
     fn a_finding_keeps_its_json_with_a_known_and_with_an_unknown_code() {
         for (text, known) in [("SB014", Some(Code::UnknownKey)), ("SB999", None), ("X1000", None)] {
             let sent = json!({"code": text, "severity": "error", "message": "no", "note": "did you mean `a`?"});
-            let finding: Finding = serde_json::from_value(sent.clone()).expect("a finding");
+            let finding: crate::Finding = serde_json::from_value(sent.clone()).expect("a finding");
             assert_eq!(Code::ALL.iter().copied().find(|code| *code == finding.code), known);
             assert_eq!(json!(finding.suggesting("a")), sent);
         }

@@ -172,7 +172,8 @@ fn pruning_reads_a_source_that_the_same_set_adds() {
         lab.write("site.yaml", &parent);
         lab.until("seedbed source show site | grep 'the source `other` declares it'");
         lab.sh(0, "seedbed storage volume list data; rm other.yaml", &["v/marker"]);
-        sync(lab, 0, &parent.replace("name: other", "name: renamed"), &[WAITS]);
+        // A first round names `other`, and a later one `renamed`.
+        sync(lab, 0, &parent.replace("name: other", "name: renamed"), &["nothing is pruned until the source"]);
         sync(lab, 0, "profiles: [{name: web}]\n", &[]);
         lab.until(IS_PRUNED);
     });
