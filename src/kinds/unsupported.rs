@@ -34,7 +34,7 @@ pub fn refused(map: ConfigMap<'_>, config: &Config, at: &[&str]) -> Vec<Problem>
 
 /// A warning for each key of a configuration map at `at` that has no effect.
 pub fn without_effect(map: ConfigMap<'_>, config: &Config, at: &[&str]) -> Vec<Problem> {
-    let warning = |(key, value, row): (&str, &str, &capability::Capability)| {
+    let warning = |(key, value, row): (&str, &str, &capability::CapabilityRow)| {
         let path = [at, &[key]].concat();
         let shown = if at.first() == Some(&"devices") { path[1..].join(".") } else { key.to_owned() };
         Problem::in_key(row.code, &path, row.message(&shown, value)).as_warning()

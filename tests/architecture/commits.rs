@@ -3,7 +3,7 @@
 use super::{Source, imports, planted};
 
 /// What routes may use of `service::commit`: checks and waits, which write nothing.
-const READ_ONLY: [&str; 3] = ["host_check", "removal_check", "settle"];
+const READ_ONLY: [&str; 4] = ["host_check", "level_check", "removal_check", "settle"];
 
 pub(super) fn http_commits_nothing(source: &Source) -> Vec<String> {
     if !source.path.starts_with("src/http/") && !source.path.contains("/routes") {

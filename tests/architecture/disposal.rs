@@ -30,12 +30,14 @@ const FIELDS: [&str; 5] = ["lineage", "takeover", "from_backup", "from_kept", "d
 const COMMON_FIELDS: [&str; 4] = ["identity", "origin", "transfer", "restore"];
 
 /// The files that submit an entry to the store: the check of losses and its callers, and the first records of an empty store.
-const SUBMITTERS: [&str; 6] = [
+const SUBMITTERS: [&str; 7] = [
     "src/reconcile/loss_check.rs",
     "src/reconcile/open_applies.rs",
     "src/service/commit/entry.rs",
     "src/membership/form/bootstrap.rs",
     "src/membership/initial_records.rs",
+    // It rewrites records, images, sources and the server configuration, and no instance or volume.
+    "src/membership/migration.rs",
     // It submits reports, which change no spec.
     "src/reconcile/reporter.rs",
 ];

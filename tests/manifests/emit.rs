@@ -82,7 +82,9 @@ fn config(rows: Vec<&'static KeyInfo>) -> impl Strategy<Value = Config> {
         if rows.is_empty() {
             return Config::default();
         }
-        pairs.into_iter().map(|(index, text)| (named(rows[index.index(rows.len())].key), text)).collect()
+        let pairs = pairs.into_iter().map(|(index, text)| (named(rows[index.index(rows.len())].key), text));
+        // The `true` that a dump shows for a secret is no value, and is left out when it is read.
+        pairs.filter(|(key, text)| !(key_table::is_secret_key(key) && text == "true")).collect()
     })
 }
 

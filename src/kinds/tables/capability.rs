@@ -24,7 +24,7 @@ pub enum Support {
 
 /// One row.
 #[derive(Clone, Copy, Debug)]
-pub struct Capability {
+pub struct CapabilityRow {
     /// The configuration map or the group of fields.
     pub of: &'static str,
     /// The key; a final `*` matches any text.
@@ -38,17 +38,17 @@ pub struct Capability {
     message: &'static str,
 }
 
-static TABLE: LazyLock<Vec<Capability>> =
-    LazyLock::new(|| include_str!("capabilities.tsv").lines().skip(1).filter_map(Capability::read).collect());
+static TABLE: LazyLock<Vec<CapabilityRow>> =
+    LazyLock::new(|| include_str!("capabilities.tsv").lines().skip(1).filter_map(CapabilityRow::read).collect());
 
 /// The rows of each map, in their order. Every key of every manifest is looked up several times.
-static BY_MAP: LazyLock<FxHashMap<&'static str, Vec<&'static Capability>>> = LazyLock::new(|| {
+static BY_MAP: LazyLock<FxHashMap<&'static str, Vec<&'static CapabilityRow>>> = LazyLock::new(|| {
     let mut maps: FxHashMap<_, Vec<_>> = FxHashMap::default();
     TABLE.iter().for_each(|row| maps.entry(row.of).or_default().push(row));
     maps
 });
 
-impl Capability {
+impl CapabilityRow {
     fn read(line: &'static str) -> Option<Self> {
         let [of, key, when, support, code, message] = line.split('\t').collect::<Vec<_>>().try_into().ok()?;
         let support = match support {
@@ -94,7 +94,7 @@ impl Capability {
 }
 
 /// The row that decides on a setting; `None` for an empty value, and where the value asks for nothing.
-pub fn of(map: &str, key: &str, value: &str) -> Option<&'static Capability> {
+pub fn of(map: &str, key: &str, value: &str) -> Option<&'static CapabilityRow> {
     let rows = BY_MAP.get(map).filter(|_| !value.is_empty())?;
     rows.iter().copied().find(|row| row.names(key) && row.holds_for(value))
 }
@@ -105,7 +105,7 @@ pub fn with_support<'a>(
     support: Support,
     (map, entities): (&'a str, &'a [&'a str]),
     config: &'a Config,
-) -> impl Iterator<Item = (&'a str, &'a str, &'static Capability)> {
+) -> impl Iterator<Item = (&'a str, &'a str, &'static CapabilityRow)> {
     config.iter().filter_map(move |(key, value)| {
         let row = of(map, key, value).filter(|row| row.support == support)?;
         (!row.key.ends_with('*') || key_table::lookup_any(entities, key).is_some()).then_some((&**key, &**value, row))

@@ -82,7 +82,7 @@ fn a_changed_interface_is_watched_also_with_a_dot_in_its_name() {
     assert!(usual > Duration::ZERO);
     assert_eq!(watch_time_after(&nic("vlan.100", "eth1"), &nic("vlan.100", "eth2")), usual);
 
-    let with_disk =
-        |path: &str| format!("{}, vlan.logs: {{type: disk, source: /srv, path: {path}}}", nic("vlan", "eth1"));
-    assert_eq!(watch_time_after(&with_disk("/a"), &with_disk("/b")), Duration::ZERO, "the disk is no part of `vlan`");
+    let before = nic("vlan", "eth1");
+    let after = format!("{before}, vlan.spare: {{type: none}}");
+    assert_eq!(watch_time_after(&before, &after), Duration::ZERO, "the new device is no part of `vlan`");
 }
