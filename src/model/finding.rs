@@ -44,8 +44,8 @@ pub struct Finding {
 pub enum FindingDetail {
     /// A device lacks a key, which the stored device may have.
     MissingKey,
-    /// A hold keeps an object from being pruned for now.
-    KeptByHold,
+    /// No hold is what keeps an object from being pruned. Version 0.4.0 sends no detail, so its notes may mean a hold.
+    NotHeld,
 }
 
 /// A word that could take the place of the one that a finding marks.

@@ -25,7 +25,7 @@ use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity, read_bool, words,
+    ClusterState, Code, Declared, Desired, Finding, FindingDetail, Key, MemberName, Object, Severity, read_bool, words,
 };
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange, effective};
 use seedbed_target::TargetError;
@@ -188,7 +188,7 @@ pub(crate) fn used_deletions(plan: &Plan, snapshot: &ServerSnapshot) -> Vec<(Key
 fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Option<Finding> {
     let kept = |why: &str| {
         let text = format!("{key} is no longer declared, but stays: {why}");
-        Finding { severity: Severity::Note, ..Code::NotPruned.warning(text) }
+        Finding { severity: Severity::Note, detail: Some(FindingDetail::NotHeld), ..Code::NotPruned.warning(text) }
     };
     let note = |user: &str| kept(&format!("{user} uses it"));
     let protection = snapshot.objects.get(key)?.shared["expanded_config"][DELETE_PROTECTION].as_str();

@@ -15,7 +15,6 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from lab.servers import LAB, Server, enter
-
 from remote import profiles
 
 WANTED = profiles(1000)

@@ -31,8 +31,9 @@ pub fn is_open(findings: &[Finding]) -> bool {
 /// Whether a note of a plan says that a declared change is not made.
 fn leaves_change_out(note: &Finding) -> bool {
     let is_unlisted_kind = note.code == Code::OtherVersion && note.severity == Severity::Warning;
-    let is_kept_by_hold = note.detail == Some(FindingDetail::KeptByHold);
-    is_unlisted_kind || is_kept_by_hold || note.code == Code::NotInForce || Code::is_any(&note.code, &DEFERRING)
+    let is_not_pruned = note.code == Code::NotPruned && note.severity == Severity::Note;
+    let may_be_held = is_not_pruned && note.detail != Some(FindingDetail::NotHeld);
+    is_unlisted_kind || may_be_held || note.code == Code::NotInForce || Code::is_any(&note.code, &DEFERRING)
 }
 
 /// Whether the keys of a change interrupt a service.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::{RoundState, Withheld, retry_delay};
-use seedbed_model::{Code, Finding, Key};
+use seedbed_model::{Code, Finding, FindingDetail, Key, Severity};
 use seedbed_plan::{Plan, PlannedChange, Summary};
 use seedbed_target::TargetErrorKind::{PartlyDone, Refused, Stale, TrialFailed, Unavailable};
 use seedbed_target::{Outage, RefusalKind, TargetError};
@@ -127,6 +127,14 @@ fn a_repair_prunes_only_what_the_apply_of_the_newest_set_has_kept() {
     assert!(rounds.state.may_prune());
     rounds.repair(&[change("profile/old", "delete", Value::Null)], &[]);
     assert!(!rounds.state.may_prune());
+}
+
+#[test]
+fn a_prune_that_is_held_back_for_an_unknown_cause_is_no_success() {
+    let unexplained = Finding { severity: Severity::Note, ..Code::NotPruned.warning("profile/old stays") };
+    let not_held = Finding { detail: Some(FindingDetail::NotHeld), ..unexplained.clone() };
+    assert_eq!(Rounds::new(std::slice::from_ref(&unexplained)).state.left_out(), Some(&unexplained));
+    assert_eq!(Rounds::new(&[not_held]).state.left_out(), None);
 }
 
 #[test]

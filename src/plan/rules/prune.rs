@@ -82,7 +82,7 @@ pub fn prune(
             None => drop(pruned.insert(key, object)),
             Some(why) => {
                 let stays = note(format!("{key} is no longer declared, but stays: {why}"));
-                notes.push(Finding { detail: is_held.then_some(FindingDetail::KeptByHold), ..stays });
+                notes.push(Finding { detail: stays.detail.filter(|_| !is_held), ..stays });
             }
         }
     }
@@ -326,7 +326,7 @@ fn deletion(object: &Object) -> (PlannedChange, Change) {
 }
 
 fn note(text: String) -> Finding {
-    Finding { severity: Severity::Note, ..Code::NotPruned.warning(text) }
+    Finding { severity: Severity::Note, detail: Some(FindingDetail::NotHeld), ..Code::NotPruned.warning(text) }
 }
 
 fn named<'a>(keys: impl ExactSizeIterator<Item = &'a Key>) -> String {
